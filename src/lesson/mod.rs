@@ -34,12 +34,12 @@ pages! {
     "11-two-tickets.md" => two_tickets
     "12-break-it-yourself.md" => break_it_yourself
     "timetable.md" => the_timetable
-    "protocol.md" => protocol
-    "workloads.md" => workloads
-    "options.md" => options
-    "maelstrom.md" => maelstrom
-    "../../tests/measurements.md" => measurements
-    "../../tests/mechanisms.md" => mechanisms
+    "../docs/protocol.md" => protocol
+    "../docs/workloads.md" => workloads
+    "../docs/options.md" => options
+    "../docs/maelstrom.md" => maelstrom
+    "../../src/docs/measurements.md" => measurements
+    "../../src/docs/mechanisms.md" => mechanisms
 }
 
 /// Makes a module of each earlier name of a page.

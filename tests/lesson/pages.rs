@@ -30,12 +30,12 @@ pub fn may_refresh() -> bool {
 
 /// The pages for looking things up. Their sentences are short, and their commands reproducible.
 const REFERENCE: [&str; 6] = [
-    "src/lesson/protocol.md",
-    "src/lesson/workloads.md",
-    "src/lesson/options.md",
-    "src/lesson/maelstrom.md",
-    "tests/measurements.md",
-    "tests/mechanisms.md",
+    "src/docs/protocol.md",
+    "src/docs/workloads.md",
+    "src/docs/options.md",
+    "src/docs/maelstrom.md",
+    "src/docs/measurements.md",
+    "src/docs/mechanisms.md",
 ];
 
 /// The file with the definitions of all links for `cargo doc`.

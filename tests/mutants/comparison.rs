@@ -1,4 +1,4 @@
-//! Comparison of a mutant with the original. The last table of `tests/mechanisms.md` has a command
+//! Comparison of a mutant with the original. The last table of `src/docs/mechanisms.md` has a command
 //! for some mutants. `./run.sh mutants` runs it with both versions, and prints the lines that differ.
 
 use std::process::Command;
@@ -14,7 +14,7 @@ pub struct Example {
 
 /// Returns the rows of the table, in order.
 pub fn examples() -> Vec<Example> {
-    let page = patched::root().join("tests/mechanisms.md");
+    let page = patched::root().join("src/docs/mechanisms.md");
     let page = std::fs::read_to_string(page).expect("the page of mechanisms");
     let rows = page.lines().filter_map(|line| {
         let row = line.strip_prefix("| `./run.sh ")?.strip_suffix(" |")?;
@@ -32,7 +32,7 @@ pub fn names_in_the_lesson() -> Vec<String> {
     let pages = std::fs::read_dir(patched::root().join("src/lesson")).expect("a lesson");
     let pages = pages.map(|file| file.expect("a file").path());
     let pages = pages.filter(|path| path.is_file());
-    let pages = pages.chain([patched::root().join("tests/mechanisms.md")]);
+    let pages = pages.chain([patched::root().join("src/docs/mechanisms.md")]);
     let text: String = pages
         .map(|path| std::fs::read_to_string(path).expect("a page"))
         .collect();

@@ -1,7 +1,7 @@
 //! Measures how the number of messages depends on the promise and on the rate.
 //!
 //! `./run.sh frontier` prints two tables, and draws both in `target/runs/frontier/frontier.svg`.
-//! `tests/measurements.md` has the tables.
+//! `src/docs/measurements.md` has the tables.
 //!
 //! **The bound.** The network takes two latencies of the promise D, so the time T is left. Each
 //! leaf receives the values of the other leaves, L' a second. A message to it can only have values

@@ -1,6 +1,6 @@
 //! Compares clusters of different sizes, with one hub and with several.
 //!
-//! `tests/measurements.md` has the table, and explains why one hub serves so many nodes.
+//! `src/docs/measurements.md` has the table, and explains why one hub serves so many nodes.
 
 use std::fmt::Write;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! The reference page of the workloads (`src/lesson/workloads.md`) must say what the clients send and
+//! The reference page of the workloads (`src/docs/workloads.md`) must say what the clients send and
 //! expect. This holds each row of its tables against a run.
 
 use std::collections::{BTreeMap, BTreeSet};
