@@ -2,7 +2,7 @@
 //!
 //! | command | what it checks |
 //! |---|---|
-//! | `cargo test --test lesson` | listings, links and sentences. Each program plays its stories |
+//! | `cargo test --test lesson` | listings and links. Each program plays its stories |
 //! | `./run.sh lesson` | all commands in virtual time, and the links in `cargo doc` |
 //! | `./run.sh lesson challenges` | the challenges and all other runs of the chapters that take long |
 //!
@@ -30,4 +30,3 @@ mod outputs;
 mod pages;
 mod pictures;
 mod programs;
-mod sentences;

@@ -28,7 +28,7 @@ pub fn may_refresh() -> bool {
     std::env::var_os("REFRESH").is_some()
 }
 
-/// The pages for looking things up. Their sentences are short, and their commands reproducible.
+/// The pages for looking things up. Their commands are reproducible.
 const REFERENCE: [&str; 6] = [
     "src/docs/protocol.md",
     "src/docs/workloads.md",
