@@ -11,7 +11,7 @@ use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-const PAGE: &str = include_str!("../../lesson/workloads.md");
+const PAGE: &str = include_str!("../../docs/workloads.md");
 
 /// The fields of each type of message.
 type Types = BTreeMap<String, BTreeSet<String>>;
