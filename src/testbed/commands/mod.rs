@@ -19,11 +19,12 @@ pub mod stress;
 mod text;
 pub mod trace;
 
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 use crate::nodes::Failure;
 use crate::run::caller;
+use crate::terminal::is_interactive;
 
 /// The path of the program `hubcast`, which is in the testbed's own folder.
 ///
@@ -36,11 +37,6 @@ pub fn own_program() -> Result<PathBuf, Failure> {
         Some(profile) => own.with_file_name("..").join(profile).join("hubcast"),
         None => own.with_file_name("hubcast"),
     })
-}
-
-/// Whether a stream is a terminal that can show colours and redraw a line.
-pub fn is_interactive(stream: &impl IsTerminal) -> bool {
-    stream.is_terminal() && std::env::var_os("TERM").is_none_or(|name| name != "dumb")
 }
 
 /// Prints a text to stdout. Errors are ignored: a closed stdout must not end the testbed before it

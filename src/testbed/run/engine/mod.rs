@@ -29,7 +29,6 @@ mod script;
 mod turns;
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
 use std::time::Duration;
 
 use crate::nodes::{Failure, Host};
@@ -238,8 +237,7 @@ impl<'a> Engine<'a> {
     pub fn run(mut self) -> Result<(RunResult, Recording), Failure> {
         let result = self.run_phases();
         if self.progress_drawn.is_some() {
-            // Removes the progress line.
-            let _ = write!(io::stderr(), "\r\x1b[K");
+            crate::terminal::clear_progress();
         }
         if let Err(failure) = result {
             self.recording.flush()?;

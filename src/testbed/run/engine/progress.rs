@@ -1,68 +1,41 @@
-//! The progress line on stderr.
-
-use std::io::{self, Write};
+//! The progress line of a run.
 
 use super::{Engine, PROGRESS_INTERVAL, Phase};
+use crate::terminal;
 use crate::workloads::plural;
-use hubcast::time::Instant;
 
 impl Engine<'_> {
-    /// Draws the progress line if the last one is old. The machine's clock decides, because a
-    /// virtual clock may stand still for minutes.
+    /// Redraws the progress line if it is due. The machine's clock decides, because a virtual
+    /// clock may stand still for minutes.
     pub(super) fn draw_progress(&mut self) {
         let is_old = |drawn: std::time::Instant| drawn.elapsed() >= PROGRESS_INTERVAL;
         if !self.show_progress || !self.progress_drawn.is_none_or(is_old) {
             return;
         }
         self.progress_drawn = Some(std::time::Instant::now());
-        let nodes = plural(self.node_ids.len(), "node");
-        let line = match self.phase {
+        let label = match self.phase {
             Phase::Init | Phase::Topology => {
-                let start = if self.node_ids.len() == 1 {
-                    "starts"
-                } else {
-                    "start"
-                };
-                format!("{nodes} {start}: {} messages", self.message_ids)
+                let nodes = plural(self.node_ids.len(), "node");
+                return terminal::draw_progress("starting", 0.0, &nodes);
             }
-            _ => format!(
-                "{nodes} {:6.1} s {:6} operations, {:.2} messages per operation{} {}",
-                self.host.now().as_secs_f64(),
-                self.counts.ops,
-                self.counts.server.total as f64 / self.counts.ops.max(1) as f64,
-                self.time_left(),
-                self.present_faults(),
-            ),
+            Phase::Load => "running",
+            Phase::Quiet => "settling",
+            _ => "checking",
         };
-        let _ = write!(io::stderr(), "\r\x1b[K{line}");
-    }
-
-    /// How long the present phase still takes, for the progress line.
-    fn time_left(&self) -> String {
-        let seconds = |end: Instant| (end - self.host.now()).as_secs_f64().ceil();
-        match self.phase {
-            Phase::Load => {
-                let end = self.load_start + self.options.time_limit;
-                format!(", {} s to go", seconds(end + self.quiet_time()))
-            }
-            Phase::Quiet if seconds(self.final_start) > 0.0 => {
-                let left = seconds(self.final_start);
-                format!("; quiet, {left} s until the last reads")
-            }
-            _ => "; last requests".into(),
-        }
-    }
-
-    /// The present faults, for the progress line.
-    fn present_faults(&self) -> String {
-        let open = self
+        let total = (self.options.time_limit + self.quiet_time()).as_secs_f64();
+        let elapsed = (self.host.now() - self.load_start).as_secs_f64().min(total);
+        let ops = self.counts.ops;
+        let messages_per_op = self.counts.server.total as f64 / ops.max(1) as f64;
+        let mut details =
+            format!("{elapsed:.0}/{total:.0} s  {ops} ops  {messages_per_op:.2} msgs/op");
+        for fault in self
             .counts
             .faults
             .iter()
-            .filter(|fault| fault.end.is_none());
-        let names: Vec<String> = open
-            .map(|fault| format!("{}: {}", fault.tool.name(), fault.kind))
-            .collect();
-        names.join(", ")
+            .filter(|fault| fault.end.is_none())
+        {
+            details += &format!("  {}", fault.tool.name());
+        }
+        terminal::draw_progress(label, elapsed / total, &details);
     }
 }
