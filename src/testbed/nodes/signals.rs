@@ -1,8 +1,8 @@
 //! Signals, process groups and pipes. With signals the testbed ends its nodes whenever it ends
 //! itself.
 //!
-//! This is the only module with `unsafe` code, because std can neither handle signals, nor kill a
-//! process group, nor look into a pipe.
+//! This module needs `unsafe` code, because std cannot handle signals, kill a process group or look
+//! into a pipe.
 #![allow(unsafe_code)]
 
 use std::ffi::{c_int, c_ulong};
