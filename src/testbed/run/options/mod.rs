@@ -153,13 +153,15 @@ pub struct Options {
     pub maelstrom: bool,
     /// Whether the nodes' stderr is printed to stderr.
     pub log_stderr: bool,
+    /// Whether the report includes reply times, link counters and other details.
+    pub verbose: bool,
     /// Whether each message is printed to stderr when it is sent.
     pub log_net_send: bool,
     /// Whether each message is printed to stderr when it is received.
     pub log_net_recv: bool,
     /// The options of Maelstrom on the command line that have no effect.
     pub without_effect: Vec<&'static str>,
-    /// The options as the user typed them, without `--seed` and `--test-count`.
+    /// The options as the user typed them, without `--seed`, `--test-count` and `--verbose`.
     pub typed: Vec<String>,
     /// The arguments for the nodes: `words`, and those after `--`.
     pub node_args: Vec<String>,
@@ -221,6 +223,7 @@ impl Options {
             accidents: None,
             maelstrom: false,
             log_stderr: false,
+            verbose: false,
             log_net_send: false,
             log_net_recv: false,
             without_effect: Vec::new(),

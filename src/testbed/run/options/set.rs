@@ -84,13 +84,14 @@ impl Options {
             "--log-net-send" => self.log_net_send = true,
             "--log-net-recv" => self.log_net_recv = true,
             "--log-stderr" => self.log_stderr = true,
+            "--verbose" => self.verbose = true,
             "--maelstrom" => self.maelstrom = true,
             other => unreachable!("{other} is in the help text alone; a test sets all options"),
         }
         // The command that repeats the run has its own seed, and there is one for each run.
         // `workload` and `test` have the workload in front.
         let is_first = given.name == "-w" && matches!(self.job, Job::Workload | Job::Test);
-        if !is_first && !["--seed", "--test-count"].contains(&given.name) {
+        if !is_first && !["--seed", "--test-count", "--verbose"].contains(&given.name) {
             let words = [given.name, given.value].into_iter();
             self.typed
                 .extend(words.filter(|word| !word.is_empty()).map(String::from));
