@@ -1,19 +1,19 @@
 //! The lesson: when may a node say ok? It begins with an empty file, and ends with a vote.
 //!
-//! The chapters are Markdown files in `src/lesson/`, so that they can be read beside the sources.
-//! `links.md` makes their links lead to the pages of `cargo doc`. Of two definitions of a link the
-//! first one counts. A test (`tests/lesson/links.rs`) writes that file. `cargo doc` copies no
-//! pictures, so it shows their texts instead.
+//! The chapters are Markdown files in `src/lesson/`, and the reference pages are in `src/docs/`.
+//! Their links point to files. For `cargo doc`, each page is prefixed with `rustdoc-links.txt`, whose
+//! link definitions take precedence; `tests/lesson/links.rs` generates it. `cargo doc` does not copy
+//! images, so it shows their alt text instead.
 //!
 // Only `cargo doc` reads the pages, so nothing is compiled again after an edit of one.
 #![cfg_attr(not(doc), allow(missing_docs))]
-#![cfg_attr(doc, doc = include_str!("links.md"))]
+#![cfg_attr(doc, doc = include_str!("../docs/rustdoc-links.txt"))]
 #![cfg_attr(doc, doc = include_str!("README.md"))]
 
 /// Makes a module of each page.
 macro_rules! pages {
     ($($file:literal => $module:ident)*) => {$(
-        #[cfg_attr(doc, doc = include_str!("links.md"))]
+        #[cfg_attr(doc, doc = include_str!("../docs/rustdoc-links.txt"))]
         #[cfg_attr(doc, doc = include_str!($file))]
         pub mod $module {}
     )*};
@@ -34,12 +34,13 @@ pages! {
     "11-two-tickets.md" => two_tickets
     "12-break-it-yourself.md" => break_it_yourself
     "timetable.md" => the_timetable
+    "../docs/README.md" => reference
     "../docs/protocol.md" => protocol
     "../docs/workloads.md" => workloads
     "../docs/options.md" => options
     "../docs/maelstrom.md" => maelstrom
-    "../../src/docs/measurements.md" => measurements
-    "../../src/docs/mechanisms.md" => mechanisms
+    "../docs/measurements.md" => measurements
+    "../docs/mechanisms.md" => mechanisms
 }
 
 /// Makes a module of each earlier name of a page.

@@ -17,7 +17,7 @@
 //! - **Commands** can be pasted into every shell. So none has a comment behind it.
 //! - **Pictures** have a text that tells their whole content, because `cargo doc` shows only that.
 //! - **Links** lead to files beside the page, for readers of the sources. In `cargo doc` the same
-//!   names lead to its own pages, because it reads `links.md` before each page.
+//!   names lead to its own pages, because it reads `src/docs/rustdoc-links.txt` before each page.
 //!
 //! If something has changed, `REFRESH=1` before these commands corrects the pages: lines of outputs,
 //! results of formulas, and line numbers in links. The sentences around them must then be reviewed.

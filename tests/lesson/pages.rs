@@ -28,43 +28,38 @@ pub fn may_refresh() -> bool {
     std::env::var_os("REFRESH").is_some()
 }
 
-/// The pages for looking things up. Their commands are reproducible.
-const REFERENCE: [&str; 6] = [
-    "src/docs/protocol.md",
-    "src/docs/workloads.md",
-    "src/docs/options.md",
-    "src/docs/maelstrom.md",
-    "src/docs/measurements.md",
-    "src/docs/mechanisms.md",
-];
+/// The link definitions that `cargo doc` reads before each page.
+pub const RUSTDOC_LINKS: &str = "src/docs/rustdoc-links.txt";
 
-/// The file with the definitions of all links for `cargo doc`.
-pub const RUSTDOC_LINKS: &str = "src/lesson/links.md";
-
-/// Returns the paths of the README and of all reference pages.
-pub fn reference() -> Vec<String> {
-    let pages = REFERENCE.iter().chain(&["README.md"]);
-    pages.map(|&path| path.to_owned()).collect()
-}
-
-/// Returns the paths of all chapters and of the lesson's front page, in order.
-pub fn chapters() -> Vec<String> {
-    let mut pages = find_files("src/lesson");
-    pages.retain(|path| path.ends_with(".md") && path != RUSTDOC_LINKS);
-    pages.retain(|path| !REFERENCE.contains(&path.as_str()));
+/// Returns the sorted paths of the Markdown files in a directory.
+fn find_pages(directory: &str) -> Vec<String> {
+    let mut pages = find_files(directory);
+    pages.retain(|path| path.ends_with(".md"));
     pages.sort();
     pages
 }
 
-/// Returns the paths of all pages that `cargo doc` has, too.
+/// Returns the paths of all reference pages and of the README.
+pub fn reference() -> Vec<String> {
+    [find_pages("src/docs"), vec!["README.md".into()]].concat()
+}
+
+/// Returns the paths of all chapters and of the lesson's front page, in order.
+pub fn chapters() -> Vec<String> {
+    find_pages("src/lesson")
+}
+
+/// Returns the paths of all pages that `cargo doc` renders.
 pub fn lesson() -> Vec<String> {
-    let reference = REFERENCE.map(str::to_owned);
-    chapters().into_iter().chain(reference).collect()
+    [chapters(), find_pages("src/docs")].concat()
 }
 
 /// Returns the path of the file to which a page links.
 pub fn resolve(page: &str, target: &str) -> String {
     let (file, _) = target.split_once('#').unwrap_or((target, ""));
+    if file.is_empty() {
+        return page.to_owned();
+    }
     let mut parts: Vec<&str> = page.split('/').collect();
     parts.pop();
     for part in file.split('/') {
