@@ -47,7 +47,7 @@ pub fn main() -> Result<(String, bool), Failure> {
 fn compare(program: &Path, folder: &Path) -> Result<(String, bool), Failure> {
     let mut text = format!(
         "{:<10}{:>9}{:>24}{:>10}{:>10}\n",
-        "settings", "time", "messages per operation", "median", "maximum"
+        "settings", "clock", "messages per operation", "median", "maximum"
     );
     let mut is_similar = true;
     for (name, args) in SETTINGS {
@@ -79,5 +79,15 @@ fn compare(program: &Path, folder: &Path) -> Result<(String, bool), Failure> {
         is_similar &= median.abs_diff(other_median) <= MAX_LATENCY_DIFFERENCE;
         is_similar &= max.abs_diff(other_max) <= MAX_LATENCY_DIFFERENCE;
     }
+    let (verdict, joiner) = if is_similar {
+        ("PASS: real and virtual runs agree to within", "and")
+    } else {
+        ("FAIL: real and virtual runs differ by more than", "or")
+    };
+    let percent = MAX_MESSAGE_DIFFERENCE * 100.0;
+    let _ = writeln!(
+        text,
+        "\n{verdict} {percent:.0}% of messages {joiner} {MAX_LATENCY_DIFFERENCE} ms"
+    );
     Ok((text, is_similar))
 }

@@ -71,7 +71,7 @@ impl Node {
         }
         let mut process = Group::start(command.stdin(Stdio::piped()).stdout(Stdio::piped()))?;
         let (Some(stdin), Some(stdout), _) = process.pipes() else {
-            return Err(Failure::new("a pipe is missing"));
+            return Err(Failure::new("cannot open the node's stdin and stdout"));
         };
         Ok(Node {
             process,
@@ -106,7 +106,7 @@ impl Node {
             }
         });
         let time = started.elapsed();
-        let bytes = bytes.ok_or_else(|| Failure::new("the node ended before its last answer"))?;
+        let bytes = bytes.ok_or_else(|| Failure::new("the node exited before its last reply"))?;
         Ok((time, bytes))
     }
 
@@ -252,11 +252,11 @@ fn worst_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
     };
     [
         ("one long string", fill("\"", "a", "\"")),
-        ("all escapes", fill("\"", "\\u00e9", "\"")),
+        ("only escapes", fill("\"", "\\u00e9", "\"")),
         ("one long number", fill("", "1", "")),
         ("many numbers", fill("[", "0,", "0]")),
         ("many small arrays", fill("[", "[0],", "0]")),
-        ("nothing but brackets", fill("", "[", "")),
+        ("only brackets", fill("", "[", "")),
     ]
 }
 
@@ -278,7 +278,7 @@ pub fn main() -> Result<String, Failure> {
 }
 
 fn row(name: &str, result: String) -> String {
-    format!("{name:<46}{result:>16}\n")
+    format!("{name:<56}{result:>20}\n")
 }
 
 fn megabytes(rate: f64) -> String {
@@ -294,8 +294,8 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
     let folder = caller::runs_folder().join("bench");
     let folder = folder.as_path();
     for (name, journal) in [
-        ("broadcasts read, kept and answered", None),
-        ("the same with a journal", Some(folder)),
+        ("broadcasts, in memory", None),
+        ("broadcasts, with a journal", Some(folder)),
     ] {
         let node = (program, journal);
         let broadcast_rate = measure_rate(node, (&alone, 1), (&requests, REQUESTS))?;
@@ -341,7 +341,7 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
 fn measure_reads(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     for (count, reads) in SETS {
-        for (name, distance) in [("", 1), (", far apart", 9_973)] {
+        for (name, distance) in [("", 1), (", sparse", 9_973)] {
             let values = |from: i64, to: i64| (from..to).map(move |value| value * distance);
             let mut node = Node::start(program)?;
             node.exchange(&create_init(&["n1"]), 1)?;
@@ -372,7 +372,7 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
             );
         }
     }
-    text += "(x: compared with the time to write all values anew)\n";
+    text += "(x: CPU time relative to encoding every value from scratch)\n";
     Ok(text)
 }
 
@@ -424,7 +424,7 @@ fn measure_codec() -> String {
         std::hint::black_box(&wire);
     });
     text += &row(
-        "encoding a read of 300 000 sparse values",
+        "encoding a read of 300,000 sparse values",
         megabytes(encode),
     );
 
@@ -447,11 +447,11 @@ fn measure_worst_lines() -> String {
         // With a quadratic parser this ratio would be 16.
         let ratio = per_byte / small;
         text += &row(
-            &format!("16 MiB, {name}"),
+            &format!("parsing 16 MiB, {name}"),
             format!("{ms:.1} ms, x{ratio:.1}"),
         );
     }
-
+    text += "(x: time per byte relative to a 1 MiB line)\n";
     text
 }
 
@@ -473,7 +473,7 @@ fn measure_memory(program: &Path) -> Result<String, Failure> {
         let reply = reply as u64 / 1024;
         let without = node.peak_memory().map(|kib| kib.saturating_sub(reply));
         text += &row(
-            &format!("with one read of them, without the {reply} KiB reply"),
+            &format!("  after one read, excluding the {reply} KiB reply"),
             shown(without),
         );
     }

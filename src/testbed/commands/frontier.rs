@@ -1,9 +1,9 @@
-//! Measures how the number of messages depends on the promise and on the rate.
+//! Measures how the number of messages depends on the latency target and the rate.
 //!
 //! `./run.sh frontier` prints two tables, and draws both in `target/runs/frontier/frontier.svg`.
 //! `src/docs/measurements.md` has the tables.
 //!
-//! **The bound.** The network takes two latencies of the promise D, so the time T is left. Each
+//! **The bound.** The network takes two latencies of the target D, so the time T is left. Each
 //! leaf receives the values of the other leaves, L' a second. A message to it can only have values
 //! that clients sent within T, so there is at least one message for each T + 1/L'. A leaf must send
 //! its own values within T after the oldest one, so there is at least one message for each T + n/L.
@@ -32,12 +32,12 @@ pub fn main() -> Result<String, Failure> {
     Ok(format!("{text}plot: {}\n", path.display()))
 }
 
-/// The promises of the first table, with the default rate. Unit: milliseconds.
-const PROMISES: [u64; 12] = [
+/// The latency targets of the first table, with the default rate. Unit: milliseconds.
+const TARGETS: [u64; 12] = [
     250, 300, 350, 400, 500, 600, 800, 1000, 1250, 1500, 2000, 2500,
 ];
 
-/// The rates of the second table, with the default promise. Unit: operations a second.
+/// The rates of the second table, with the default target. Unit: operations a second.
 const RATES: [f64; 7] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0];
 
 /// The minimum number of operations of a run. Half of them are values. At low rates a run takes
@@ -46,7 +46,7 @@ const MIN_OPERATIONS: f64 = 1000.0;
 
 /// One row of a table, and one point of a plot.
 struct Point {
-    /// The promise or the rate.
+    /// The latency target or the rate.
     at: f64,
     /// Messages per operation.
     messages: f64,
@@ -69,7 +69,7 @@ impl Point {
     }
 }
 
-/// Measures all promises and rates. Returns the tables, and the plots as SVG.
+/// Measures all latency targets and rates. Returns the tables, and the plots as SVG.
 ///
 /// # Errors
 ///
@@ -78,18 +78,18 @@ fn measure_all(folder: &Path) -> Result<(String, String), Failure> {
     let head = |name: &str| {
         format!(
             "{name:>11}{:>24}{:>8}{:>9}{:>9}{:>9}{:>10}\n",
-            "messages per operation", "bound", "x bound", "p50", "p95", "maximum"
+            "messages per operation", "bound", "ratio", "p50", "p95", "maximum"
         )
     };
-    let (mut by_promise, mut by_rate) = (Vec::new(), Vec::new());
-    let mut text = head("promise");
-    for within in PROMISES {
+    let (mut by_target, mut by_rate) = (Vec::new(), Vec::new());
+    let mut text = head("target");
+    for within in TARGETS {
         let options = efficient(&format!("--within-ms {within}"));
         let point = measure_point(within as f64, &options, folder)?;
         text += &format!("{within:>8} ms{}", point.row());
-        by_promise.push(point);
+        by_target.push(point);
     }
-    text += &format!("\n{}", head("operations/s"));
+    text += &format!("\n{}", head("ops/s"));
     for rate in RATES {
         let options = Options {
             rate,
@@ -100,12 +100,13 @@ fn measure_all(folder: &Path) -> Result<(String, String), Failure> {
         text += &format!("{rate:>11}{}", point.row());
         by_rate.push(point);
     }
-    text += "bound: the minimum for any protocol in which the leaves send to one hub and keep\n\
-             the promise; acks are not counted\n";
-    Ok((text, draw_plots(&by_promise, &by_rate)))
+    text += "\nbound: the fewest messages with which any single-hub protocol can meet the\n\
+             latency target, not counting acks\n\
+             ratio: messages per operation divided by the bound\n";
+    Ok((text, draw_plots(&by_target, &by_rate)))
 }
 
-/// Runs these options. `at` is the promise or the rate.
+/// Runs these options. `at` is the latency target or the rate.
 fn measure_point(at: f64, options: &Options, folder: &Path) -> Result<Point, Failure> {
     let (messages, [median, p95, max]) = metrics(&measure(options, folder)?);
     Ok(Point {
@@ -245,26 +246,26 @@ impl Panel {
     }
 }
 
-/// Draws both plots: messages per operation by promise, and by rate.
-fn draw_plots(by_promise: &[Point], by_rate: &[Point]) -> String {
+/// Draws both plots: messages per operation by latency target and by rate.
+fn draw_plots(by_target: &[Point], by_rate: &[Point]) -> String {
     let mut svg = String::from(concat!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 940 460\" font-family=\"sans-serif\" font-size=\"12\">\n",
-        "<title>Messages per operation against promise and rate</title>\n",
+        "<title>Messages per operation by latency target and rate</title>\n",
         "<rect width=\"940\" height=\"460\" fill=\"white\"/>\n",
-        "<text x=\"70\" y=\"28\" font-size=\"15\">hubcast, 25 nodes, 100 ms: messages per operation by promise and by rate</text>\n",
+        "<text x=\"70\" y=\"28\" font-size=\"15\">hubcast, 25 nodes, 100 ms latency: messages per operation by latency target and rate</text>\n",
         "<circle cx=\"79\" cy=\"44\" r=\"4\" fill=\"#0b7285\"/><text x=\"92\" y=\"48\">messages per operation</text>\n",
-        "<path d=\"M260 44H278\" stroke=\"#999\" stroke-dasharray=\"5 4\"/><text x=\"284\" y=\"48\">bound for any protocol with one hub</text>\n",
+        "<path d=\"M260 44H278\" stroke=\"#999\" stroke-dasharray=\"5 4\"/><text x=\"284\" y=\"48\">lower bound for any single-hub protocol</text>\n",
     ));
-    let promise = Panel {
+    let target = Panel {
         left: 70.0,
-        name: "promise (ms), at 100 operations a second",
+        name: "latency target (ms), at 100 ops/s",
         range: [225.0, 2800.0],
         marks: &[250.0, 400.0, 600.0, 1000.0, 1500.0, 2500.0],
     };
-    promise.draw(by_promise, &mut svg);
+    target.draw(by_target, &mut svg);
     let rate = Panel {
         left: 520.0,
-        name: "operations a second, at a promise of 400 ms",
+        name: "ops/s, at a latency target of 400 ms",
         range: [0.8, 1250.0],
         marks: &[1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0],
     };

@@ -31,7 +31,7 @@ pub fn main() -> Result<String, Failure> {
 fn measure_all(folder: &Path) -> Result<String, Failure> {
     let mut text = format!(
         "{:>6}{:>6}{:>13}{:>17}{:>17}{:>10}{:>10}\n",
-        "nodes", "hubs", "messages/op", "msgs/s and node", "busiest, msgs/s", "median", "maximum"
+        "nodes", "hubs", "msgs/op", "msgs/s per node", "busiest node", "median", "maximum"
     );
     for nodes in SIZES {
         for hubs in [1, (nodes as f64).sqrt().round() as usize] {
@@ -51,6 +51,10 @@ fn measure_all(folder: &Path) -> Result<String, Failure> {
             );
         }
     }
-    let _ = writeln!(text, "default: one hub up to {} nodes", tree::ONE_HUB_LIMIT);
+    let _ = writeln!(
+        text,
+        "default: one hub for up to {} nodes",
+        tree::ONE_HUB_LIMIT
+    );
     Ok(text)
 }
