@@ -16,7 +16,6 @@ pub mod scale;
 pub mod series;
 pub mod serve;
 pub mod stress;
-mod text;
 pub mod trace;
 
 use std::io::{self, Write};

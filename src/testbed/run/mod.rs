@@ -20,6 +20,7 @@ pub mod options;
 pub mod recording;
 pub mod result;
 pub mod spread;
+pub mod text;
 pub mod trace;
 
 use std::fs;
