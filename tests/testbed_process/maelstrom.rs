@@ -62,7 +62,7 @@ fn a_maelstrom_that_crashes_or_is_missing_is_reported() {
     let command = testbed_with_maelstrom("no-results", "efficient", script);
     let (_, stderr) = run_command(1, command);
     assert!(
-        stderr.contains("left no results (exit status: 255)")
+        stderr.contains("produced no results (exit status: 255)")
             && stderr.contains("No such workload"),
         "{stderr}"
     );
@@ -70,13 +70,50 @@ fn a_maelstrom_that_crashes_or_is_missing_is_reported() {
     command.env("MAELSTROM", "maelstrom/maelstrom");
     let stderr = text(&command.output().unwrap().stderr);
     assert!(
-        stderr.contains("MAELSTROM names maelstrom/maelstrom (taken from /"),
+        stderr.contains("cannot use MAELSTROM=maelstrom/maelstrom ("),
         "{stderr}"
     );
     let mut command = testbed(&empty_folder("no-results"), "efficient --maelstrom");
     command.env("PATH", "/nowhere");
     let (_, stderr) = run_command(1, command);
     assert!(stderr.contains("Maelstrom was not found: unpack"));
+}
+
+#[test]
+fn a_maelstrom_that_rejects_kill_and_pause_is_explained() {
+    let said = r#"Failed to validate "--nemesis partition,kill,pause": Must be one of partition"#;
+    let script = format!("echo '{said}'; exit 254");
+    let command = testbed_with_maelstrom("old-maelstrom", "crash --maelstrom", &script);
+    let (_, stderr) = run_command(1, command);
+    let stderr = stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in ["newer than 0.2.4", "Add --nemesis partition", said] {
+        assert!(stderr.contains(part), "{stderr}");
+    }
+}
+
+#[test]
+fn nodes_beyond_the_number_of_clients_are_initialised_but_get_no_operations() {
+    for workload in ["echo", "broadcast", "g-counter", "kafka", "txn-list-append"] {
+        let args = "--virtual --node-count 3 --concurrency 2 --time-limit 2 --rate 50";
+        run(0, "few-clients", &format!("test -w {workload} {args}"));
+        let file = |name| read(&format!("few-clients/target/runs/test-{workload}/{name}"));
+        assert!(file("messages.jsonl").contains(r#""node_id":"n2""#));
+        let history = file("history.jsonl");
+        let has_client = |name| history.contains(&format!(r#""client":"{name}""#));
+        assert_eq!(["c0", "c1", "c2"].map(has_client), [true, true, false]);
+    }
+}
+
+#[test]
+fn node_names_reach_the_nodes_and_their_logs() {
+    for time in ["--virtual", "--quiet 1"] {
+        let args = format!("test -wbroadcast --nodes a,c,db-1 --time-limit 1 --rate 20 {time}");
+        run(0, "names", &args);
+        let file = |name: &str| read(&format!("names/target/runs/test-broadcast/{name}"));
+        assert!(file("messages.jsonl").contains(r#""node_id":"c","node_ids":["a","c","db-1"]"#));
+        let log = file("node-logs/db-1.log");
+        assert!(log.contains("db-1"), "{log}");
+    }
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Options of Maelstrom that have another form here, or no effect.
 
+use hubcast::workload::Name;
+
 use crate::run::options::Options;
 
 /// Options that may have the value `true` in Maelstrom.
@@ -18,34 +20,26 @@ const WITHOUT_EFFECT: [(&str, bool); 7] = [
 ];
 
 /// Returns the arguments of `test` in the form that the testbed reads. The options without an effect
-/// are left out, and `options` notes their names.
+/// are dropped. `options` records their names, and gets Maelstrom's default workload.
 pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
+    options.workload = Name::LinKv;
     let own = args.iter().take_while(|arg| *arg != "--").count();
     let (own, for_nodes) = args.split_at(own);
     let mut own = own.iter().peekable();
-    let (mut adapted, mut nodes) = (Vec::new(), Vec::new());
+    let mut adapted = Vec::new();
     while let Some(arg) = own.next() {
         let name = arg.split('=').next().unwrap_or_default();
-        let mut value = || match arg.split_once('=') {
-            Some((_, value)) => Some(value.to_owned()),
-            None => own.next().cloned(),
-        };
         if let Some((name, has_value)) = WITHOUT_EFFECT.iter().find(|(known, _)| *known == name) {
             options.without_effect.push(name);
-            if *has_value {
-                value();
+            if *has_value && !arg.contains('=') {
+                own.next();
             }
-        } else if ["-n", "--node"].contains(&name) {
-            nodes.extend(value());
         } else {
             adapted.push(arg.clone());
             if FLAGS.contains(&name) {
                 own.next_if(|value| *value == "true");
             }
         }
-    }
-    if !nodes.is_empty() {
-        adapted.extend(["--nodes".into(), nodes.join(",")]);
     }
     adapted.extend_from_slice(for_nodes);
     adapted
@@ -64,9 +58,31 @@ mod tests {
     }
 
     #[test]
-    fn each_node_may_have_its_own_option() {
-        let options = options("test -w echo -n n3 --node n1 --node=n7");
-        assert_eq!(options.node_ids(), ["n3", "n1", "n7"]);
+    fn the_workload_may_be_attached_or_left_out() {
+        for line in ["test -wecho", "test -w=echo", "test --workload=echo"] {
+            assert_eq!(options(line).workload, Name::Echo, "{line}");
+        }
+        let command = options("test --rate 7").command_line();
+        assert_eq!(command, "./run.sh test -w lin-kv --rate 7 --seed 1");
+    }
+
+    #[test]
+    fn a_long_option_with_one_dash_is_not_read_as_a_short_one() {
+        for name in ["nemesis", "node-count", "workload"] {
+            let error = parse_line(&format!("test --bin x -{name} 3")).expect_err(name);
+            assert!(
+                error.0.ends_with(&format!("did you mean --{name}?")),
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
+    fn numbers_may_be_ratios() {
+        let options = options("test -w echo --availability 99/100 --nemesis-interval 1/2");
+        assert_eq!(options.availability, 0.99);
+        assert_eq!(options.nemesis_interval.as_millis(), 500);
+        assert!(parse_line("test --availability 0/0").is_err());
     }
 
     #[test]

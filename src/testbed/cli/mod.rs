@@ -140,19 +140,8 @@ fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Run(Box::new(options)))
 }
 
-/// Reads `test -w NAME`, and the options of the run.
+/// Reads `test`, which has Maelstrom's options and defaults.
 fn parse_test(args: &[String]) -> Result<Command, UsageError> {
-    let is_workload = |arg: &String| {
-        let name = arg.split('=').next();
-        matches!(name, Some("-w" | "--workload"))
-    };
-    let mut own_args = args.iter().take_while(|arg| *arg != "--");
-    if !own_args.any(is_workload) {
-        return refuse(format!(
-            "test needs -w NAME, one of {}; Maelstrom's default is lin-kv",
-            workload_names()
-        ));
-    }
     let mut defaults = Options::new(Job::Test);
     let args = maelstrom::adapt(args, &mut defaults);
     parse_run(defaults, &args)
@@ -171,7 +160,7 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
         return refuse(options::NOT_IN_MEMORY.into());
     }
     if challenges.maelstrom && challenges.seed != DEFAULT_SEED {
-        return refuse("Maelstrom has no --seed; leave it out".into());
+        return refuse("Maelstrom has no --seed option".into());
     }
     Ok(Command::Challenges(challenges))
 }
@@ -292,16 +281,13 @@ mod tests {
                 "efficient --test-count 0",
                 "--test-count takes a whole number from 1",
             ),
-            (
-                "efficient --stall-ms 25",
-                "a real machine stalls the nodes by itself",
-            ),
+            ("efficient --stall-ms 25", "it needs --virtual"),
             (
                 "efficient --virtual --bin target/release/flood --stall-ms 25",
                 "--stall-ms is for hubcast in memory",
             ),
             ("efficient --stall-every 0", "from 0.001"),
-            ("efficient --maelstrom --latency-dist jvm", "by itself"),
+            ("efficient --maelstrom --latency-dist jvm", "already has"),
             (
                 "partition --nemesis-kind fire",
                 "first-three, hub-unheard, hub-deaf, minority or all, not 'fire'",
@@ -337,20 +323,16 @@ mod tests {
             ("efficient -w sing", "-w takes broadcast, echo"),
             (
                 "efficient --concurrency 2m",
-                "or 1n, 2n and so on for clients of each node, not '2m'",
+                "or a number per node such as 2n, not '2m'",
             ),
             ("efficient --concurrency 0n", "from 1 to 100000"),
             (
                 "workload lin-kv --node-count 3 --concurrency 9",
-                "lin-kv takes 2n clients, 4n and so on, as in Maelstrom, not --concurrency 9",
-            ),
-            (
-                "efficient --concurrency 24",
-                "each of 25 nodes needs a client",
+                "as in Maelstrom, it needs a multiple of 6 (2n, 4n and so on)",
             ),
             (
                 "efficient --availability most",
-                "--availability takes total, or a share from 0 to 1 like 0.9, not 'most'",
+                "--availability takes total or a fraction from 0 to 1, such as 0.9, not 'most'",
             ),
             ("efficient -- --workload echo", "use -w NAME"),
             (
@@ -363,7 +345,7 @@ mod tests {
             ("efficient --what", "unknown option '--what'; see --help"),
             ("efficient --node-cout 5", "did you mean --node-count?"),
             ("efficient -- --witin-ms 5", "did you mean --within-ms?"),
-            ("efficient b", "unexpected argument 'b': an option"),
+            ("efficient b", "unexpected argument 'b': options begin"),
             (
                 "efficient --node-count 5 run.sh",
                 "unexpected argument 'run.sh': did you mean --bin run.sh?",

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::cluster::{self, Cluster, Step};
+use super::cluster::{Cluster, Step};
 use super::{Failure, Host, NodeLog};
 use hubcast::config::Config;
 use hubcast::event::Event;
@@ -21,24 +21,26 @@ use hubcast::event::Event;
 #[derive(Debug)]
 pub struct Simulation {
     pub cluster: Cluster<Infallible>,
+    names: Vec<String>,
     logs: Vec<NodeLog<BufWriter<File>>>,
     /// When the present run began, on the cluster's clock.
     pub began: Duration,
 }
 
 impl Simulation {
-    /// Creates this many nodes with these settings. With a `folder`, their logs are written there.
+    /// Creates nodes with these names and settings. With a `folder`, their logs are written there.
     ///
     /// # Errors
     ///
     /// [`Failure`] if a log cannot be created.
     pub fn new(
-        nodes: usize,
+        names: Vec<String>,
         config: &Config,
         folder: Option<&Path>,
     ) -> Result<Simulation, Failure> {
         let mut simulation = Simulation {
-            cluster: Cluster::new(nodes, config),
+            cluster: Cluster::new(names.len(), config),
+            names,
             logs: Vec::new(),
             began: Duration::ZERO,
         };
@@ -53,8 +55,10 @@ impl Simulation {
     ///
     /// [`Failure`] if a log cannot be created.
     pub fn begin_run(&mut self, folder: Option<&Path>) -> Result<(), Failure> {
-        let nodes = 0..self.cluster.nodes().len();
-        let logs = nodes.filter_map(|node| Some(NodeLog::open(folder?, &cluster::name(node))));
+        let logs = self
+            .names
+            .iter()
+            .filter_map(|name| Some(NodeLog::open(folder?, name)));
         self.logs = logs.collect::<std::io::Result<_>>()?;
         self.began = self.cluster.now() - Instant::ZERO;
         Ok(())

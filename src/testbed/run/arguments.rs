@@ -62,17 +62,15 @@ pub fn parse_with_words<'a>(
             words.push(arg.clone());
             continue;
         }
-        // `--name=value` is the same as `--name value`.
-        let (name, given) = match arg.split_once('=') {
-            Some((name, value)) if name.starts_with("--") => (name, Some(value)),
-            _ => (arg.as_str(), None),
-        };
+        let (name, given) = split_option(help, arg);
         let Some(head) = find_head(help, name) else {
             let options = heads(help).flatten().filter(|word| word.starts_with("--"));
-            return refuse(match find_similar(name, options) {
-                Some(similar) => format!("unknown option '{name}'; did you mean {similar}?"),
-                None => format!("unknown option '{name}'; see --help"),
-            });
+            return refuse(
+                match find_similar(&format!("--{}", name.trim_start_matches('-')), options) {
+                    Some(similar) => format!("unknown option '{name}'; did you mean {similar}?"),
+                    None => format!("unknown option '{name}'; see --help"),
+                },
+            );
         };
         let value = match (given, has_value(&head), rest.split_first()) {
             (Some(value), true, _) => value,
@@ -102,9 +100,29 @@ pub fn parse_with_words<'a>(
     Ok((words, rest))
 }
 
-/// Why a command line has a blank word, for the end of a sentence.
-pub const LAST_CHARACTER: &str =
-    ": if a backslash continues the line, nothing may follow it, not even a space";
+/// Splits an argument into an option's name and its attached value: `--rate=5`, `-wecho` or
+/// `-w=echo`. A long option that lacks a dash, such as `-nemesis`, stays whole, so that it is
+/// reported as a typo instead of being read as `-n emesis`.
+fn split_option<'a>(help: &str, arg: &'a str) -> (&'a str, Option<&'a str>) {
+    let (name, value) = match arg.split_once('=') {
+        Some((name, value)) => (name, Some(value)),
+        None => (arg, None),
+    };
+    let takes_value = |short| find_head(help, short).is_some_and(|head| has_value(&head));
+    match arg.split_at_checked(2) {
+        Some((short, attached))
+            if name != short
+                && takes_value(short)
+                && find_head(help, &format!("-{name}")).is_none() =>
+        {
+            (short, Some(attached))
+        }
+        _ => (name, value),
+    }
+}
+
+/// The likely cause of a blank argument, to append to a sentence.
+pub const LAST_CHARACTER: &str = ": check for a space after the backslash that continues the line";
 
 /// The error for a word that belongs to no option.
 pub fn unexpected_word(help: &str, word: &str) -> UsageError {
@@ -113,7 +131,7 @@ pub fn unexpected_word(help: &str, word: &str) -> UsageError {
         true => format!("unexpected argument '{word}': did you mean --bin {word}?"),
         false if word.trim().is_empty() => format!("unexpected argument '{word}'{LAST_CHARACTER}"),
         false => format!(
-            "unexpected argument '{word}': an option begins with --, and takes one value at most; \
+            "unexpected argument '{word}': options begin with -- and take at most one value; \
              see --help"
         ),
     })
@@ -147,7 +165,7 @@ impl<'a> Given<'a> {
     pub fn text(self) -> Result<&'a str, UsageError> {
         match self.value {
             "" => Err(UsageError(format!(
-                "{} needs a value, not an empty one: is a variable not set?",
+                "{} needs a value, not an empty one: is a variable unset?",
                 self.name
             ))),
             value => Ok(value),
@@ -159,9 +177,13 @@ impl<'a> Given<'a> {
         parse_integer(self.name, self.value, min, max)
     }
 
-    /// A number within these limits.
+    /// A number within these limits. As in Maelstrom, it may be a ratio such as `99/100`.
     pub fn number(self, min: f64, max: f64) -> Result<f64, UsageError> {
-        match self.value.parse() {
+        let (top, bottom) = self.value.split_once('/').unwrap_or((self.value, "1"));
+        match top
+            .parse()
+            .and_then(|top: f64| Ok(top / bottom.parse::<f64>()?))
+        {
             Ok(number) if (min..=max).contains(&number) => Ok(number),
             _ => Err(UsageError(format!(
                 "{} takes a number from {min} to {max}, not '{}'",

@@ -58,7 +58,12 @@ pub fn program_name() -> String {
 
 /// Whether the user called `hubcast`, or a link to it with the name of Maelstrom's program.
 pub fn is_hubcast() -> bool {
-    matches!(program_name().as_str(), "hubcast" | "maelstrom")
+    program_name() == "hubcast" || is_maelstrom()
+}
+
+/// Whether the user called a link named `maelstrom`, as scripts written for Maelstrom do.
+pub fn is_maelstrom() -> bool {
+    program_name() == "maelstrom"
 }
 
 /// Returns `text` with the program name that the user typed. An installed `hubcast` has no folder

@@ -56,7 +56,7 @@ const LOOKALIKES: [Lookalike; 36] = [
     lookalike('\u{200f}', "a right-to-left mark", ""),
     lookalike('\u{2060}', "a word joiner", ""),
     lookalike('\u{feff}', "a byte-order mark", ""),
-    lookalike('\r', "the line end of Windows", ""),
+    lookalike('\r', "a Windows line ending", ""),
 ];
 
 fn find(text: &str) -> Option<&'static Lookalike> {
@@ -78,8 +78,8 @@ pub fn explain(text: &str) -> String {
     };
     let code = u32::from(*found);
     match *plain {
-        "" => format!("; it has an invisible character, {name} (U+{code:04X})"),
-        " " => format!("; it has {name} (U+{code:04X}), which separates no words"),
+        "" => format!("; it contains an invisible character, {name} (U+{code:04X})"),
+        " " => format!("; it contains {name} (U+{code:04X}), which the shell does not split on"),
         plain => format!("; {found} is {name} (U+{code:04X}), not {plain}"),
     }
 }
@@ -104,7 +104,7 @@ pub fn describe_words(help: &str, words: &[String]) -> String {
         None => String::new(),
     };
     let words = quoted.join(" ").replace('\r', "\\r");
-    format!("the node gets: {words}{reason}\n")
+    format!("arguments passed to the node: {words}{reason}\n")
 }
 
 /// Returns the arguments with the names of all options in plain characters, and a line about those
@@ -145,7 +145,7 @@ pub fn with_plain_names(help: &str, args: &[String]) -> (Vec<String>, String) {
     let (typed, read) = (typed.join(" "), read.join(" "));
     let change = match typed.is_empty() {
         true => typed,
-        false => format!("read {typed} as {read}{}", explain(&typed)),
+        false => format!("interpreting {typed} as {read}{}", explain(&typed)),
     };
     (names, change)
 }
@@ -257,7 +257,7 @@ mod tests {
             ("not '‘2n’'", "; ‘ is a curly quote (U+2018), not '"),
             (
                 "not '5\u{a0}x'",
-                "a non-breaking space (U+00A0), which separates no words",
+                "a non-breaking space (U+00A0), which the shell does not split on",
             ),
             (
                 "not '5\u{200b}'",
@@ -270,7 +270,7 @@ mod tests {
         let words = ["x", "–-nemesis", "partition"].map(String::from);
         assert_eq!(
             describe_words(HELP, &words),
-            "the node gets: x '–-nemesis' partition, as in Maelstrom. This is not the option \
+            "arguments passed to the node: x '–-nemesis' partition, as in Maelstrom. This is not the option \
              --nemesis; – is an en dash (U+2013), not -\n"
         );
     }

@@ -125,7 +125,7 @@ pub fn run_virtual(
         return run(options, &mut nodes, recording, show_progress);
     }
     let mut nodes = Simulation::new(
-        options.nodes,
+        options.node_ids(),
         &options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?,
         folder,
     )?;

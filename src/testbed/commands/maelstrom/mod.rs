@@ -20,7 +20,12 @@ const VARIABLE: &str = "MAELSTROM";
 
 /// The error if there is no Maelstrom, with the way to install it.
 pub const HOW_TO_GET: &str = "Maelstrom was not found: unpack maelstrom.tar.bz2 from \
-github.com/jepsen-io/maelstrom/releases (it needs a Java runtime) and set MAELSTROM=/path/to/maelstrom/maelstrom";
+github.com/jepsen-io/maelstrom/releases (it needs Java) and set MAELSTROM=/path/to/maelstrom/maelstrom";
+
+/// The error if Maelstrom rejects the `kill` or `pause` nemesis.
+const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partitions. `crash` and \
+--nemesis kill or pause need a version newer than 0.2.4, such as a build of its main branch. Add \
+--nemesis partition, or run on the built-in testbed: drop --maelstrom and unset MAELSTROM";
 
 /// The options as arguments of Maelstrom.
 ///
@@ -38,9 +43,7 @@ pub fn arguments(options: &Options, program: &Path) -> Result<Vec<String>, Failu
         (options.nemesis_kind.is_some(), "--nemesis-kind"),
     ] {
         if given {
-            return Err(Failure::new(format!(
-                "Maelstrom has no {name}; leave it out"
-            )));
+            return Err(Failure::new(format!("Maelstrom has no {name} option")));
         }
     }
     let mut args: Vec<String> = ["test", "-w", options.workload.name(), "--bin"]
@@ -48,7 +51,10 @@ pub fn arguments(options: &Options, program: &Path) -> Result<Vec<String>, Failu
         .into();
     args.push(program.display().to_string());
     let mut option = |name: &str, value: String| args.extend([name.to_owned(), value]);
-    option("--node-count", options.nodes.to_string());
+    match &options.names {
+        Some(names) => option("--nodes", names.join(",")),
+        None => option("--node-count", options.nodes.to_string()),
+    }
     option(
         "--time-limit",
         options.time_limit.as_secs_f64().ceil().to_string(),
@@ -133,18 +139,25 @@ pub fn run(options: &Options, program: &Path, folder: &Path) -> Result<RunResult
             ))
         })?;
     let failure = |what: &str| describe_crash(what, status, &output);
-    let edn =
-        fs::read_to_string(latest.join("results.edn")).map_err(|_| failure("left no results"))?;
-    results::read_results(options, &edn).ok_or_else(|| failure("left results that cannot be read"))
+    let edn = fs::read_to_string(latest.join("results.edn"))
+        .map_err(|_| failure("produced no results"))?;
+    results::read_results(options, &edn).ok_or_else(|| failure("produced unreadable results"))
 }
 
 /// The failure if Maelstrom has left no usable results, with the last lines of its output.
 fn describe_crash(what: &str, status: ExitStatus, output: &Path) -> Failure {
     let text = fs::read_to_string(output).unwrap_or_default();
+    // Maelstrom lists the nemeses that it knows when it rejects one.
+    if let Some(line) = text
+        .lines()
+        .find(|line| line.ends_with("Must be one of partition"))
+    {
+        return Failure::new(format!("{NEMESIS_REJECTED}\nMaelstrom said: {line}"));
+    }
     let lines: Vec<&str> = text.lines().collect();
     let last = &lines[lines.len().saturating_sub(10)..];
     Failure::new(format!(
-        "Maelstrom {what} ({status}); its last lines:\n{}",
+        "Maelstrom {what} ({status}); its output ended with:\n{}",
         last.join("\n")
     ))
 }
@@ -191,7 +204,10 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
         }
         // Maelstrom runs in a folder of its own, so the path must not be relative.
         return fs::canonicalize(&path).map_err(|error| {
-            Failure::new(format!("MAELSTROM names {}: {error}", describe_path(&path)))
+            Failure::new(format!(
+                "cannot use MAELSTROM={}: {error}",
+                describe_path(&path)
+            ))
         });
     }
     let mut programs = programs_on_path(Path::new("maelstrom")).into_iter();
@@ -240,6 +256,9 @@ mod tests {
             ),
             "{args}"
         );
+        options.names = Some(vec!["a".into(), "b".into()]);
+        let args = arguments(&options, Path::new("x")).expect("all known");
+        assert!(args.join(" ").contains("--bin x --nodes a,b --time-limit"));
         options.network.loss = 0.1;
         assert!(
             arguments(&options, Path::new("x")).is_err(),

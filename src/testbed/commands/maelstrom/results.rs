@@ -71,7 +71,7 @@ fn problems(results: Map<'_>) -> Vec<String> {
             (!is_empty).then(|| format!("{} {value}", name.trim_start_matches(':')))
         });
         let reasons: Vec<String> = reasons.collect();
-        problems.push(format!("the workload is not valid: {}", reasons.join(", ")));
+        problems.push(format!("the workload check failed: {}", reasons.join(", ")));
     }
     let kinds = results
         .wrong_part(":stats")
@@ -80,13 +80,13 @@ fn problems(results: Map<'_>) -> Vec<String> {
         let kind = kinds.and_then(|kinds| kinds.wrong_part(name));
         if let Some(count) = kind.and_then(|kind| kind.word(":count")) {
             let name = name.trim_start_matches(':');
-            problems.push(format!("no {name} succeeded, of {count}"));
+            problems.push(format!("none of the {count} {name} operations succeeded"));
         }
     }
     let availability = results.wrong_part(":availability");
     if let Some(share) = availability.and_then(|part| part.word(":ok-fraction")) {
         problems.push(format!(
-            "only a share of {share} of the operations succeeded"
+            "availability is too low: the fraction of successful operations is {share}"
         ));
     }
     problems
@@ -271,6 +271,6 @@ mod tests {
         let results = RESULTS.replace(":lost ()", ":lost (17 40)");
         let results = results.replace(":workload {", ":workload {:valid? false, ");
         let result = read_results(&options, &results).expect("results");
-        assert_eq!(result.problems, ["the workload is not valid: lost (17 40)"]);
+        assert_eq!(result.problems, ["the workload check failed: lost (17 40)"]);
     }
 }

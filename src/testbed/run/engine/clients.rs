@@ -32,6 +32,9 @@ pub enum Request {
 
 /// A client. It sends one request after the other, always to the same node: client `c` to node `c`
 /// modulo the number of nodes.
+///
+/// Every node has at least one, to send it `init` and `topology`. Only the first `--concurrency`
+/// clients run operations.
 #[derive(Debug, Default)]
 pub struct Client {
     /// The `msg_id` of the last request.
@@ -107,7 +110,7 @@ impl Engine<'_> {
         let crashes = self.load.crashes()?;
         let now = self.host.now();
         self.next_crash.filter(|next| *next <= now)?;
-        let mean = crashes.interval / self.clients.len() as u32;
+        let mean = crashes.interval / self.options.clients() as u32;
         let pause = mean.mul_f64(2.0 * self.client_rng.fraction());
         self.next_crash = Some(now + pause);
         Some(crashes.kind)
@@ -148,7 +151,8 @@ impl Engine<'_> {
         if !self.is_operation_due {
             return Ok(());
         }
-        if self.clients.iter().all(|client| client.waiting.is_some()) {
+        let workers = &self.clients[..self.options.clients()];
+        if workers.iter().all(|client| client.waiting.is_some()) {
             return Ok(());
         }
         self.is_operation_due = false;

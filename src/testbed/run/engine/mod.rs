@@ -200,7 +200,9 @@ impl<'a> Engine<'a> {
             recovering: None,
             spread: None,
             mark_count: 0,
-            clients: (0..options.clients()).map(|_| Client::default()).collect(),
+            clients: (0..options.clients().max(options.nodes))
+                .map(|_| Client::default())
+                .collect(),
             client_rng: Rng::new(options.seed, "clients"),
             turn: 0,
             next_crash: None,

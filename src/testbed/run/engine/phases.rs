@@ -108,7 +108,7 @@ impl Engine<'_> {
         (self.phase, self.final_start) = (Phase::Final, now);
         self.observer.stop();
         if self.has_final_phase() {
-            for client in 0..self.clients.len() {
+            for client in 0..self.options.clients() {
                 self.begin_final_request(client)?;
             }
         }

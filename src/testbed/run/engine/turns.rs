@@ -11,7 +11,7 @@ use crate::run::options::Job;
 impl Engine<'_> {
     /// Chooses the client that begins the next operation. At least one client must be free.
     pub(super) fn choose_client(&mut self) -> usize {
-        let clients = 0..self.clients.len();
+        let clients = 0..self.options.clients();
         let is_free = |client: &usize| self.clients[*client].waiting.is_none();
         let free: Vec<usize> = clients.clone().filter(is_free).collect();
         if self.options.job != Job::Test {
@@ -34,6 +34,6 @@ impl Engine<'_> {
 
     /// The next client is up, or the nemesis behind the last one.
     pub(super) fn end_turn(&mut self) {
-        self.turn = (self.turn + 1) % (self.clients.len() + 1);
+        self.turn = (self.turn + 1) % (self.options.clients() + 1);
     }
 }

@@ -2,6 +2,7 @@
 
 use hubcast::config::UsageError;
 
+use super::nodes::NodeOptions;
 use super::{Concurrency, HELP, Options, WORKLOAD, node_config};
 use crate::nodes::lesson;
 use crate::run::arguments;
@@ -12,9 +13,9 @@ use crate::world::network::Distribution;
 const MAX_PROCESSES: usize = 500;
 
 /// The error if `--virtual` is combined with another program or with `--maelstrom`.
-pub const NOT_IN_MEMORY: &str = "--virtual runs hubcast in memory, on a virtual clock; leave --virtual out to test \
-     the program of --bin, or to use --maelstrom. (Only flood and star run in memory, too: broadcast \
-     with --bin target/release/flood or target/release/star)";
+pub const NOT_IN_MEMORY: &str = "--virtual runs hubcast in memory, so it cannot be combined with --bin or \
+     --maelstrom. (The exception is broadcast with --bin target/release/flood or \
+     target/release/star.)";
 
 impl Options {
     /// Returns these options, changed by the arguments.
@@ -24,7 +25,10 @@ impl Options {
     /// [`UsageError`] for an unknown option, a missing or bad value, and options that contradict
     /// each other.
     pub fn with(mut self, args: &[String]) -> Result<Options, UsageError> {
-        let (words, behind) = arguments::parse_with_words(HELP, args, |given| self.set(given))?;
+        let mut nodes = NodeOptions::default();
+        let (words, behind) =
+            arguments::parse_with_words(HELP, args, |given| self.set(given, &mut nodes))?;
+        nodes.apply(&mut self)?;
         if self.bin.is_none()
             && let Some(word) = words.first()
         {
@@ -61,26 +65,23 @@ impl Options {
             return refuse(NOT_IN_MEMORY);
         }
         if !self.stall.is_zero() && (!self.virtual_time || self.bin.is_some()) {
-            return refuse(
-                "--stall-ms is for hubcast in memory, with --virtual: a real machine stalls the \
-                 nodes by itself",
-            );
+            return refuse("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");
         }
         if self.maelstrom && self.network.latency_dist == Distribution::Jvm {
             return refuse(
-                "--latency-dist jvm imitates delays that the real Maelstrom has by itself: use \
+                "--latency-dist jvm simulates delays that the real Maelstrom already has; use \
                  constant",
             );
         }
         if self.log_stderr && self.virtual_time {
             return refuse(
-                "nodes in memory have no stderr: leave --log-stderr or --virtual out; their logs \
-                 are in the run's node-logs/",
+                "nodes in memory have no stderr: drop --log-stderr or --virtual, or read the \
+                 run's node-logs/",
             );
         }
         if !self.virtual_time && self.nodes > MAX_PROCESSES {
             return refuse(format!(
-                "more than {MAX_PROCESSES} nodes run only with --virtual"
+                "a run with more than {MAX_PROCESSES} nodes needs --virtual"
             ));
         }
         Ok(())
@@ -90,8 +91,8 @@ impl Options {
     fn check_faults(&self) -> Result<(), UsageError> {
         if self.volatile && !self.may_kill_nodes() {
             return refuse(
-                "--volatile is for crash and other runs that kill nodes: in all other runs, nodes \
-                 keep no journals anyway",
+                "--volatile is for crash and --nemesis kill; in other runs, nodes keep no \
+                 journals anyway",
             );
         }
         let Some(kind) = self.nemesis_kind else {
@@ -118,16 +119,11 @@ impl Options {
             && !self.clients().is_multiple_of(clients * self.nodes)
         {
             return refuse(format!(
-                "{} takes {clients}n clients, {}n and so on, as in Maelstrom, not --concurrency \
-                 {concurrency}: {reason}",
+                "--concurrency {concurrency} does not work with {}: {reason}, so, as in \
+                 Maelstrom, it needs a multiple of {} ({clients}n, {}n and so on)",
                 self.workload.name(),
+                clients * self.nodes,
                 2 * clients
-            ));
-        }
-        if self.clients() < self.nodes {
-            return refuse(format!(
-                "--concurrency {concurrency} is too low: each of {} nodes needs a client",
-                self.nodes
             ));
         }
         Ok(())
@@ -140,7 +136,7 @@ impl Options {
         }
         if self.node_args.iter().any(|arg| arg == WORKLOAD) {
             return refuse(format!(
-                "the testbed passes {WORKLOAD} to the nodes: use -w NAME before --"
+                "{WORKLOAD} cannot follow --, because the testbed sets it; use -w NAME before --"
             ));
         }
         node_config(&self.program_args()).map(|_| ())

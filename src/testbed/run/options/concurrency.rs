@@ -24,8 +24,8 @@ impl Concurrency {
         match config::parse_integer("--concurrency", number, 1, MAX_CLIENTS) {
             Ok(number) => Ok(concurrency(number as usize)),
             Err(_) => Err(UsageError(format!(
-                "--concurrency takes a number of clients from 1 to {MAX_CLIENTS}, or 1n, 2n and so \
-                 on for clients of each node, not '{text}'"
+                "--concurrency takes a number of clients from 1 to {MAX_CLIENTS}, or a number \
+                 per node such as 2n, not '{text}'"
             ))),
         }
     }

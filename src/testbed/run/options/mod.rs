@@ -4,6 +4,7 @@ mod checks;
 mod concurrency;
 mod limits;
 mod names;
+mod nodes;
 mod set;
 #[cfg(test)]
 mod tests;
@@ -342,7 +343,7 @@ pub fn node_config(args: &[String]) -> Result<Config, UsageError> {
     match config::parse_args(args) {
         Ok(config::Command::Run(config)) => Ok(config),
         Ok(_) => Err(UsageError(
-            "only settings of the nodes may follow --; for help call ./run.sh --help".into(),
+            "only node options may follow --; see ./run.sh --help".into(),
         )),
         Err(UsageError(text)) => Err(UsageError(format!("node option: {text}"))),
     }

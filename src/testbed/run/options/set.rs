@@ -1,15 +1,14 @@
 //! The effect of each command-line option of a run. The help text ([`HELP`](super::HELP)) explains
 //! them.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
+use super::nodes::NodeOptions;
 use super::{Concurrency, Job, Options};
-use crate::nodes::cluster;
 use crate::run::arguments::Given;
 use crate::run::caller;
 use crate::workloads;
@@ -18,23 +17,19 @@ use crate::world::nemesis::Tool;
 use crate::world::network::Distribution;
 use crate::world::topology::Topology;
 
-/// The maximum number of nodes in memory. The network keeps a byte for each pair of nodes.
-const MAX_NODES: u64 = 10_000;
-
 impl Options {
-    /// Sets one option.
-    pub(super) fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+    /// Sets one option. Those that name nodes are collected in `nodes`.
+    pub(super) fn set(
+        &mut self,
+        given: Given<'_>,
+        nodes: &mut NodeOptions,
+    ) -> Result<(), UsageError> {
         match given.name {
             "-w" => self.workload = given.one_of(Name::ALL)?,
-            "--node-count" => {
-                self.nodes = given.whole(1, MAX_NODES)? as usize;
-                self.names = None;
-            }
-            "--nodes" => {
-                let names = parse_node_names(given.value)?;
-                self.nodes = names.len();
-                self.names = Some(names);
-            }
+            "--node-count" => nodes.set_count(given)?,
+            "--nodes" => nodes.set_list(given)?,
+            "--nodes-file" => nodes.read_file(given)?,
+            "-n" => nodes.add_single(given)?,
             "--time-limit" => self.time_limit = given.seconds(1.0)?,
             "--test-count" => self.test_count = given.whole(1, u32::MAX as u64)?,
             "--rate" => self.rate = given.number(0.0, 100_000.0)?,
@@ -69,7 +64,7 @@ impl Options {
             "--availability" => {
                 self.availability = given.number(0.0, 1.0).map_err(|_| {
                     UsageError(format!(
-                        "--availability takes total, or a share from 0 to 1 like 0.9, not '{}'",
+                        "--availability takes total or a fraction from 0 to 1, such as 0.9, not '{}'",
                         given.value
                     ))
                 })?;
@@ -98,20 +93,6 @@ impl Options {
         }
         Ok(())
     }
-}
-
-/// Reads node names with commas between them. Each is `n` and a number.
-fn parse_node_names(text: &str) -> Result<Vec<String>, UsageError> {
-    let names: Vec<String> = text.split(',').map(|name| name.trim().into()).collect();
-    let is_node = |name: &String| cluster::index(name).is_some();
-    let different: BTreeSet<&String> = names.iter().collect();
-    if names.iter().all(is_node) && different.len() == names.len() {
-        return Ok(names);
-    }
-    Err(UsageError(format!(
-        "--nodes takes different names with commas, each n and a number, not '{}'",
-        names.join(",")
-    )))
 }
 
 /// The kinds of faults of all tools, without duplicates.

@@ -78,6 +78,7 @@ pub fn write(result: &RunResult, folder: &Path) -> io::Result<()> {
 pub fn write_failure(options: &Options, failure: &str, folder: &Path) -> io::Result<()> {
     let mut counts = empty_counts(options);
     counts.problems.add(failure.to_owned());
+    let nodes = options.node_ids();
     // The counts of the run are lost, so the recording is counted.
     let recording = BufReader::new(File::open(folder.join("messages.jsonl"))?);
     for line in recording.split(b'\n') {
@@ -88,7 +89,7 @@ pub fn write_failure(options: &Options, failure: &str, folder: &Path) -> io::Res
         };
         let is_client = |end| {
             let name = message.get(end).and_then(Json::as_str);
-            name.is_some_and(|name| name.starts_with('c'))
+            name.is_some_and(|name| name.starts_with('c') && !nodes.iter().any(|node| node == name))
         };
         let kind = message.get("body").and_then(|body| body.get("type"));
         let kind = kind.and_then(Json::as_str).unwrap_or_default();

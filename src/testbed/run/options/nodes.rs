@@ -1,0 +1,241 @@
+//! The options that name the nodes, combined as Maelstrom combines them.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use hubcast::config::UsageError;
+use hubcast::message::clip;
+
+use super::Options;
+use crate::nodes::{cluster, describe_path};
+use crate::run::arguments::Given;
+use crate::run::{caller, text};
+use crate::world::services;
+
+/// The maximum number of simulated nodes. The network keeps a byte for each pair of nodes.
+const MAX_NODES: usize = 10_000;
+
+/// The maximum length of a name, in bytes. Logs and journals are files named after their node.
+const MAX_NAME_LENGTH: usize = 200;
+
+/// The maximum size of a `--nodes-file`, in bytes.
+const MAX_FILE_SIZE: usize = 4 << 20;
+
+/// The node options on one command line. Their order does not matter.
+#[derive(Debug, Default)]
+pub struct NodeOptions {
+    /// `--nodes-file`
+    file: Vec<String>,
+    /// `--node-count`, which overrides `list`.
+    count: Option<usize>,
+    /// `--nodes`
+    list: Vec<String>,
+    /// Each `--node`.
+    singles: Vec<String>,
+}
+
+impl NodeOptions {
+    /// Reads `--node-count`.
+    pub fn set_count(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+        self.count = Some(given.whole(1, MAX_NODES as u64)? as usize);
+        Ok(())
+    }
+
+    /// Reads `--nodes`.
+    pub fn set_list(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+        let list = given.text()?;
+        if let Ok(count) = list.trim().parse::<u64>() {
+            return Err(UsageError(format!(
+                "--nodes takes comma-separated names; did you mean --node-count {count}?"
+            )));
+        }
+        self.list = parse_names("--nodes", list.split(','))?;
+        Ok(())
+    }
+
+    /// Reads one `--node`.
+    pub fn add_single(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+        self.singles.extend(parse_names("--node", [given.text()?])?);
+        Ok(())
+    }
+
+    /// Reads `--nodes-file`: one name per line. Blank lines and `#` comments are skipped.
+    pub fn read_file(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+        let path = caller::find_path(Path::new(given.text()?));
+        let source = format!("--nodes-file {}", describe_path(&path));
+        let text = read_text(&path).map_err(|why| UsageError(format!("{source}: {why}")))?;
+        let lines = text.lines().filter(|line| !line.trim().starts_with('#'));
+        self.file = parse_names(&source, lines)?;
+        Ok(())
+    }
+
+    /// Sets the nodes of a run: those of `--nodes-file`, then those of `--node-count` or else
+    /// `--nodes`, then each `--node`. Without any of these options the run keeps its default.
+    pub fn apply(self, options: &mut Options) -> Result<(), UsageError> {
+        let list = match self.count {
+            Some(count) if self.file.is_empty() && self.singles.is_empty() => {
+                (options.nodes, options.names) = (count, None);
+                return Ok(());
+            }
+            Some(count) => (0..count).map(cluster::name).collect(),
+            None => self.list,
+        };
+        let has_several_sources = [&self.file, &list, &self.singles]
+            .iter()
+            .filter(|names| !names.is_empty())
+            .count()
+            > 1;
+        let names = [self.file, list, self.singles].concat();
+        if names.len() > MAX_NODES {
+            return Err(UsageError(format!(
+                "{} nodes are too many; the limit is {MAX_NODES}",
+                names.len()
+            )));
+        }
+        let mut seen = BTreeSet::new();
+        if let Some(name) = names.iter().find(|name| !seen.insert(*name)) {
+            let hint = if has_several_sources {
+                "; as in Maelstrom, --nodes-file and --node add to --nodes or --node-count"
+            } else {
+                ""
+            };
+            return Err(UsageError(format!("two nodes are named '{name}'{hint}")));
+        }
+        if !names.is_empty() {
+            (options.nodes, options.names) = (names.len(), Some(names));
+        }
+        Ok(())
+    }
+}
+
+fn read_text(path: &Path) -> Result<String, String> {
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(MAX_FILE_SIZE as u64 + 1).read_to_end(&mut bytes))
+        .map_err(|error| error.to_string())?;
+    if bytes.len() > MAX_FILE_SIZE {
+        return Err(format!("it is larger than {} MiB", MAX_FILE_SIZE >> 20));
+    }
+    text::decode(&bytes)
+}
+
+/// Trims and checks names, skipping blank ones. Errors begin with `source`.
+fn parse_names<'a>(
+    source: &str,
+    names: impl IntoIterator<Item = &'a str>,
+) -> Result<Vec<String>, UsageError> {
+    let names: Vec<String> = names
+        .into_iter()
+        .map(str::trim)
+        .filter(|name| !name.is_empty())
+        .map(String::from)
+        .collect();
+    if names.is_empty() {
+        return Err(UsageError(format!("{source} names no nodes")));
+    }
+    for name in &names {
+        if let Some(why) = find_flaw(name) {
+            let name = clip(name);
+            return Err(UsageError(format!(
+                "{source}: {name:?} cannot be a node name: {why}"
+            )));
+        }
+    }
+    Ok(names)
+}
+
+/// Why a node cannot have this name, if it cannot.
+fn find_flaw(name: &str) -> Option<String> {
+    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
+    Some(if name.strip_prefix('c').is_some_and(is_number) {
+        "c0, c1 and so on are the clients".into()
+    } else if services::NAMES.contains(&name) {
+        "a service has that name".into()
+    } else if name.contains(',') {
+        "it contains a comma, which separates names only in --nodes".into()
+    } else if name.contains(|c: char| c == '/' || c.is_control()) {
+        "it names a log file, so it cannot contain / or control characters".into()
+    } else if name.len() > MAX_NAME_LENGTH {
+        format!("it is longer than {MAX_NAME_LENGTH} bytes")
+    } else {
+        return None;
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::options::Job;
+    use crate::run::recording::in_scratch_folder;
+
+    /// The node names that this command line gives, or its error.
+    fn names(line: &str) -> Result<String, String> {
+        let args: Vec<String> = line.split(' ').map(String::from).collect();
+        let options = Options::new(Job::Test)
+            .with(&args)
+            .map_err(|error| error.0)?;
+        assert_eq!(options.nodes, options.node_ids().len());
+        Ok(options.node_ids().join(" "))
+    }
+
+    #[test]
+    fn node_options_combine_as_in_maelstrom_in_any_order() {
+        for (line, expected) in [
+            ("--rate 1", "n1 n2 n3 n4 n5"),
+            ("--nodes a,b,c", "a b c"),
+            ("--nodes 1,2,", "1 2"),
+            ("--node-count 2 --nodes a,b,c", "n0 n1"),
+            ("--nodes a,b,c --node-count 2", "n0 n1"),
+            ("-n n3 --node n1 --node=n7 -nx", "n3 n1 n7 x"),
+            ("-n z --nodes a,b", "a b z"),
+            ("-n z --node-count 2", "n0 n1 z"),
+        ] {
+            assert_eq!(names(line).as_deref(), Ok(expected), "{line}");
+        }
+    }
+
+    #[test]
+    fn unusable_names_are_rejected_with_the_reason() {
+        for (line, part) in [
+            ("--nodes 5", "did you mean --node-count 5?"),
+            ("--nodes ,", "--nodes names no nodes"),
+            ("--nodes a,b,a", "two nodes are named 'a'"),
+            ("--node-count 2 -n n1", "add to --nodes or --node-count"),
+            ("--nodes a,c1", "are the clients"),
+            ("-n lin-kv", "a service has that name"),
+            ("-n a,b", "contains a comma"),
+            ("--nodes ../a", "cannot contain /"),
+            (&format!("-n {}", "x".repeat(201)), "longer than 200 bytes"),
+            ("-n", "-n needs a value"),
+            ("--nodes-file /no/such", "--nodes-file /no/such: No such"),
+        ] {
+            let error = names(line).expect_err(line);
+            assert!(error.contains(part), "{line}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_nodes_file_is_read_however_an_editor_saved_it() {
+        in_scratch_folder(|folder| {
+            std::fs::create_dir_all(folder).expect("a folder");
+            let path = folder.join("nodes");
+            let read = |bytes: &[u8]| {
+                std::fs::write(&path, bytes).expect("a file");
+                names(&format!("--nodes z --nodes-file {}", path.display()))
+            };
+            for bytes in [
+                &b"a\nb"[..],
+                b"\xef\xbb\xbfa\r\nb\r\n\r\n",
+                b"# the cluster\n\n  a \t\n\nb\n",
+                b"\xff\xfea\0\r\0\n\0b\0",
+            ] {
+                assert_eq!(read(bytes).as_deref(), Ok("a b z"), "{bytes:?}");
+            }
+            assert!(read(b"\n").expect_err("empty").ends_with("names no nodes"));
+            let error = read(&vec![b'\n'; MAX_FILE_SIZE + 1]).expect_err("too large");
+            assert!(error.ends_with("larger than 4 MiB"), "{error}");
+        });
+    }
+}
