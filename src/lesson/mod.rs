@@ -35,6 +35,11 @@ pages! {
     "12-break-it-yourself.md" => break_it_yourself
     "timetable.md" => the_timetable
     "../docs/README.md" => reference
+    "../docs/installing.md" => installing
+    "../docs/testing.md" => testing_your_node
+    "../docs/stories.md" => stories
+    "../docs/contributing.md" => contributing
+    "../docs/license.md" => license
     "../docs/protocol.md" => protocol
     "../docs/workloads.md" => workloads
     "../docs/options.md" => options
