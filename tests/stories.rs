@@ -102,7 +102,7 @@ fn each_transcript_equals_its_file_and_fits_100_columns() {
 #[test]
 fn each_picture_equals_its_file_and_is_readable_in_a_readme() {
     let pictures = find_files("svg");
-    assert!(!pictures.is_empty(), "the README shows one");
+    assert!(!pictures.is_empty(), "the protocol page shows one");
     for path in pictures {
         let story = path.with_extension("story");
         let (_, folder) = trace_in_folder(&[&story]);

@@ -10,7 +10,7 @@
 //!   lists the marks. The text may leave lines of an output out. Times may differ, and nothing else.
 //! - **Reference pages and the README.** A code block `sh` has commands. The block `text` after it has
 //!   lines of what the last one prints, in the same order. That is possible because virtual time makes
-//!   each run the same. In the README one block has both, and each command follows a `$`.
+//!   each run the same.
 //! - **Figures** in a sentence of these pages have a mark, too. `1.65<!--out-->` means that a command
 //!   of this page prints the figure. `56<!--= 2*40 - {24} -->` means that the figure is the result of
 //!   this formula. Numbers in braces must be printed.

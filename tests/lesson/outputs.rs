@@ -42,38 +42,16 @@ pub fn is_reproducible(command: &str) -> bool {
     command.starts_with("./run.sh") && is_reproducible
 }
 
-/// Finds the examples of a page. In the README only commands after a `$` have an output, and the
-/// others are no examples.
-pub fn find_examples(text: &str) -> Vec<Example> {
-    let blocks = code_blocks(text);
-    match text.contains("\n$ ") {
-        true => blocks.iter().flat_map(examples_with_prompts).collect(),
-        false => examples_without_prompts(&blocks),
-    }
-}
-
 /// Returns the lines of a block that are not empty, each with its index in the page.
 fn numbered_lines<'a>(block: &CodeBlock<'a>) -> impl Iterator<Item = (usize, &'a str)> {
     let lines = (block.start..).zip(block.lines.clone());
     lines.filter(|(_, line)| !line.trim().is_empty())
 }
 
-/// Finds the examples in a block that has commands after a `$`, each before its output.
-fn examples_with_prompts(block: &CodeBlock<'_>) -> Vec<Example> {
-    let mut examples: Vec<Example> = Vec::new();
-    for (index, line) in numbered_lines(block) {
-        if let Some(command) = line.strip_prefix("$ ") {
-            examples.push(Example::new(index, command));
-        } else if let Some(example) = examples.last_mut() {
-            example.output.extend(split(index, [line].into_iter()));
-        }
-    }
-    examples
-}
-
-/// Finds the examples in blocks with commands only. If the next block is a `text`, it has the output
-/// of the last command.
-fn examples_without_prompts(blocks: &[CodeBlock<'_>]) -> Vec<Example> {
+/// Finds the commands in a page's `sh` blocks. If the next block is `text`, it holds the output of the
+/// last command.
+pub fn find_examples(text: &str) -> Vec<Example> {
+    let blocks = code_blocks(text);
     let mut examples = Vec::new();
     for (index, block) in blocks.iter().enumerate() {
         if block.language != "sh" {
