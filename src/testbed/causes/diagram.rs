@@ -82,11 +82,18 @@ impl Sentence {
     }
 }
 
-/// The first line of a diagram, with the name of each lane.
+/// The heading of a diagram, with the name of each lane. Names too wide for a lane go on lines of
+/// their own above it.
 pub fn head<'a>(names: impl IntoIterator<Item = &'a str>, words: &str) -> String {
-    let names = names.into_iter();
-    let names: String = names.map(|name| format!("{name:<LANE$}")).collect();
-    format!("   clock   {names} {words}\n")
+    let (mut above, mut last) = (String::new(), String::new());
+    for (lane, name) in names.into_iter().enumerate() {
+        let fits = name.chars().count() < LANE;
+        if !fits {
+            let _ = writeln!(above, "{}{name}", " ".repeat(CLOCK + lane * LANE));
+        }
+        let _ = write!(last, "{:<LANE$}", if fits { name } else { "|" });
+    }
+    format!("{above}   clock   {last} {words}\n")
 }
 
 /// Draws a sentence of a diagram with this many lanes, on as many lines as needed. The lane of a
@@ -163,6 +170,13 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_names_stand_above_their_lanes() {
+        let expected =
+            "           alpha\n                     gamma\n   clock   |    b    |     value 1\n";
+        assert_eq!(head(["alpha", "b", "gamma"], "value 1"), expected);
+    }
 
     #[test]
     fn an_arrow_leads_from_the_sender_to_each_receiver() {

@@ -119,7 +119,12 @@ impl Engine<'_> {
     fn begin_extra_requests(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Extra;
         match self.load.extra_request() {
-            Some(operation) => self.ask_running_nodes(|| Request::Extra(operation.clone())),
+            Some(operation) => {
+                // A node without a client made no final requests, and has had no time to learn of
+                // those that the others have just made.
+                let nodes = self.options.nodes.min(self.options.clients());
+                self.ask_running_nodes(nodes, || Request::Extra(operation.clone()))
+            }
             None => Ok(()),
         }
     }
@@ -127,12 +132,16 @@ impl Engine<'_> {
     /// Asks the nodes for their links' counters. The data for the verdict are complete now.
     fn begin_stats(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Stats;
-        self.ask_running_nodes(|| Request::Stats)
+        self.ask_running_nodes(self.options.nodes, || Request::Stats)
     }
 
-    /// The first client of each node sends this request. Nodes that have ended are no failure.
-    fn ask_running_nodes(&mut self, request: impl Fn() -> Request) -> Result<(), Failure> {
-        for client in 0..self.node_ids.len() {
+    /// Sends this request to the first `nodes` nodes. A node that has exited is not a failure.
+    fn ask_running_nodes(
+        &mut self,
+        nodes: usize,
+        request: impl Fn() -> Request,
+    ) -> Result<(), Failure> {
+        for client in 0..nodes {
             if let Err(failure) = self.send_request(client, request()) {
                 self.check_failure(failure)?;
             }

@@ -155,8 +155,8 @@ fn find_flaw(name: &str) -> Option<String> {
         "a service has that name".into()
     } else if name.contains(',') {
         "it contains a comma, which separates names only in --nodes".into()
-    } else if name.contains(|c: char| c == '/' || c.is_control()) {
-        "it names a log file, so it cannot contain / or control characters".into()
+    } else if name.contains(|c: char| c == '/' || c.is_control()) || [".", ".."].contains(&name) {
+        "it must be usable as a file name, for the node's log".into()
     } else if name.len() > MAX_NAME_LENGTH {
         format!("it is longer than {MAX_NAME_LENGTH} bytes")
     } else {
@@ -206,7 +206,8 @@ mod tests {
             ("--nodes a,c1", "are the clients"),
             ("-n lin-kv", "a service has that name"),
             ("-n a,b", "contains a comma"),
-            ("--nodes ../a", "cannot contain /"),
+            ("--nodes ../a", "usable as a file name"),
+            ("--nodes a,..", "usable as a file name"),
             (&format!("-n {}", "x".repeat(201)), "longer than 200 bytes"),
             ("-n", "-n needs a value"),
             ("--nodes-file /no/such", "--nodes-file /no/such: No such"),
