@@ -182,7 +182,7 @@ impl Star {
         ack: usize,
     ) -> Result<(), String> {
         let link = self.links.iter_mut().find(|link| link.neighbour == sender);
-        let link = link.ok_or("a delta from a node that is no neighbour")?;
+        let link = link.ok_or("a delta from a node that is not a neighbour")?;
 
         // A late message has an old ack, so the highest one counts. An ack beyond the stream is for an
         // earlier run of this node.

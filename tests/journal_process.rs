@@ -167,15 +167,15 @@ fn an_incomplete_last_record_is_dropped_with_a_warning() {
     let shorter = [&synced, &turn[..17]].concat();
     let (values, warning) = folder.repair_journal(&shorter);
     assert_eq!(values, "[3]");
-    let text = "level=warn event=torn journal=\"line 5: it has no line break; \
-                the last 17 bytes are cut off, because no sync marker covers them\"";
+    let text = "level=warn event=torn journal=\"line 5: it does not end in a newline; the last 17 \
+                bytes were discarded because no sync marker covers them\"";
     assert_eq!(warning, text);
 
     let zeros = [&synced[..], &[0; 3 * PAGE]].concat();
     let (values, warning) = folder.repair_journal(&zeros);
     assert_eq!(values, "[3]");
     assert!(
-        warning.contains("line 5: it has no line break; the last 12288 bytes"),
+        warning.contains("line 5: it does not end in a newline; the last 12288 bytes"),
         "{warning}"
     );
 }
@@ -194,7 +194,7 @@ fn any_page_written_after_the_last_sync_may_be_missing() {
         let is_first_complete = start >= synced.len() + turn.len();
         let expected = if is_first_complete { 2001 } else { 1 };
         assert_eq!(values.split(',').count(), expected);
-        assert!(warning.contains("it contains zero bytes"), "{warning}");
+        assert!(warning.contains("it contains NUL bytes"), "{warning}");
     }
 }
 
@@ -233,7 +233,7 @@ fn damage_before_a_sync_marker_is_refused_with_file_and_line_whatever_follows() 
         left[place] = 0;
         folder.write_journal(&left);
         let reason = folder.refuse_journal("n1");
-        let text = "n1.journal, line 3: it contains zero bytes, but the sync marker at byte ";
+        let text = "n1.journal, line 3: it contains NUL bytes, but the sync marker at byte ";
         assert!(reason.contains(text), "{reason}");
         assert_eq!(folder.read_journal(), left, "the file is unchanged");
     }
@@ -250,7 +250,10 @@ fn a_flipped_bit_is_refused_with_file_and_line() {
     folder.write_journal(&bytes);
     let reason = folder.refuse_journal("n1");
     assert!(
-        reason.contains("n1.journal, line 3: its checksum is wrong, but the sync marker at byte"),
+        reason.contains(
+            "n1.journal, line 3: its checksum does not match, but the sync marker at \
+                         byte"
+        ),
         "{reason}"
     );
     assert!(reason.contains("move the file away"), "{reason}");
@@ -267,7 +270,7 @@ fn a_journal_of_format_1_is_read_and_replaced_by_one_of_the_present_format() {
     let (values, warning) = folder.repair_journal(&[format_1, "14c2"].concat().into_bytes());
     assert_eq!(values, "[3,5,8]");
     assert!(
-        warning.contains("line 4: it has no line break"),
+        warning.contains("line 4: it does not end in a newline"),
         "{warning}"
     );
     let journal = text(&folder.read_journal());
@@ -276,7 +279,7 @@ fn a_journal_of_format_1_is_read_and_replaced_by_one_of_the_present_format() {
     folder.write_journal(damaged.as_bytes());
     let reason = folder.refuse_journal("n1");
     assert!(
-        reason.contains("line 2: its checksum is wrong."),
+        reason.contains("line 2: its checksum does not match."),
         "{reason}"
     );
 }
@@ -288,7 +291,7 @@ fn the_journal_of_another_node_is_refused() {
     std::fs::rename(folder.journal(), folder.0.join("n2.journal")).unwrap();
     let reason = folder.refuse_journal("n2");
     assert!(
-        reason.contains("line 1: this is the journal of n1, and the node is n2"),
+        reason.contains("line 1: this journal belongs to n1, but this node is n2"),
         "{reason}"
     );
     let reason = folder.refuse_journal("../n1");
@@ -303,8 +306,8 @@ fn the_journal_of_another_workload_is_refused_with_the_names_of_both() {
     let output = run_with_input(first.arg(&folder.0), requests.as_bytes());
     assert!(text(&output.stdout).contains("generate_ok"));
     let reason = folder.refuse_journal("n1");
-    let expected = "n1.journal, line 1: this is a journal of the workload unique-ids, and the \
-                    node's workload is broadcast. Use one folder for each workload\"";
+    let expected = "n1.journal, line 1: this journal is for the unique-ids workload, but the node \
+                    is running broadcast. Use a separate directory for each workload\"";
     assert!(reason.ends_with(expected), "{reason}");
 }
 
@@ -385,7 +388,7 @@ fn a_data_folder_that_is_a_file_is_refused() {
     std::fs::create_dir(folder.0.parent().unwrap()).unwrap();
     std::fs::write(&folder.0, "a file").unwrap();
     let reason = folder.refuse_journal("n1");
-    assert!(reason.contains("cannot create the folder"), "{reason}");
+    assert!(reason.contains("cannot create the directory"), "{reason}");
 }
 
 #[test]

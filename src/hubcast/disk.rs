@@ -58,7 +58,7 @@ impl Files {
     pub fn open(folder: &Path, node: &str) -> io::Result<(Files, Vec<String>)> {
         if node.starts_with('.') || node.contains(['/', '\0']) {
             return Err(io::Error::other(format!(
-                "the name of a node with a journal must be a valid file name, not {node}"
+                "to keep a journal, the node ID must be a valid file name, not {node}"
             )));
         }
         create_folder(folder)?;
@@ -70,13 +70,13 @@ impl Files {
         };
         let mut warnings = Vec::new();
         warnings.extend(lock_error.map(|error| {
-            let so = "no second process may use this journal, and nothing prevents it";
-            warn("has no locks", error, so)
+            let so = "nothing stops a second process from opening this journal and corrupting it";
+            warn("does not support locks", error, so)
         }));
         warnings.extend(sync_folder(folder)?.map(|error| {
-            let so = "if the machine crashes, a new journal may be gone, or an old one back. A crash \
-                      of the node alone loses nothing";
-            warn("cannot sync folders", error, so)
+            let so = "if the machine crashes, a new journal may vanish or an old one reappear. If \
+                      only the node crashes, nothing is lost";
+            warn("cannot sync directories", error, so)
         }));
         let path = path_of("journal");
         let opened = OpenOptions::new()
@@ -134,8 +134,8 @@ fn check_path(path: &Path, file: &File) -> io::Result<()> {
         .filter(|folder| !folder.as_os_str().is_empty());
     let missing_folder = folder.filter(|folder| !folder.exists());
     Err(io::Error::other(format!(
-        "{} was {cause} while the node was running. The node ends, because a restart would not find \
-         what it stores from now on",
+        "{} was {cause} while the node was running. Exiting, because anything stored from now on \
+         would be lost on restart",
         missing_folder.unwrap_or(path).display()
     )))
 }
@@ -154,7 +154,7 @@ fn create_folder(folder: &Path) -> io::Result<()> {
     match fs::create_dir(folder) {
         // Another node may have created it meanwhile.
         Err(_) if folder.is_dir() => {}
-        result => result.map_err(describe("create the folder", folder))?,
+        result => result.map_err(describe("create the directory", folder))?,
     }
     // The name of a folder is stored in the one above it.
     sync_folder(parent).map(|_| ())
@@ -188,7 +188,7 @@ fn lock(path: &Path) -> io::Result<(File, Option<io::Error>)> {
     let file = File::create(path).map_err(describe("open", path))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(io::Error::other(format!(
-            "another process has locked {}; only one process can use a journal",
+            "another process has locked {}; a journal can only be used by one process at a time",
             path.display()
         ))),
         Err(TryLockError::Error(error)) if is_unsupported(&error) => Ok((file, Some(error))),

@@ -180,7 +180,7 @@ impl<'a> Parser<'a> {
 
     fn parse_member(&mut self, depth: usize) -> Result<(Cow<'a, str>, Json<'a>), JsonError> {
         if self.peek() != Some(b'"') {
-            return Err(self.error("a name in quotes"));
+            return Err(self.error("a quoted key"));
         }
         let name = self.parse_string()?;
         self.skip_white_space();

@@ -117,11 +117,11 @@ fn text_that_is_not_utf8_is_refused_at_its_first_invalid_byte() {
 #[test]
 fn an_error_contains_the_position_and_the_expected_text() {
     assert_eq!(refusal(""), (0, "a value"));
-    assert_eq!(refusal("{1:2}"), (1, "a name in quotes"));
+    assert_eq!(refusal("{1:2}"), (1, "a quoted key"));
     assert_eq!(refusal(r#"{"a" 2}"#), (5, "':'"));
     assert_eq!(refusal("[1 2]"), (3, "',' or ']'"));
     assert_eq!(refusal("[1,]"), (3, "a value"));
-    assert_eq!(refusal(r#"{"a":1,}"#), (7, "a name in quotes"));
+    assert_eq!(refusal(r#"{"a":1,}"#), (7, "a quoted key"));
     assert_eq!(refusal("1 2"), (2, "the end of the line"));
     assert_eq!(refusal("nul"), (0, "true, false or null"));
     assert_eq!(

@@ -50,7 +50,7 @@ impl<'a> Message<'a> {
     /// If `src`, `dest` or `body` is missing or invalid. The text says what would be valid.
     pub fn read(line: &'a Json<'a>) -> Result<Message<'a>, String> {
         if !matches!(line, Json::Object(_)) {
-            return Err("a message is an object with src, dest and body".into());
+            return Err("a message must be an object with src, dest and body".into());
         }
         let envelope = Fields(line);
         let body = envelope.object("body")?;
@@ -91,7 +91,8 @@ pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, fields: impl FnOnce(&mut 
 pub struct Fields<'a>(pub &'a Json<'a>);
 
 /// The valid values of an integer field, for error texts.
-const INTEGER: &str = "an integer from -9223372036854775808 to 9223372036854775807, written without fraction or exponent";
+const INTEGER: &str = "an integer from -9223372036854775808 to 9223372036854775807, with no \
+                       fraction or exponent";
 
 impl<'a> Fields<'a> {
     /// Reads a required field with `read`, which returns `None` for an invalid value.
@@ -125,7 +126,7 @@ impl<'a> Fields<'a> {
     /// A required integer of at least 0. It fits an `i64`, so the sum of two cannot overflow a
     /// `u64`.
     pub fn count(self, name: &str) -> Result<u64, String> {
-        self.read(name, "an integer of at least 0", Json::as_count)
+        self.read(name, "a non-negative integer", Json::as_count)
     }
 
     /// The fields of a required object.
@@ -143,7 +144,7 @@ impl<'a> Fields<'a> {
         expected: &str,
         read_element: impl Fn(&'a Json<'a>) -> Option<T>,
     ) -> Result<Vec<T>, String> {
-        let array = format_args!("an array, each element {expected}");
+        let array = format_args!("an array in which each element is {expected}");
         let elements = self.read(name, array, Json::as_array)?;
         let list = elements.iter().map(read_element).collect::<Option<_>>();
         list.ok_or_else(|| format!("an element of {name} must be {expected}"))

@@ -61,16 +61,16 @@ pub fn likely_cause(line: &[u8], error: &JsonError) -> Option<&'static str> {
     let rest = line.get(error.at..).unwrap_or_default();
     let text = line.trim_ascii();
     if line.contains(&0) {
-        return Some("it has zero bytes, as UTF-16 does, and a message is UTF-8");
+        return Some("it contains NUL bytes and may be UTF-16; messages must be UTF-8");
     }
     if line.starts_with(BYTE_ORDER_MARK) {
         return Some("it begins with a byte-order mark, which JSON does not allow");
     }
     if text.contains(&b'\r') {
-        return Some("its lines end in CR alone, and a message ends in LF");
+        return Some("its lines end in a bare CR; messages must end in LF");
     }
     if rest.starts_with("\u{201c}".as_bytes()) || rest.starts_with("\u{201d}".as_bytes()) {
-        return Some("its quotes are typographic, and JSON has straight ones");
+        return Some("it uses curly quotes; JSON requires straight quotes");
     }
     let is_part = match text.first() {
         Some(b'{' | b'[') => error.at >= line.trim_ascii_end().len(),

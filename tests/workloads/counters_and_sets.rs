@@ -64,7 +64,7 @@ fn a_g_counter_refuses_negative_additions_and_an_overflow() {
     let mut cluster = Cluster::<GCounter>::new(1);
     let refusal = cluster.request(0, r#""type":"add","delta":-1"#);
     assert!(refusal.contains(r#""code":12"#), "{refusal}");
-    assert!(refusal.contains("only grows"), "{refusal}");
+    assert!(refusal.contains("grow-only"), "{refusal}");
     let refusal = cluster.request(0, r#""type":"add","delta":9223372036854775807"#);
     assert!(refusal.contains("too large"), "{refusal}");
     let read = cluster.request(0, READ);

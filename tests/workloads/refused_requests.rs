@@ -28,7 +28,7 @@ fn texts(field: &str, must_be: &str) -> [String; 2] {
 
 #[test]
 fn kafka_names_the_missing_or_invalid_field() {
-    let object = "an object of key to offset, each an integer of at least 0";
+    let object = "an object that maps keys to non-negative integer offsets";
     let [missing, invalid] = texts("offsets", object);
     check_refusals::<Log>(&[
         (r#""type":"poll""#, &missing),
@@ -37,7 +37,7 @@ fn kafka_names_the_missing_or_invalid_field() {
         (r#""type":"commit_offsets","offsets":{"k":"1"}"#, &invalid),
         (
             r#""type":"list_committed_offsets""#,
-            "keys is missing; it must be an array, each element a string",
+            "keys is missing; it must be an array in which each element is a string",
         ),
         (
             r#""type":"list_committed_offsets","keys":[1]"#,
@@ -45,7 +45,7 @@ fn kafka_names_the_missing_or_invalid_field() {
         ),
         (
             r#""type":"send","key":"k""#,
-            "msg is missing; it must be the message, any JSON",
+            "msg is missing; it must be any JSON value",
         ),
         (
             r#""type":"send","msg":1"#,
@@ -57,7 +57,10 @@ fn kafka_names_the_missing_or_invalid_field() {
 #[test]
 fn txn_rw_register_names_the_missing_or_invalid_field() {
     let operation = r#"[\"r\", key, null] or [\"w\", key, value]"#;
-    let [missing, invalid] = texts("txn", &format!("an array, each element {operation}"));
+    let [missing, invalid] = texts(
+        "txn",
+        &format!("an array in which each element is {operation}"),
+    );
     check_refusals::<Txn>(&[
         (r#""type":"txn""#, &missing),
         (r#""type":"txn","txn":{}"#, &invalid),
@@ -70,7 +73,7 @@ fn txn_rw_register_names_the_missing_or_invalid_field() {
 
 #[test]
 fn lin_kv_names_the_missing_field() {
-    let missing = |field| texts(field, "JSON of any kind")[0].clone();
+    let missing = |field| texts(field, "any JSON value")[0].clone();
     check_refusals::<LinKv>(&[
         (r#""type":"read""#, &missing("key")),
         (r#""type":"write","key":1"#, &missing("value")),

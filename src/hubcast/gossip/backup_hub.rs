@@ -146,7 +146,7 @@ impl<I: Item> Gossip<I> {
             return Ok(index);
         }
         let position = self.position(name);
-        let position = position.ok_or("not another node of the cluster")?;
+        let position = position.ok_or("not a peer in this cluster")?;
         let first = self.neighbours.first();
         let first = first.ok_or("this node has no neighbours in the tree")?;
         let mut link = Link::new(first.link.epochs().0, link::ack_delay(self.within));

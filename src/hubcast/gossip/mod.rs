@@ -239,12 +239,12 @@ impl<I: Item> Gossip<I> {
         for (position, name) in ids.iter().enumerate() {
             if positions.insert(name.as_str(), position).is_some() {
                 return Err(format!(
-                    "node_ids names {name} twice; each node has one name"
+                    "node_ids lists {name} twice; node IDs must be unique"
                 ));
             }
         }
         let Some(&own_position) = positions.get(id) else {
-            return Err(format!("node_ids must name the node itself, {id}"));
+            return Err(format!("node_ids must include this node, {id}"));
         };
         let hubs = config.hubs.unwrap_or_else(|| tree::default_hubs(ids.len()));
         let place = tree::place(ids.len(), hubs, own_position);

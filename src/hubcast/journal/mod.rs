@@ -383,8 +383,8 @@ impl<D: Disk + ?Sized> Journal<D> {
 /// fails. So the old file may lack records that the node would soon acknowledge.
 fn explain_failed_start(error: &io::Error) -> io::Error {
     let text = format!(
-        "{error}. A node starts only after it has copied its journal to a new file. \
-         The old file is unchanged"
+        "{error}. The node must copy its journal to a new file before it can start. The old file \
+         is unchanged"
     );
     io::Error::new(error.kind(), text)
 }

@@ -207,11 +207,11 @@ impl<'a, W: Workload> Reader<'a, W> {
         // A file system shows zeros in place of the bytes that a crash kept from the disk.
         let has_zeros = line.contains(&0);
         let reason = if !is_complete {
-            "it has no line break"
+            "it does not end in a newline"
         } else if has_zeros {
-            "it contains zero bytes"
+            "it contains NUL bytes"
         } else {
-            "its checksum is wrong"
+            "its checksum does not match"
         };
         if self.line == 1 && !self.is_torn_header(line) {
             return LineError::Corrupt(format!(
@@ -253,7 +253,7 @@ impl<'a, W: Workload> Reader<'a, W> {
 
     /// Reads the header, and checks that this is the journal of this node.
     fn read_header(&mut self, json: &Json<'_>) -> Result<(), String> {
-        const NO_HEADER: &str = "a journal begins with its version, its node and its workload";
+        const NO_HEADER: &str = "a journal must begin with its version, node and workload";
         let (Json::Object(fields), Some(Json::Int(version))) = (json, json.get("journal")) else {
             return Err(NO_HEADER.into());
         };
@@ -262,9 +262,9 @@ impl<'a, W: Workload> Reader<'a, W> {
             VERSION_WITHOUT_MARKERS => Section::WithoutMarkers,
             _ => {
                 return Err(format!(
-                    "its format is version {version}, and this node reads \
-                     {VERSION_WITHOUT_MARKERS}, {EARLIER_VERSION}, {VERSION_WITHOUT_WORKLOAD} \
-                     and {VERSION}"
+                    "its format is version {version}, but this node reads only \
+                     {VERSION_WITHOUT_MARKERS}, {EARLIER_VERSION}, {VERSION_WITHOUT_WORKLOAD} and \
+                     {VERSION}"
                 ));
             }
         };
@@ -272,7 +272,8 @@ impl<'a, W: Workload> Reader<'a, W> {
         if let Some(name) = names.find(|name| !Header::FIELDS.contains(name)) {
             let name = crate::message::clip(name);
             return Err(format!(
-                "its header has the field \"{name}\", which only another version of hubcast reads"
+                "its header has the field \"{name}\", which this version of hubcast does not \
+                 support"
             ));
         }
         let Header {
@@ -284,7 +285,7 @@ impl<'a, W: Workload> Reader<'a, W> {
             Some(Json::String(name)) if name == node => {}
             Some(Json::String(name)) => {
                 return Err(format!(
-                    "this is the journal of {name}, and the node is {node}"
+                    "this journal belongs to {name}, but this node is {node}"
                 ));
             }
             _ => return Err(NO_HEADER.into()),
@@ -298,8 +299,8 @@ impl<'a, W: Workload> Reader<'a, W> {
                 Some(_) => Err(NO_HEADER.into()),
             },
             (Some(Json::String(name)), Some(own)) => Err(format!(
-                "this is a journal of the workload {name}, and the node's workload is {own}. \
-                 Use one folder for each workload"
+                "this journal is for the {name} workload, but the node is running {own}. Use a \
+                 separate directory for each workload"
             )),
             _ => Err(NO_HEADER.into()),
         }
@@ -308,13 +309,14 @@ impl<'a, W: Workload> Reader<'a, W> {
     /// Adds the content of a record other than the header to the recovered state.
     fn apply_record(&mut self, json: &Json<'_>) -> Result<(), LineError> {
         let Json::Object(members) = json else {
-            return Err("a record is an object".to_owned().into());
+            return Err("a record must be an object".to_owned().into());
         };
         let (name, value, has_more) = match &members[..] {
             [(name, value)] => (name, value, false),
             [(name, value), (more, Json::Bool(true))] if more == "more" => (name, value, true),
             _ => {
-                let text = "a record has one member, and may say that there is more";
+                let text = "a record must have exactly one field, apart from the continuation \
+                            flag";
                 return Err(text.to_owned().into());
             }
         };
@@ -351,7 +353,11 @@ impl<'a, W: Workload> Reader<'a, W> {
                     self.section = Section::Snapshot;
                 }
             }
-            _ => return Err(format!("{name} is an unknown record, or has a wrong value").into()),
+            _ => {
+                return Err(
+                    format!("{name} is an unknown record type or has an invalid value").into(),
+                );
+            }
         }
         Ok(())
     }
@@ -364,7 +370,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         if let Some(damage) = &mut self.state.torn {
             let bytes = self.end - self.state.length;
             damage.reason += &format!(
-                "; the last {bytes} bytes are cut off, because no sync marker covers them"
+                "; the last {bytes} bytes were discarded because no sync marker covers them"
             );
         }
         self.state
@@ -396,19 +402,19 @@ fn check_voters(former: &[Json<'_>], present: &[String]) -> Result<(), String> {
         .collect();
     let lists = || {
         let (former, present) = (former.join(", "), present.join(", "));
-        format!("its log was kept by the nodes {former}, and would now be kept by {present}")
+        format!("its log was replicated on {former}, but would now be replicated on {present}")
     };
     let min = min_voters(former.len());
     if former.iter().zip(present).any(|(name, own)| name != own) {
         Err(format!(
-            "{}. Start the nodes in the former order: a list of nodes may only become longer or \
-             shorter at its end",
+            "{}. List the nodes in their original order: nodes can only be added or removed at \
+             the end",
             lists()
         ))
     } else if present.len() < min {
         Err(format!(
-            "{}. Start at least the first {min} of the former nodes, because fewer may lack a part \
-             of the log",
+            "{}. Start at least the first {min} of the original nodes; with fewer, part of the \
+             log may be missing",
             lists()
         ))
     } else {

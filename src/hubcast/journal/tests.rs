@@ -228,8 +228,8 @@ fn a_torn_first_write_is_dropped() {
     assert_eq!((state.length, values(&state)), (0, vec![]));
     assert_eq!(
         state.torn.expect("a warning").to_string(),
-        "line 1: it contains zero bytes; the last 4127 bytes are cut off, \
-         because no sync marker covers them"
+        "line 1: it contains NUL bytes; the last 4127 bytes were discarded because no sync marker \
+         covers them"
     );
 }
 
@@ -263,8 +263,7 @@ fn zeros_in_synced_records_are_refused() {
     bytes[113..118].fill(0);
     assert_eq!(
         refusal(&bytes),
-        "line 4: it contains zero bytes, \
-         but the sync marker at byte 126 shows that it was synced"
+        "line 4: it contains NUL bytes, but the sync marker at byte 126 shows that it was synced"
     );
 }
 
@@ -328,10 +327,10 @@ fn in_a_journal_without_markers_only_the_last_line_may_be_torn() {
     assert_eq!(values(&read(&zeros).expect("torn")), [3]);
     let mut flipped_bit = old.clone();
     flipped_bit[last + 20] ^= 1;
-    assert_eq!(refusal(&flipped_bit), "line 4: its checksum is wrong");
+    assert_eq!(refusal(&flipped_bit), "line 4: its checksum does not match");
     let mut earlier_zeros = old.clone();
     earlier_zeros[last - 5..last - 3].fill(0);
-    assert_eq!(refusal(&earlier_zeros), "line 3: it contains zero bytes");
+    assert_eq!(refusal(&earlier_zeros), "line 3: it contains NUL bytes");
 }
 
 #[test]
@@ -392,17 +391,16 @@ fn a_list_of_nodes_may_change_at_its_end_only() {
     let error = change_voters(&["n0", "n1", "n2"], &["n0", "n2", "n1"]).expect_err("refused");
     assert_eq!(
         error.to_string(),
-        "line 1: its log was kept by the nodes n0, n1, n2, and would now be kept by n0, n2, n1. \
-         Start the nodes in the former order: a list of nodes may only become longer or shorter \
-         at its end"
+        "line 1: its log was replicated on n0, n1, n2, but would now be replicated on n0, n2, n1. \
+         List the nodes in their original order: nodes can only be added or removed at the end"
     );
     let five = ["n0", "n1", "n2", "n3", "n4"];
     let error = change_voters(&five, &five[..2]).expect_err("refused");
     assert_eq!(
         error.to_string(),
-        "line 1: its log was kept by the nodes n0, n1, n2, n3, n4, and would now be kept by n0, \
-         n1. Start at least the first 3 of the former nodes, because fewer may lack a part of the \
-         log"
+        "line 1: its log was replicated on n0, n1, n2, n3, n4, but would now be replicated on n0, \
+         n1. Start at least the first 3 of the original nodes; with fewer, part of the log may be \
+         missing"
     );
 }
 
@@ -410,7 +408,7 @@ fn a_list_of_nodes_may_change_at_its_end_only() {
 fn the_journal_of_another_node_workload_or_version_is_refused_and_not_called_damaged() {
     assert_eq!(
         foreign(&journal("n4", &[])),
-        "line 1: this is the journal of n4, and the node is n3"
+        "line 1: this journal belongs to n4, but this node is n3"
     );
     let mut bytes = Vec::new();
     let workload = Some(Name::UniqueIds);
@@ -421,12 +419,12 @@ fn the_journal_of_another_node_workload_or_version_is_refused_and_not_called_dam
     .write(&mut bytes);
     assert_eq!(
         foreign(&bytes),
-        "line 1: this is a journal of the workload unique-ids, and the node's workload is \
-         broadcast. Use one folder for each workload"
+        "line 1: this journal is for the unique-ids workload, but the node is running \
+         broadcast. Use a separate directory for each workload"
     );
     let mut bytes = Vec::new();
     write_record(&mut bytes, |body| body.int("journal", 3));
-    let text = "line 1: its format is version 3, and this node reads 1, 2, 4 and 5";
+    let text = "line 1: its format is version 3, but this node reads only 1, 2, 4 and 5";
     assert_eq!(foreign(&bytes), text);
     let mut bytes = Vec::new();
     write_record(&mut bytes, |body| {
@@ -437,7 +435,7 @@ fn the_journal_of_another_node_workload_or_version_is_refused_and_not_called_dam
     });
     assert_eq!(
         foreign(&bytes),
-        r#"line 1: its header has the field "colour", which only another version of hubcast reads"#
+        r#"line 1: its header has the field "colour", which this version of hubcast does not support"#
     );
     let mut bytes = journal("n3", &[]);
     write_record(&mut bytes, |body| {
@@ -518,7 +516,7 @@ fn any_damage_to_a_snapshot_is_refused() {
     }
     assert_eq!(
         refusal(&whole[..whole.len() - 1]),
-        "line 5: it has no line break, but a snapshot is synced as a whole"
+        "line 5: it does not end in a newline, but a snapshot is synced as a whole"
     );
 }
 
@@ -596,8 +594,8 @@ fn a_restart_without_room_for_a_new_journal_fails_and_keeps_the_old_one() {
     let (restarted, result) = restart(50);
     assert_eq!(
         result.expect_err("no room").to_string(),
-        "no room. A node starts only after it has copied its journal to a new file. \
-         The old file is unchanged"
+        "no room. The node must copy its journal to a new file before it can start. The old file \
+         is unchanged"
     );
     assert_eq!(restarted.disk.second_file, None);
     assert_eq!(restarted.disk.file, journal("n3", &[&[3]]));

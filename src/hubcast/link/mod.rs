@@ -567,7 +567,7 @@ impl<I: Item> Link<I> {
         if offset < una || end > una.saturating_add(WINDOW) {
             let text = format!(
                 "items from offset {offset} up to {end}, outside the window of {WINDOW} items \
-                 from {una} on"
+                 starting at {una}"
             );
             return Err(LinkError::Wrong(text));
         }

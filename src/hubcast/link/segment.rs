@@ -165,7 +165,7 @@ fn read_epoch(body: Fields<'_>, name: &str, min: u64) -> Result<u64, String> {
 }
 
 fn read_missing(body: Fields<'_>, name: &str) -> Result<Vec<Range>, String> {
-    body.list(name, "a pair of offsets, the smaller one first", |range| {
+    body.list(name, "a pair of offsets in ascending order", |range| {
         let [first, last] = read_numbers(range)?;
         (first <= last).then_some((first, last))
     })

@@ -46,7 +46,7 @@ impl<W: Workload> Node<W> {
             Some(first) if *first == node_ids => {}
             Some(first) => {
                 let [first, repeated] = [first, &node_ids].map(|ids| event::clip(ids));
-                let text = "in the first init, and cannot become";
+                let text = "in the first init and cannot change to";
                 return Err(format!("node_ids was {first} {text} {repeated}").into());
             }
         }

@@ -265,12 +265,18 @@ impl<W: Workload> Node<W> {
         let is_initialised = self.node_ids.is_some();
         if is_initialised && message.dest != self.id {
             let dest = event::clip(message.dest);
-            let reason = format!("this node is {}, and the message is for {dest}", self.id);
+            let reason = format!(
+                "this node is {}, but the message is addressed to {dest}",
+                self.id
+            );
             self.report_ignored(message, &reason);
             return Ok(());
         }
         if message.is_reply {
-            self.report_ignored(message, "it is a reply, and this node has sent no request");
+            self.report_ignored(
+                message,
+                "it is a reply, but this node has not sent a request",
+            );
             return Ok(());
         }
         let kind = message.kind()?;

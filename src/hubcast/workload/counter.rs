@@ -98,7 +98,7 @@ impl<const DOWN: bool> Counter<DOWN> {
     /// Returns the sums of this node after the addition of `delta`. The state is unchanged.
     fn add(&self, delta: i64) -> Result<Sums, Refusal> {
         if delta < 0 && !DOWN {
-            let text = "delta must be at least 0: this counter only grows";
+            let text = "delta must not be negative: this counter is grow-only";
             return Err(text.to_owned().into());
         }
         let mut totals = self.totals.get(&self.own).copied().unwrap_or_default();
@@ -109,7 +109,7 @@ impl<const DOWN: bool> Counter<DOWN> {
         };
         *sum = sum.saturating_add(delta.unsigned_abs());
         if *sum > MAX_SUM {
-            let text = format!("delta is too large: one node may count up to {MAX_SUM}");
+            let text = format!("delta is too large: each node can count up to {MAX_SUM}");
             return Err(text.into());
         }
         let owner = self.own;

@@ -13,7 +13,7 @@ pub struct Echo;
 pub enum Nothing {}
 
 impl Item for Nothing {
-    const WHAT: &'static str = "nothing: this workload spreads no items";
+    const WHAT: &'static str = "nothing: this workload does not gossip";
 
     fn write(&self, _out: &mut Vec<u8>) {
         match *self {}

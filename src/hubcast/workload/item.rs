@@ -93,7 +93,7 @@ impl Digest for () {
 pub struct Ranges(pub Vec<(i64, i64)>);
 
 impl Digest for Ranges {
-    const WHAT: &'static str = "ranges, each its first and last integer, ascending and apart";
+    const WHAT: &'static str = "disjoint [first, last] ranges in ascending order";
 
     fn write(&self, out: &mut Vec<u8>) {
         json::list(out, &self.0, |(first, last), out| {
@@ -134,7 +134,7 @@ impl Item for i64 {
 pub struct Run(pub i64, pub i64);
 
 impl Item for Run {
-    const WHAT: &'static str = "an integer, or the first and the last of a run";
+    const WHAT: &'static str = "an integer or a [first, last] range";
 
     fn write(&self, out: &mut Vec<u8>) {
         let Run(first, last) = *self;

@@ -314,7 +314,7 @@ pub(crate) fn unknown_request(kind: &str, requests: &[&str]) -> Refusal {
     Refusal {
         code: ErrorCode::NotSupported,
         text: format!(
-            "no request is called {}; there are {}",
+            "unknown request type {}; supported types: {}",
             Json::String(message::clip(kind).into()),
             names.join(", ")
         ),

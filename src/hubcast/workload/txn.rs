@@ -146,7 +146,7 @@ impl Item for Committed {
 pub struct Hash(u128);
 
 impl Digest for Hash {
-    const WHAT: &'static str = "a hash of all registers, 32 digits from 0 to f";
+    const WHAT: &'static str = "a hash of all registers, as 32 hexadecimal digits";
 
     fn write(&self, out: &mut Vec<u8>) {
         Json::String(format!("{:032x}", self.0).into()).encode(out);
@@ -196,7 +196,7 @@ impl Txn {
         request: &Message<'_>,
         effects: &mut Effects<'_, Committed>,
     ) -> Result<(), Refusal> {
-        let format = format!("an array, each element {}", Operation::FORMAT);
+        let format = format!("an array in which each element is {}", Operation::FORMAT);
         let operations = request.body.read("txn", &format, Json::as_array)?;
         let operations = operations.iter().map(Operation::from_client);
         let operations: Vec<Operation> = operations.collect::<Result<_, _>>()?;
@@ -218,7 +218,7 @@ impl Txn {
             let stamp = [self.clock + 1, self.node, self.epoch];
             let item = Committed { stamp, writes };
             if item.weight() > MAX_WRITES {
-                return Err(format!("a transaction may write {MAX_WRITES} bytes").into());
+                return Err(format!("a transaction can write at most {MAX_WRITES} bytes").into());
             }
             self.merge(&item);
             effects.spread(item);

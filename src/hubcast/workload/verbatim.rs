@@ -33,11 +33,14 @@ impl Verbatim {
         let text = Verbatim::from_json(json);
         let length = text.0.len();
         if length > MAX_LENGTH {
-            let text = format!("{name} may be {MAX_LENGTH} bytes long as JSON, not {length}");
+            let text =
+                format!("{name} is too long: {length} bytes of JSON (the limit is {MAX_LENGTH})");
             return Err(text.into());
         }
         if depth(json) > MAX_DEPTH {
-            return Err(format!("{name} may be nested {MAX_DEPTH} levels deep, not more").into());
+            return Err(
+                format!("{name} is nested too deeply (the limit is {MAX_DEPTH} levels)").into(),
+            );
         }
         Ok(text)
     }

@@ -158,11 +158,11 @@ scripts! {
         10     < ack 3 offset 1
                = refused: ack 3, but only items below offset 2 have been sent
                < delta 16385
-               = refused: items from offset 16385 up to 16386, outside the window of 16384 items from 0 on
+               = refused: items from offset 16385 up to 16386, outside the window of 16384 items starting at 0
                < delta 4-5 una 5
-               = refused: items from offset 4 up to 6, outside the window of 16384 items from 5 on
+               = refused: items from offset 4 up to 6, outside the window of 16384 items starting at 5
                < delta 18446744073709551615
-               = refused: items from offset 18446744073709551615 up to 18446744073709551615, outside the window of 16384 items from 0 on
+               = refused: items from offset 18446744073709551615 up to 18446744073709551615, outside the window of 16384 items starting at 0
     "
 }
 

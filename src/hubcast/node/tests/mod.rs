@@ -243,7 +243,7 @@ fn a_repeated_init_is_answered_if_it_is_the_same_and_changes_nothing() {
         (
             "n2",
             r#"["n0","n2"]"#,
-            r#"node_ids was [\"n0\", \"n1\", \"n2\"] in the first init, and cannot become [\"n0\", \"n2\"]"#,
+            r#"node_ids was [\"n0\", \"n1\", \"n2\"] in the first init and cannot change to [\"n0\", \"n2\"]"#,
         ),
         (
             "n1",
@@ -286,7 +286,7 @@ fn messages_for_other_nodes_and_replies_are_ignored() {
         node.handle_line(ms(1), line("c0", "n1", body).as_bytes());
         assert_eq!(
             ignored_reason(&mut node),
-            "this node is n0, and the message is for n1"
+            "this node is n0, but the message is addressed to n1"
         );
     }
     for body in [
@@ -345,7 +345,7 @@ fn invalid_messages_get_an_error_that_names_the_valid_values() {
     for (body, part) in [
         (
             r#""type":"fly""#,
-            r#""code":10,"text":"no request is called \"fly\"; there are"#,
+            r#""code":10,"text":"unknown request type \"fly\"; supported types:"#,
         ),
         (
             r#""type":"broadcast""#,
@@ -357,7 +357,7 @@ fn invalid_messages_get_an_error_that_names_the_valid_values() {
         ),
         (
             r#""type":"broadcast","message":1e2"#,
-            "without fraction or exponent",
+            "with no fraction or exponent",
         ),
         (r#""type":"echo""#, "echo is missing; it must be any JSON"),
         (
@@ -370,7 +370,7 @@ fn invalid_messages_get_an_error_that_names_the_valid_values() {
         ),
         (
             r#""type":"delta","epoch":1,"peer":0,"offset":-1,"values":[],"ack":0"#,
-            "offset must be an integer of at least 0",
+            "offset must be a non-negative integer",
         ),
         (
             r#""type":"delta","epoch":1,"peer":0,"offset":1,"values":[1.5],"ack":0"#,
@@ -386,15 +386,15 @@ fn invalid_messages_get_an_error_that_names_the_valid_values() {
         ),
         (
             r#""type":"delta","epoch":1,"peer":0,"offset":1,"ack":0"#,
-            "values is missing; it must be an array, each element an integer",
+            "values is missing; it must be an array in which each element is an integer",
         ),
         (
             r#""type":"sync","epoch":1,"peer":0,"offset":0,"ack":0,"have":[[3,1]]"#,
-            "have must be ranges, each its first and last integer",
+            "have must be disjoint [first, last] ranges in ascending order",
         ),
         (
             r#""type":"sync","epoch":1,"peer":0,"offset":0,"ack":0"#,
-            "have is missing; it must be ranges",
+            "have is missing; it must be disjoint [first, last] ranges",
         ),
         (r#""type":7"#, "type must be a string"),
         (r#""kind":7"#, "type is missing; it must be a string"),

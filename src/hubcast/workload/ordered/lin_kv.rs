@@ -97,7 +97,7 @@ impl Service for Registers {
 
     fn read_request(kind: &str, body: Fields<'_>) -> Result<Command, Refusal> {
         let field =
-            |name: &str| Verbatim::from_client(name, body.read(name, "JSON of any kind", Some)?);
+            |name: &str| Verbatim::from_client(name, body.read(name, "any JSON value", Some)?);
         let key = field("key")?;
         Ok(match kind {
             "read" => Command::Read(key),
@@ -114,7 +114,7 @@ impl Service for Registers {
     fn execute(&mut self, command: &Command, reply: &mut Object<'_>) -> Result<(), Refusal> {
         let missing = |key: &Verbatim| Refusal {
             code: ErrorCode::KeyDoesNotExist,
-            text: format!("there is no key {}", clip(key)),
+            text: format!("key {} does not exist", clip(key)),
         };
         match command {
             Command::Read(key) => {

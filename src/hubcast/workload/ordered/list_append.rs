@@ -157,7 +157,8 @@ impl Lists {
             }
         }
         if reads > MAX_READS {
-            let text = format!("a transaction may read {MAX_READS} bytes, not {reads}");
+            let text =
+                format!("the transaction reads too much: {reads} bytes (the limit is {MAX_READS})");
             return Err(text.into());
         }
         match appends {
@@ -184,7 +185,7 @@ impl Service for Lists {
     const REQUESTS: &'static [&'static str] = &["txn"];
 
     fn read_request(_kind: &str, body: Fields<'_>) -> Result<Transaction, Refusal> {
-        let format = format!("an array, each element {}", Operation::FORMAT);
+        let format = format!("an array in which each element is {}", Operation::FORMAT);
         let operations = body.read("txn", &format, Json::as_array)?.iter();
         let operations = operations.map(Operation::from_client);
         operations.collect::<Result<_, _>>().map(Transaction)

@@ -58,7 +58,7 @@ pub trait StateMachine: Item + Default {
     /// The result of a command.
     type Output;
 
-    /// What waits for its results, for error texts: `3 sends wait for their offsets already`.
+    /// Follows a count in error messages, as in `3 sends are already waiting for offsets`.
     const WAITING: &'static str;
 
     /// The maximum size of the commands that wait on one node.
@@ -158,7 +158,7 @@ impl<M: StateMachine> OrderedCommands<M> {
             return Err(Refusal {
                 code: ErrorCode::TemporarilyUnavailable,
                 text: format!(
-                    "{count} {} already, with {} bytes",
+                    "{count} {} ({} bytes in total)",
                     M::WAITING,
                     self.waiting_bytes
                 ),
@@ -349,7 +349,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.requests.expire(effects, || {
             let missing = match voter {
                 Some(voter) => voter.describe_missing(),
-                None => format!("voter {target} has not answered"),
+                None => format!("voter {target} has not replied"),
             };
             format!("{reason}: {missing}")
         });

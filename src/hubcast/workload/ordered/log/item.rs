@@ -36,7 +36,7 @@ impl PartialEq for Command {
 impl Eq for Command {}
 
 impl Item for Command {
-    const WHAT: &'static str = "a message that wants an offset";
+    const WHAT: &'static str = "a message awaiting an offset";
 
     fn write(&self, out: &mut Vec<u8>) {
         json::object(out, |out| {
@@ -192,7 +192,7 @@ pub struct Lengths(pub(super) KeyMap<[u64; 2]>);
 
 impl Digest for Lengths {
     const WHAT: &'static str =
-        "for each key the length of its log, or a list of it and one past what is committed";
+        "each key's log length, or a pair of that length and the committed offset plus one";
 
     fn write(&self, out: &mut Vec<u8>) {
         json::object(out, |keys| {

@@ -191,7 +191,7 @@ impl Log {
         effects: &mut Effects<'_, LogItem>,
     ) -> Result<(), Refusal> {
         let key = read_key(request.body.text("key")?)?;
-        let msg = request.body.read("msg", "the message, any JSON", Some)?;
+        let msg = request.body.read("msg", "any JSON value", Some)?;
         let msg = Verbatim::from_client("msg", msg)?;
         let topics = &mut self.topics;
         self.sends.submit(request, effects, |origin| Command {
@@ -250,13 +250,15 @@ impl Log {
 fn read_key(key: &str) -> Result<Arc<str>, Refusal> {
     match key.len() {
         0..=MAX_KEY => Ok(key.into()),
-        length => Err(format!("a key may be {MAX_KEY} bytes long, not {length}").into()),
+        length => {
+            Err(format!("the key is too long: {length} bytes (the limit is {MAX_KEY})").into())
+        }
     }
 }
 
 /// Reads the field `offsets`. Each key counts once.
 fn read_offsets(request: &Message<'_>) -> Result<BTreeMap<Arc<str>, u64>, Refusal> {
-    let what = "an object of key to offset, each an integer of at least 0";
+    let what = "an object that maps keys to non-negative integer offsets";
     let offsets = request.body.read("offsets", what, |offsets| {
         let members = offsets.as_object()?.iter();
         let members = members.map(|(key, offset)| Some((&**key, offset.as_count()?)));
@@ -324,7 +326,7 @@ impl Workload for Log {
                 self.spread_entry(command, offset, effects);
             }
         }
-        let reason = "the message has no offset yet, and may still get one";
+        let reason = "the message has not been assigned an offset yet, but may still get one";
         self.sends.expire(effects, reason);
     }
 

@@ -43,7 +43,7 @@ impl StateMachine for Offsets {
     type Command = Command;
     type Output = u64;
 
-    const WAITING: &'static str = "sends wait for their offsets";
+    const WAITING: &'static str = "sends are already waiting for offsets";
     const MAX_WAITING_BYTES: usize = 3 << 20;
 
     fn apply(&mut self, command: &Command) -> Option<u64> {

@@ -89,7 +89,10 @@ pub fn check_room(bytes: usize) -> Result<(), Refusal> {
         0..=MAX_STATE => Ok(()),
         _ => Err(Refusal {
             code: ErrorCode::TemporarilyUnavailable,
-            text: format!("all keys and values may have {MAX_STATE} bytes, not {bytes}"),
+            text: format!(
+                "the store is full: keys and values would take {bytes} bytes (the limit \
+                           is {MAX_STATE})"
+            ),
         }),
     }
 }
@@ -161,8 +164,10 @@ impl<S: Service> Workload for OrderedService<S> {
         let command = S::read_request(kind, request.body)?;
         let bytes = command.weight();
         if bytes > MAX_COMMAND {
-            let text =
-                format!("a request may have {MAX_COMMAND} bytes of keys and values, not {bytes}");
+            let text = format!(
+                "the request is too large: {bytes} bytes of keys and values (the limit is \
+                         {MAX_COMMAND})"
+            );
             return Err(text.into());
         }
         let first_waiting = self.commands.first_waiting();
@@ -186,7 +191,7 @@ impl<S: Service> Workload for OrderedService<S> {
         if !self.commands.has_pending() {
             self.guests.clear();
         }
-        let reason = "the request was not executed yet, and may still be";
+        let reason = "the request has not been executed yet, but may still take effect";
         self.commands.expire(effects, reason);
     }
 

@@ -62,7 +62,7 @@ impl<S: Service> StateMachine for State<S> {
     /// The body of the reply.
     type Output = Verbatim;
 
-    const WAITING: &'static str = "requests wait for their results";
+    const WAITING: &'static str = "requests are already waiting for results";
     const MAX_WAITING_BYTES: usize = 2 << 20;
 
     fn apply(&mut self, command: &Command<S::Command>) -> Option<Verbatim> {

@@ -163,7 +163,7 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
     cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
     assert_eq!(cluster.wait(4400), "");
-    let error = r#"{"type":"error","in_reply_to":7,"code":0,"text":"the request was not executed yet, and may still be: 1 of 3 votes; 2 are needed"}"#;
+    let error = r#"{"type":"error","in_reply_to":7,"code":0,"text":"the request has not been executed yet, but may still take effect: 1 of 3 votes; 2 are needed"}"#;
     assert_eq!(cluster.wait(100), error);
     cluster.away.clear();
     cluster.wait(6000);

@@ -699,14 +699,14 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// What is missing for a command to be committed, for error texts.
     pub fn describe_missing(&self) -> String {
         match &self.stage {
-            Stage::New | Stage::Joining(_) => "the other voters have not answered".into(),
+            Stage::New | Stage::Joining(_) => "the other voters have not replied".into(),
             Stage::Active(replica) if replica.leader() == self.node.index => {
                 let tally = replica.tally();
                 let (received, total, needed) = (tally.received, tally.total, tally.needed());
                 format!("{received} of {total} votes; {needed} are needed")
             }
             Stage::Active(replica) => {
-                format!("voter {}, which leads, has not answered", replica.leader())
+                format!("the leader, voter {}, has not replied", replica.leader())
             }
         }
     }
