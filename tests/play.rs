@@ -203,12 +203,12 @@ impl Shown {
             let missing = missing.filter(|value| !self.values[node].contains(value));
             let missing: Vec<String> = missing.map(i64::to_string).collect();
             if !missing.is_empty() {
-                lacks.push(format!("n{node} lacks {}", missing.join(" ")));
+                lacks.push(format!("n{node} is missing {}", missing.join(" ")));
             }
         }
         match (lacks.is_empty(), step) {
             (false, _) => format!("FAIL: {}\n", lacks.join(", ")),
-            (true, "add") => "PASS: all running nodes show the sum of all additions\n".into(),
+            (true, "add") => "PASS: all running nodes return the sum of all increments\n".into(),
             (true, "send") => "PASS: all running nodes have all messages\n".into(),
             (true, _) => "PASS: all running nodes have all values\n".into(),
         }
@@ -308,12 +308,15 @@ fn a_story_tells_what_reads_and_transactions_have_shown() {
     for (story, expected) in [
         (
             "0 add n1 2\n9 read n1\n900 read n2",
-            "0.900 s n2 shows a client the sum 2",
+            "0.900 s a read on n2 returns the sum 2",
         ),
-        ("0 send n0 11\n3000 read n2", "3.000 s n2 shows a client 11"),
+        (
+            "0 send n0 11\n3000 read n2",
+            "3.000 s a read on n2 returns 11",
+        ),
         (
             "0 broadcast n0 11\n0 read n2",
-            "0.000 s n2 shows a client no value",
+            "0.000 s a read on n2 returns no value",
         ),
         (
             "0 txn n1 w 1 6\n900 txn n2 r 1",

@@ -17,7 +17,7 @@ mod processes;
 use processes::{empty_folder, testbed, text};
 
 /// The maximum length of a transcript's line. Unit: characters.
-const MAX_WIDTH: usize = 100;
+const MAX_WIDTH: usize = 80;
 
 fn stories() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories")
@@ -73,7 +73,18 @@ fn run_stories() -> Vec<(String, PathBuf, String)> {
 }
 
 #[test]
-fn each_transcript_equals_its_file_and_fits_100_columns() {
+fn tracing_a_value_before_any_run_says_that_there_is_no_run() {
+    let output = trace(&[Path::new("6")]);
+    let error = text(&output.stderr);
+    assert_eq!(output.status.code(), Some(2), "{error}");
+    assert!(
+        error.contains("cannot trace 6: there are no runs in"),
+        "{error}"
+    );
+}
+
+#[test]
+fn each_transcript_equals_its_file_and_fits_80_columns() {
     let refresh = std::env::var_os("REFRESH").is_some();
     let mut changed = Vec::new();
     for (name, path, now) in run_stories() {
@@ -308,7 +319,7 @@ fn the_times_of_a_warm_story_are_those_of_its_steps() {
 fn the_lessons_nodes_refuse_stories_of_other_workloads() {
     let (output, _) = trace_text("0 send n1 11\n", &["--bin", "star"]);
     assert_eq!(output.status.code(), Some(2), "{output:?}");
-    let reason = "star has only broadcast, and the story is for kafka";
+    let reason = "star only supports broadcast, but the story is for kafka";
     assert!(text(&output.stderr).contains(reason), "{output:?}");
 }
 
@@ -354,8 +365,7 @@ fn another_program_can_run_a_story_and_the_way_of_each_value_is_told() {
     let story = stories().join("hole.story");
     let output = trace(&[&story, Path::new("--bin"), Path::new("flood")]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    let way =
-        "value 11: it was on all 5 nodes after 200 ms, last on n3, by the way n1 -> n4 -> n3.";
+    let way = "value 11: it was on all 5 nodes after 200 ms, last on n3, via n1 -> n4 -> n3.";
     assert!(text(&output.stdout).contains(way), "{output:?}");
 }
 

@@ -65,6 +65,13 @@ pub enum Style {
     Fail,
     Warning,
     Dim,
+    Bold,
+    /// In a trace, a message that carries items.
+    Delta,
+    /// In a trace, a message without items.
+    Ack,
+    /// In a trace, a dropped message.
+    Dropped,
 }
 
 /// Returns `text` in the given style if stdout gets colours, and unchanged otherwise.
@@ -77,6 +84,10 @@ pub fn paint(style: Style, text: &str) -> String {
         Style::Fail => "1;31",
         Style::Warning => "1;33",
         Style::Dim => "2",
+        Style::Bold => "1",
+        Style::Delta => "32",
+        Style::Ack => "34",
+        Style::Dropped => "31",
     };
     format!("\x1b[{code}m{text}\x1b[0m")
 }

@@ -23,20 +23,32 @@ pub struct Sentence {
 
 impl Sentence {
     fn text(&self) -> String {
-        self.lines.join(" ")
+        let lines = self.lines.iter();
+        let lines: Vec<&str> = lines
+            .map(|line| continuation(line).unwrap_or(line))
+            .collect();
+        lines.join(" ")
     }
 }
 
-/// Splits an output into sentences. Those about a value are wrapped, at a place that depends on the
-/// figures in them.
+/// The text of a diagram's line that continues the one above: it has lanes, but no time.
+fn continuation(line: &str) -> Option<&str> {
+    let rest = line.strip_prefix("           |")?;
+    Some(rest.trim_start_matches([' ', '|']))
+}
+
+/// Splits an output into sentences. Those in a diagram and those about a value are wrapped, at a
+/// place that depends on the figures in them.
 pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = Vec::new();
     let mut is_about_value = false;
     for (index, line) in (first_index..).zip(lines) {
         let line = line.trim_end().to_owned();
         let begins = line.starts_with("value ") || line.contains(" trace ");
-        if is_about_value && !begins && !line.is_empty() && !line.starts_with(' ') {
-            let last = sentences.last_mut().expect("the first line");
+        let is_wrapped = is_about_value && !begins && !line.is_empty() && !line.starts_with(' ');
+        if (is_wrapped || continuation(&line).is_some())
+            && let Some(last) = sentences.last_mut()
+        {
             last.lines.push(line);
             continue;
         }

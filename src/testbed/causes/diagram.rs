@@ -4,22 +4,17 @@ use std::fmt::Write;
 
 use hubcast::time::Instant;
 
+use crate::terminal::{self, Style};
+
 /// The width of one lane of the diagram. Unit: columns.
 pub const LANE: usize = 5;
 
 /// The width of the time, before the first lane. Unit: columns.
 const CLOCK: usize = 11;
 
-/// The maximum width of a line. Unit: columns.
-const WIDTH: usize = 100;
-
-/// The colours of lines on a terminal: green, blue, red and bold.
-const COLOURS: [(Tone, &str); 4] = [
-    (Tone::Delta, "\x1b[32m"),
-    (Tone::Ack, "\x1b[34m"),
-    (Tone::Loss, "\x1b[31m"),
-    (Tone::Bold, "\x1b[1m"),
-];
+/// The least room for text beside the lanes. Lines overflow a terminal that leaves less. Unit:
+/// columns.
+const MIN_TEXT_WIDTH: usize = 12;
 
 /// The look of a line.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -34,6 +29,19 @@ pub enum Tone {
     Loss,
     /// A step of the script, or an important event.
     Bold,
+}
+
+impl Tone {
+    fn paint(self, line: &str) -> String {
+        let style = match self {
+            Tone::Plain => return line.to_owned(),
+            Tone::Delta => Style::Delta,
+            Tone::Ack => Style::Ack,
+            Tone::Loss => Style::Dropped,
+            Tone::Bold => Style::Bold,
+        };
+        terminal::paint(style, line)
+    }
 }
 
 /// A sentence of a story: the description of one event.
@@ -93,27 +101,43 @@ pub fn head<'a>(names: impl IntoIterator<Item = &'a str>, words: &str) -> String
         }
         let _ = write!(last, "{:<LANE$}", if fits { name } else { "|" });
     }
-    format!("{above}   clock   {last} {words}\n")
+    let margin = format!("   clock   {last}");
+    above + &draw_row(&margin, last.chars().count() / LANE, words, Tone::Plain)
 }
 
-/// Draws a sentence of a diagram with this many lanes, on as many lines as needed. The lane of a
-/// mark is its node's number.
-pub fn draw(lanes: usize, sentence: &Sentence, tone: Tone, has_colour: bool) -> String {
-    let (first, plain) = (draw_marks(lanes, &sentence.marks), draw_marks(lanes, &[]));
-    let start = COLOURS.iter().find(|(own, _)| has_colour && *own == tone);
-    let (start, end) = start.map_or(("", ""), |(_, code)| (*code, "\x1b[0m"));
+/// Draws a sentence of a diagram with this many lanes, wrapped to the terminal's width. The lane of
+/// a mark is its node's number.
+pub fn draw(lanes: usize, sentence: &Sentence, tone: Tone) -> String {
     let clock = format!("{:>7.3} s  ", sentence.at.as_secs_f64());
-    let room = WIDTH - CLOCK - LANE * lanes - 1;
-    let mut text = String::new();
-    for (index, words) in wrap(&sentence.words, room).iter().enumerate() {
-        let (clock, lanes) = match index {
-            0 => (clock.as_str(), &first),
-            _ => ("", &plain),
-        };
-        let line = format!("{clock:CLOCK$}{lanes} {words}");
-        let _ = writeln!(text, "{start}{}{end}", line.trim_end());
-    }
-    text
+    let margin = clock + &draw_marks(lanes, &sentence.marks);
+    draw_row(&margin, lanes, &sentence.words, tone)
+}
+
+/// Puts `words` to the right of `margin`, and continues the lanes beside any further lines.
+fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
+    let continued = " ".repeat(CLOCK) + &draw_marks(lanes, &[]);
+    let room = terminal::width()
+        .saturating_sub(margin.chars().count() + 1)
+        .max(MIN_TEXT_WIDTH);
+    // A word that is too long, such as a JSON body, would otherwise wrap into the lanes.
+    let words: Vec<Vec<char>> = words
+        .split(' ')
+        .map(|word| word.chars().collect())
+        .collect();
+    let pieces = words
+        .iter()
+        .flat_map(|word| word.chunks(room).chain(word.is_empty().then_some(&[][..])));
+    let pieces: Vec<String> = pieces.map(String::from_iter).collect();
+    let margins = [margin].into_iter().chain(std::iter::repeat(&*continued));
+    margins
+        .zip(wrap(&pieces.join(" "), room))
+        .map(|(margin, words)| tone.paint(format!("{margin} {words}").trim_end()) + "\n")
+        .collect()
+}
+
+/// Wraps a paragraph to the terminal's width, and ends each line with a newline.
+pub fn fill(text: &str) -> String {
+    wrap(text, terminal::width()).join("\n") + "\n"
 }
 
 /// Whether an arrow leads from the first of these marks to the others.
@@ -176,6 +200,20 @@ mod tests {
         let expected =
             "           alpha\n                     gamma\n   clock   |    b    |     value 1\n";
         assert_eq!(head(["alpha", "b", "gamma"], "value 1"), expected);
+    }
+
+    #[test]
+    fn long_words_and_titles_stay_clear_of_the_lanes() {
+        let words = format!("n0 sends {} to n1", "%".repeat(200));
+        for lanes in 1..=9 {
+            let sentence = Sentence::at_node(Instant::ZERO, (0, 'o'), words.clone());
+            let text = head(vec!["n0"; lanes], &words) + &draw(lanes, &sentence, Tone::Plain);
+            assert_eq!(text.matches('%').count(), 400);
+            for line in text.lines() {
+                assert!(line.len() <= 80, "{line}");
+                assert!(!line[..CLOCK + LANE * lanes].contains('%'), "{line}");
+            }
+        }
     }
 
     #[test]

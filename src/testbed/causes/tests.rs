@@ -126,14 +126,15 @@ const SENT_ONCE: &str = r#"
 fn the_story_of_a_lost_value_names_the_message_that_was_dropped() {
     let files = files(SENT_ONCE);
     let run = files.parse();
-    let text = tell(&run, Some("6")).expect("a story").text(&run, false);
+    let text = tell(&run, Some("6")).expect("a story").text(&run);
     let expected = "   clock   n0   n1   n2    value 6
   0.300 s  @    |    |     c0 sends n0 the value; n0 confirms it at once
   0.320 s  |--->*    |     n1 receives it from n0
   0.340 s  |    |---x|     the partition drops n1's message with it to n2
   0.900 s  |    |    @     n2 answers its last read without the value
-value 6: n1 sent it to n2 once, at 0.320 s; the partition dropped that message, and no node sent it
-again, also not after the partition had ended at 0.500 s.
+value 6: n1 sent it to n2 once, at 0.320 s; the partition dropped that
+message, and no node sent it again, also not after the partition had ended at
+0.500 s.
 ";
     assert_eq!(text, expected);
 }
@@ -144,7 +145,7 @@ fn a_value_without_a_problem_has_the_way_to_its_last_node() {
     assert_eq!(story.mistake, None);
     assert_eq!(
         story.conclusion,
-        "it was on all 3 nodes after 40 ms, last on n2, by the way n0 -> n1 -> n2."
+        "it was on all 3 nodes after 40 ms, last on n2, via n0 -> n1 -> n2."
     );
 }
 

@@ -14,9 +14,6 @@ use crate::workloads::plural;
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;
 
-/// The maximum width of the conclusion. Unit: columns.
-const WIDTH: usize = 100;
-
 /// The maximum number of a node's log lines with the item. If there are more, the item is a common
 /// word, and only the lines at the time of an event are told.
 const MAX_LOG_LINES: usize = 6;
@@ -58,7 +55,7 @@ impl Story {
     }
 
     /// The text of the story: a space-time diagram with the sentences, and the conclusion.
-    pub fn text(&self, run: &Recorded<'_>, has_colour: bool) -> String {
+    pub fn text(&self, run: &Recorded<'_>) -> String {
         let lanes = self.choose_lanes(run.nodes.len());
         let lane = |node: usize| lanes.iter().position(|other| *other == node);
         let names = lanes.iter().map(|node| run.nodes[*node].as_str());
@@ -82,17 +79,13 @@ impl Story {
                 marks,
                 ..sentence.clone()
             };
-            text += &diagram::draw(lanes.len(), &drawn, tone, has_colour);
+            text += &diagram::draw(lanes.len(), &drawn, tone);
         }
         if hidden > 0 {
             let hidden = plural(hidden, "more event");
             text += &format!("{:>11}({hidden} at the other nodes)\n", "");
         }
-        let conclusion = format!("{}: {}", self.title, self.conclusion);
-        for line in diagram::wrap(&conclusion, WIDTH) {
-            text += &format!("{line}\n");
-        }
-        text
+        text + &diagram::fill(&format!("{}: {}", self.title, self.conclusion))
     }
 
     /// The nodes with a lane: all, or if there are too many, first those that matter.

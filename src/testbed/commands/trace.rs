@@ -3,7 +3,6 @@
 //! The transcript of a script is printed, and is also a page.
 
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
@@ -11,11 +10,11 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::folder::RunFolder;
+use super::job;
 use super::listing::Listed;
 use super::play::saved_page;
-use super::{is_interactive, job};
 use crate::causes;
-use crate::causes::diagram::Sentence;
+use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{describe_read, find_lacks};
 use crate::causes::recorded::{Files, Message, Operation, Party, Recorded};
 use crate::nodes::{Failure, describe_path, lesson};
@@ -24,6 +23,7 @@ use crate::run::options::Options;
 use crate::run::text;
 use crate::run::trace;
 use crate::show::page::picture;
+use crate::terminal::{Style, paint};
 use crate::workloads::plural;
 use crate::workloads::script::{Action, TraceScript};
 
@@ -76,9 +76,12 @@ impl Trace {
         match (subject, &self.bin) {
             (Subject::Story(text), _) => Ok((text, true)),
             (Subject::Script(script, file), program) => {
-                let file = file.map_or(String::new(), |path| format!(" {}", path.display()));
-                let bin = program.as_ref();
-                let bin = bin.map_or(String::new(), |path| format!(" --bin {}", path.display()));
+                let quote = |path: &Path| caller::quote(&path.to_string_lossy());
+                let file = file
+                    .as_deref()
+                    .map_or(String::new(), |path| format!(" {}", quote(path)));
+                let bin = program.as_deref();
+                let bin = bin.map_or(String::new(), |path| format!(" --bin {}", quote(path)));
                 let command = caller::adapt_text("./run.sh trace") + &file + &bin;
                 match program {
                     None if trace::can_describe(&script) => main(&script, &command),
@@ -112,16 +115,16 @@ fn run_with(
     for item in items(script, &run) {
         match causes::tell(&run, Some(&item)) {
             Ok(story) => {
-                text += &story.text(&run, has_colour());
+                text += &story.text(&run);
                 stories.push(story);
             }
-            Err(reason) => text += &format!("{reason}\n"),
+            Err(reason) => text += &fill(&reason),
         }
         text.push('\n');
     }
     text += &describe_reads(script, &run);
     if let Some(hidden) = run.describe_hidden_lines(&stories) {
-        text += &format!("{hidden}\n");
+        text += &fill(&hidden);
     }
     let between_nodes = run.messages.iter().filter(|each| each.link().is_some());
     let messages = plural(between_nodes.count(), "message");
@@ -133,7 +136,7 @@ fn run_with(
     text += &format!("The nodes sent {messages}{requests}.\n");
     let (verdict, passed) = check_expectation(script, &run);
     let page = folder.path.join("report.html");
-    let text = format!("{text}{verdict}to watch it, open {}\n", page.display());
+    let text = format!("{text}{verdict}report: {}\n", page.display());
     Ok((text, passed))
 }
 
@@ -174,8 +177,8 @@ fn describe_reads(script: &TraceScript, run: &Recorded<'_>) -> String {
         let node = read.node.map_or("", |node| &run.nodes[node]);
         let at = read.begun.time.as_micros() as f64 / 1e6;
         match describe_read(read) {
-            Some(shown) => format!("at {at:.3} s {node} shows a client {shown}\n"),
-            None => format!("at {at:.3} s {node} does not answer a client's read\n"),
+            Some(shown) => fill(&format!("at {at:.3} s a read on {node} returns {shown}")),
+            None => format!("at {at:.3} s {node} does not reply to a read\n"),
         }
     });
     lines.collect()
@@ -189,14 +192,19 @@ fn check_expectation(script: &TraceScript, run: &Recorded<'_>) -> (String, bool)
     }
     let lacks = find_lacks(run);
     if !lacks.is_empty() {
-        return (format!("FAIL: {}\n", lacks.join(", ")), false);
+        let text = fill(&format!("FAIL: {}", lacks.join(", ")));
+        return (
+            text.replacen("FAIL:", &paint(Style::Fail, "FAIL:"), 1),
+            false,
+        );
     }
     let items = match script.workload {
         Name::Broadcast => "have all values",
         Name::Kafka => "have all messages",
-        _ => "show the sum of all additions",
+        _ => "return the sum of all increments",
     };
-    (format!("PASS: all running nodes {items}\n"), true)
+    let pass = paint(Style::Pass, "PASS:");
+    (format!("{pass} all running nodes {items}\n"), true)
 }
 
 /// The options of a run with the steps of a script, whose files are in `folder`. Nodes that the testbed
@@ -216,7 +224,7 @@ pub fn script_options(
     {
         let (program, workload) = (program.display(), script.workload.name());
         return Err(format!(
-            "{program} has only broadcast, and the story is for {workload}"
+            "{program} only supports broadcast, but the story is for {workload}"
         ));
     }
     let (begin, warm_up) = match script.is_warm {
@@ -278,21 +286,27 @@ fn find_subject(words: &[String]) -> Result<Subject, String> {
     if path.is_dir() || item.is_some() {
         return tell(&path, item.map(String::as_str)).map(Subject::Story);
     }
-    let file = PathBuf::from(first);
-    let missing = match read_script(Some(&file)) {
-        Ok(script) => return Ok(Subject::Script(script, Some(file))),
-        Err(error) if path.exists() => return Err(error),
-        Err(error) => error,
+    if path.exists() || first.ends_with(".story") {
+        let file = PathBuf::from(first);
+        return Ok(Subject::Script(read_script(Some(&file))?, Some(file)));
+    }
+    let runs = caller::runs_folder();
+    let Some(newest) = find_newest_run(&runs) else {
+        return Err(format!(
+            "cannot trace {first}: there are no runs in {} yet, and no story file has that name. \
+             Run a test first, such as: {}",
+            runs.display(),
+            caller::adapt_text("./run.sh efficient --virtual")
+        ));
     };
-    let newest = find_newest_run(&caller::runs_folder()).ok_or(missing.clone())?;
     tell(&newest, Some(first))
         .map(Subject::Story)
         .map_err(|error| {
-            let no_item = format!("the newest run, {}, has no item {first}", newest.display());
-            match first.contains('.') {
-                true => format!("{missing}; and {no_item}"),
-                false => format!("{no_item}: {error}. There is no story file {first} either"),
-            }
+            format!(
+                "cannot trace {first} in the latest run, {}: {error}. No story file has that name \
+             either",
+                newest.display()
+            )
         })
 }
 
@@ -301,7 +315,7 @@ fn find_subject(words: &[String]) -> Result<Subject, String> {
 fn tell(folder: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(folder)?;
     let run = files.parse();
-    Ok(causes::tell(&run, item)?.text(&run, has_colour()))
+    Ok(causes::tell(&run, item)?.text(&run))
 }
 
 /// The folder of the newest run below this one that is no `trace` and no `play`.
@@ -330,13 +344,6 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
     runs.into_iter().max().map(|(_, run)| run)
 }
 
-/// Whether the text has colours: on a terminal, unless the variable `NO_COLOR` is set and not empty
-/// (<https://no-color.org>).
-fn has_colour() -> bool {
-    let is_plain = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty());
-    is_interactive(&io::stdout()) && !is_plain
-}
-
 /// Reads the script in a file, or the default one.
 pub fn read_script(file: Option<&Path>) -> Result<TraceScript, String> {
     let Some(path) = file else {
@@ -356,7 +363,7 @@ pub fn read_script(file: Option<&Path>) -> Result<TraceScript, String> {
 /// writes the page.
 fn main(script: &TraceScript, command: &str) -> Result<(String, bool), Failure> {
     let folder = RunFolder::new("trace", "trace")?;
-    let transcript = trace::run_script(script, has_colour(), &folder.path)?;
+    let transcript = trace::run_script(script, &folder.path)?;
     let picture = picture::picture(script, &transcript);
     fs::write(folder.path.join("story.svg"), picture)?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
@@ -364,11 +371,7 @@ fn main(script: &TraceScript, command: &str) -> Result<(String, bool), Failure> 
     write_page(script, command, "", &folder, transcript.sentences)?;
     folder.list_page("", &Listed::default())?;
     let page = folder.path.join("report.html");
-    let text = format!(
-        "{}{verdict}to watch it step by step, open {}\n",
-        transcript.text,
-        page.display()
-    );
+    let text = format!("{}{verdict}report: {}\n", transcript.text, page.display());
     Ok((text, passed))
 }
 

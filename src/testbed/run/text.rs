@@ -34,7 +34,7 @@ fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String
     let text = String::from_utf16(&units.iter().copied().map(unit).collect::<Vec<_>>());
     match text {
         Ok(text) if rest.is_empty() => Ok(text),
-        _ => Err("it is incomplete UTF-16; save the file as UTF-8".into()),
+        _ => Err("it is not valid UTF-16; save the file as UTF-8".into()),
     }
 }
 

@@ -36,8 +36,8 @@ const WORKLOADS: [Name; 5] = [
 pub const KEY: &str = "0";
 
 /// The mistake in a transaction.
-const TXN_FORM: &str = "a transaction reads the key 1 with 'r 1', and writes 6 to it with 'w 1 6': \
-                        txn n1 r 1 w 1 6";
+const TXN_FORM: &str = "a transaction is a list of reads ('r KEY') and writes ('w KEY VALUE'), \
+                        such as: txn n1 r 1 w 1 6";
 
 /// The latest time of a step. Unit: milliseconds.
 ///
@@ -262,18 +262,18 @@ impl FromStr for TraceScript {
             script.read_line(text, &mut state).map_err(bad)?;
             script.workload = state.workloads[0];
             if script.expects_all && script.workload == Name::Txn {
-                let reason = "'expect all' is for values, messages and additions, not for txn";
+                let reason = "'expect all' works with broadcast, send and add, but not with txn";
                 return Err(bad(reason.into()));
             }
             if script.is_warm && !matches!(script.workload, Name::Broadcast | Name::Kafka) {
-                return Err(bad("'warm' is for stories with broadcast or send".into()));
+                return Err(bad("'warm' only works with broadcast or send".into()));
             }
         }
         // With a setting, it is a story of nodes to which nothing happens.
         if script.actions.is_empty() && !state.has_settings {
             return Err(BadLine {
                 line: text.lines().count().max(1),
-                reason: "the story ends without an event, such as: 0 broadcast n1 11".into(),
+                reason: "the story has no events; add one, such as: 0 broadcast n1 11".into(),
             });
         }
         Ok(script)
@@ -324,7 +324,11 @@ impl TraceScript {
         if first == "expect" {
             match words.0.next().unwrap_or_default() {
                 "all" => self.expects_all = true,
-                other => return Err(format!("a story can only 'expect all', not '{other}'")),
+                other => {
+                    return Err(format!(
+                        "unknown expectation '{other}'; only 'expect all' is supported"
+                    ));
+                }
             }
             return words.end();
         }
@@ -338,8 +342,7 @@ impl TraceScript {
         if let Some((before, _)) = self.actions.last().filter(|(before, _)| *before > at) {
             let before = before.as_micros() / 1000;
             return Err(format!(
-                "the events must be in the order of their times: {first} ms is before the {before} ms \
-                 of the event above"
+                "events must be in chronological order, but {first} ms follows {before} ms"
             ));
         }
         if state.is_over {
@@ -360,19 +363,20 @@ impl TraceScript {
     ) -> Result<(), String> {
         if !["workload", "nodes", "latency", "within", "journal", "warm"].contains(&name) {
             return Err(format!(
-                "'{name}' is neither a time in ms nor a setting: workload, nodes, latency, within, \
-                 journal or warm. An event begins with its time, such as: 0 broadcast n1 11"
+                "'{name}' is neither a time in ms nor a setting (workload, nodes, latency, \
+                 within, journal or warm). An event begins with its time, such as: 0 broadcast n1 \
+                 11"
             ));
         }
         if !self.actions.is_empty() {
-            return Err(format!("'{name}' must stand before the first event"));
+            return Err(format!("'{name}' must come before the first event"));
         }
         let ms = Duration::from_millis;
         match name {
             "workload" => state.workloads = vec![words.workload()?],
             "nodes" => self.nodes = words.number("nodes", 2, 9)? as usize,
-            "latency" => self.latency = ms(words.number("latency in ms", 0, 2_000)?),
-            "within" => self.within = ms(words.number("within, in ms,", 0, 10_000)?),
+            "latency" => self.latency = ms(words.number("latency (in ms)", 0, 2_000)?),
+            "within" => self.within = ms(words.number("within (in ms)", 0, 10_000)?),
             "journal" => self.has_journals = true,
             _ => self.is_warm = true,
         }
@@ -386,7 +390,10 @@ impl TraceScript {
                 let node = words.node(self.nodes)?;
                 let value = words.0.next().unwrap_or_default();
                 let value = value.parse().map_err(|_| {
-                    format!("a value is an integer, not '{value}': {request} n{node} 11")
+                    format!(
+                        "a value must be an integer, not '{value}'; for example: {request} \
+                             n{node} 11"
+                    )
                 })?;
                 match request {
                     "send" => Action::Send(node, value),
@@ -401,7 +408,7 @@ impl TraceScript {
                 let dest = check_different(src, dest)?;
                 let number = match words.0.clone().next() {
                     None => 1,
-                    Some(_) => words.number("the number of the message", 1, 10_000)?,
+                    Some(_) => words.number("the message number", 1, 10_000)?,
                 };
                 Action::Lose(src, dest, number)
             }
@@ -438,15 +445,17 @@ impl TraceScript {
                 let sentence = place.map_or("", |at| &text[at + "say".len()..]);
                 words.0.by_ref().for_each(drop);
                 match sentence.trim() {
-                    "" => return Err("'say' needs a text, such as: 0 say The hub crashes.".into()),
+                    "" => {
+                        return Err("'say' needs a caption, such as: 0 say The hub crashes.".into());
+                    }
                     sentence => Action::Say(sentence.into()),
                 }
             }
             "end" => Action::End,
             other => {
                 return Err(format!(
-                    "an event is broadcast, send, add, read, txn, lose, cut, heal, kill, start, say \
-                     or end, not '{other}'"
+                    "unknown event '{other}'; expected broadcast, send, add, read, txn, lose, \
+                     cut, heal, kill, start, say or end"
                 ));
             }
         })
@@ -461,18 +470,19 @@ impl State {
             .retain(|each| action.workloads().contains(each));
         if self.workloads.is_empty() {
             return Err(format!(
-                "a story has one workload. This event is for {}, and the lines above are for {}",
+                "a story cannot mix workloads: this event is for {}, but the lines above are for \
+                 {}",
                 names(action.workloads()),
                 names(&before)
             ));
         }
         match action {
             Action::Kill(node) if self.down.contains(node) => {
-                return Err(format!("n{node} is down already: start n{node} first"));
+                return Err(format!("n{node} is already down: start n{node} first"));
             }
             Action::Kill(node) => self.down.push(*node),
             Action::Start(node) if !self.down.contains(node) => {
-                return Err(format!("n{node} is running: kill n{node} first"));
+                return Err(format!("n{node} is already running: kill n{node} first"));
             }
             Action::Start(node) => self.down.retain(|down| down != node),
             Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => {
@@ -518,7 +528,7 @@ impl Words<'_> {
         let index = name.strip_prefix('n').and_then(|index| index.parse().ok());
         index
             .filter(|index| *index < nodes)
-            .ok_or_else(|| format!("a node is one of n0 to n{}, not '{name}'", nodes - 1))
+            .ok_or_else(|| format!("expected a node from n0 to n{}, not '{name}'", nodes - 1))
     }
 
     fn workload(&mut self) -> Result<Name, String> {
@@ -526,7 +536,7 @@ impl Words<'_> {
         let mut known = WORKLOADS.into_iter();
         known.find(|known| known.name() == word).ok_or_else(|| {
             let names = names(&WORKLOADS);
-            format!("the workload of a story is {names}, not '{word}'")
+            format!("a story's workload must be {names}, not '{word}'")
         })
     }
 
@@ -554,9 +564,7 @@ impl Words<'_> {
     fn end(&mut self) -> Result<(), String> {
         match self.0.next() {
             None => Ok(()),
-            Some(word) => Err(format!(
-                "'{word}' is one word too many; a comment begins with #"
-            )),
+            Some(word) => Err(format!("unexpected '{word}'; comments begin with #")),
         }
     }
 }
@@ -566,7 +574,7 @@ fn number(name: &str, word: &str, min: u64, max: u64) -> Result<u64, String> {
     match word.parse() {
         Ok(number) if (min..=max).contains(&number) => Ok(number),
         _ => Err(format!(
-            "{name} is a whole number from {min} to {max}, not '{word}'"
+            "{name} must be an integer from {min} to {max}, not '{word}'"
         )),
     }
 }
@@ -576,7 +584,7 @@ fn check_different(src: usize, dest: usize) -> Result<usize, String> {
     match src == dest {
         false => Ok(dest),
         true => Err(format!(
-            "n{src} sends nothing to itself: name two different nodes"
+            "n{src} cannot send to itself: name two different nodes"
         )),
     }
 }
@@ -674,67 +682,64 @@ mod tests {
         for (text, message) in [
             (
                 "\n0 broadcast n5 1",
-                "line 2: a node is one of n0 to n4, not 'n5'",
+                "line 2: expected a node from n0 to n4, not 'n5'",
             ),
             (
                 "0 broadcast n1",
-                "a value is an integer, not '': broadcast n1 11",
+                "a value must be an integer, not ''; for example: broadcast n1 11",
             ),
             (
                 "0 shout n1",
-                "txn, lose, cut, heal, kill, start, say or end, not 'shout'",
+                "unknown event 'shout'; expected broadcast, send, add, read, txn, lose, cut, heal",
             ),
-            ("0", "start, say or end, not ''"),
+            ("0", "unknown event ''; expected"),
             ("soon heal", "'soon' is neither a time in ms nor a setting"),
             (
                 "1.5 heal",
-                "a time in ms is a whole number from 0 to 600000, not '1.5'",
+                "a time in ms must be an integer from 0 to 600000, not '1.5'",
             ),
             (
                 "9 cut n1\n8 heal",
-                "line 2: the events must be in the order of their times: 8 ms is before the 9 ms",
+                "line 2: events must be in chronological order, but 8 ms follows 9 ms",
             ),
-            ("0 cut n1 n1", "n1 sends nothing to itself"),
-            (
-                "0 cut n1 n2 n3",
-                "'n3' is one word too many; a comment begins with #",
-            ),
+            ("0 cut n1 n1", "n1 cannot send to itself"),
+            ("0 cut n1 n2 n3", "unexpected 'n3'; comments begin with #"),
             ("0 heal", "nothing is cut"),
             (
                 "0 broadcast n1 11\n1 send n1 12",
-                "line 2: a story has one workload. This event is for kafka, and the lines above are \
+                "line 2: a story cannot mix workloads: this event is for kafka, but the lines above are \
                  for broadcast",
             ),
             (
                 "workload g-counter\n0 add n1 -1",
-                "This event is for pn-counter, and the lines above are for g-counter",
+                "this event is for pn-counter, but the lines above are for g-counter",
             ),
             (
                 "0 txn n1 r 1\n1 read n1",
-                "This event is for broadcast, kafka, g-counter or pn-counter",
+                "this event is for broadcast, kafka, g-counter or pn-counter",
             ),
-            ("0 txn n1 w 1", "reads the key 1 with 'r 1', and writes 6"),
+            ("0 txn n1 w 1", "reads ('r KEY') and writes ('w KEY VALUE')"),
             ("0 txn n1", "txn n1 r 1 w 1 6"),
             (
                 "workload echo",
-                "the workload of a story is broadcast, kafka, g-counter, pn-counter or \
+                "a story's workload must be broadcast, kafka, g-counter, pn-counter or \
                  txn-rw-register, not 'echo'",
             ),
-            ("0 start n1", "n1 is running: kill n1 first"),
-            ("0 kill n1\n1 kill n1", "n1 is down already"),
+            ("0 start n1", "n1 is already running: kill n1 first"),
+            ("0 kill n1\n1 kill n1", "n1 is already down"),
             ("0 end\n1 heal", "no event may follow 'end'"),
-            ("0 say # nothing", "'say' needs a text"),
-            ("nodes 1", "nodes is a whole number from 2 to 9, not '1'"),
+            ("0 say # nothing", "'say' needs a caption"),
+            ("nodes 1", "nodes must be an integer from 2 to 9, not '1'"),
             (
                 "latency",
-                "latency in ms is a whole number from 0 to 2000, not ''",
+                "latency (in ms) must be an integer from 0 to 2000, not ''",
             ),
             (
                 "0 say x\njournal",
-                "line 2: 'journal' must stand before the first event",
+                "line 2: 'journal' must come before the first event",
             ),
-            ("", "line 1: the story ends without an event"),
-            ("# none", "line 1: the story ends without an event"),
+            ("", "line 1: the story has no events"),
+            ("# none", "line 1: the story has no events"),
             (
                 "0 cut n1 n2\n0 heal n1 n3",
                 "line 2: nothing is cut between n1 and n3",
@@ -745,12 +750,12 @@ mod tests {
             ),
             (
                 "0 lose n1 n2 0",
-                "the number of the message is a whole number from 1 to 10000, not '0'",
+                "the message number must be an integer from 1 to 10000, not '0'",
             ),
-            ("expect peace", "a story can only 'expect all', not 'peace'"),
+            ("expect peace", "unknown expectation 'peace'"),
             (
                 "expect all\n0 txn n1 r 1",
-                "line 2: 'expect all' is for values, messages and additions",
+                "line 2: 'expect all' works with broadcast, send and add",
             ),
         ] {
             let bad = text.parse::<TraceScript>().expect_err(text).to_string();

@@ -326,7 +326,7 @@ mod tests {
         let append = format!(r#"["append",1,"{}"]"#, "x".repeat(100_000));
         let reads = vec![r#"["r",1,null]"#; 30_000].join(",");
         let refusal = run(&mut lists, &format!("{append},{reads}")).expect_err("too much");
-        assert!(refusal.text.contains("1048576 bytes"), "{refusal:?}");
+        assert!(refusal.text.contains("the limit is 1048576"), "{refusal:?}");
         assert_eq!(lists, Lists::default());
     }
 }

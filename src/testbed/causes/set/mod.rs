@@ -435,7 +435,7 @@ impl<'a> Way<'a> {
                 return Conclusion {
                     mistake: None,
                     text: format!(
-                        "it was on {all}{nodes} after {time}, last on {last}, by the way {way}."
+                        "it was on {all}{nodes} after {time}, last on {last}, via {way}."
                     ),
                     nodes: path,
                 };

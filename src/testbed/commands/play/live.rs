@@ -134,14 +134,14 @@ impl Live {
         {
             let mut shared = locked(&self.shared);
             if !shared.is_running && shared.next.is_none() {
-                return Err("the nodes do not run".into());
+                return Err("the nodes are not running".into());
             }
             shared.untouched = None;
         }
         let (sender, answer) = mpsc::channel();
         let _ = locked(&self.orders).send((order, sender));
         let time = answer.recv_timeout(PATIENCE);
-        time.map_err(|_| "the nodes do not run")?
+        time.map_err(|_| "the nodes are not running")?
     }
 
     /// Begins again, with this story.
@@ -213,7 +213,7 @@ impl Game {
         let mut story = story.to_owned();
         loop {
             let failure = match self.run_once(&story, program) {
-                Ok(()) => "the game is over after a day".into(),
+                Ok(()) => "a session cannot last longer than a day".into(),
                 Err(failure) => failure.to_string(),
             };
             self.end_run(failure);

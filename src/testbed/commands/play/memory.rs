@@ -55,7 +55,7 @@ impl MemoryRun {
         let failed = |failure: Failure| failure.to_string();
         let sentences = match program {
             None if trace::can_describe(script) => {
-                let transcript = trace::run_script(script, false, &folder.0);
+                let transcript = trace::run_script(script, &folder.0);
                 transcript.map_err(failed)?.sentences
             }
             program => {

@@ -130,7 +130,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         live,
     });
     print(&format!(
-        "Open http://{address}/ in a browser. Ctrl-C ends the game.\n"
+        "Open http://{address}/ in a browser. Press Ctrl-C to stop.\n"
     ));
     open_browser(&format!("http://{address}/"));
     let serve = move || {
@@ -175,7 +175,7 @@ pub fn saved_page(
         let mut lines = files.messages[..MAX_SAVED].iter();
         let end = lines.rposition(|byte| *byte == b'\n').unwrap_or_default();
         files.messages.truncate(end);
-        note += "The story is long. This page has its beginning.";
+        note += "The story is too long to show in full; this is its beginning.";
     }
     let run = MemoryRun { files, sentences }.json();
     let (note, story, command) = (string(&note), string(&script.text), string(command));
@@ -277,7 +277,9 @@ impl Site {
     /// The command that runs the saved story.
     fn command(&self) -> String {
         let bin = self.program.as_ref();
-        let bin = bin.map_or(String::new(), |path| format!(" --bin {}", path.display()));
+        let bin = bin.map_or(String::new(), |path| {
+            format!(" --bin {}", caller::quote(&path.to_string_lossy()))
+        });
         format!("hubcast trace my.story{bin}")
     }
 
@@ -298,12 +300,14 @@ impl Site {
     /// Carries out a step, and adds it to the story.
     fn add_step(&self, sent: &str) -> Result<String, String> {
         let (first, story) = sent.split_once('\n').unwrap_or((sent, ""));
-        let (time, step) = first.split_once(' ').ok_or("a step has a time")?;
+        let (time, step) = first.split_once(' ').ok_or("a step needs a time")?;
         if let (Some(live), "now") = (&self.live, time) {
             let story = string(&live.step(step, story)?);
             return Ok(format!("{{\"story\":{story}}}"));
         }
-        let time = time.parse().map_err(|_| "a time is in microseconds")?;
+        let time = time
+            .parse()
+            .map_err(|_| "a time must be a number of microseconds")?;
         let time = Duration::from_micros(time);
         let story = story::cut_off(story, time);
         let Some(id) = read_loss(step) else {

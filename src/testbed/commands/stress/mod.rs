@@ -50,9 +50,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
-use super::is_interactive;
 use crate::run::arguments::Given;
 use crate::run::caller;
+use crate::terminal::{self, Style};
 
 mod invariants;
 mod plan;
@@ -129,7 +129,7 @@ pub fn main(test: &StressTest) -> bool {
     let total = Mutex::new((Statistics::default(), 0u64));
     let failures: Mutex<BTreeMap<u64, String>> = Mutex::new(BTreeMap::new());
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
-    let show_progress = is_interactive(&io::stderr());
+    let show_progress = terminal::is_interactive(&io::stderr());
     std::thread::scope(|scope| {
         for _ in 0..workers {
             scope.spawn(|| {
@@ -147,7 +147,9 @@ pub fn main(test: &StressTest) -> bool {
                             total.0.add(&statistics);
                             total.1 += 1;
                             if show_progress && total.1 % 100 == 0 {
-                                let _ = write!(io::stderr(), "\r{} of {runs} runs", total.1);
+                                let details = format!("{}/{runs} runs", total.1);
+                                let fraction = total.1 as f64 / runs as f64;
+                                terminal::draw_progress("running", fraction, &details);
                             }
                         }
                         Err(text) => {
@@ -162,7 +164,7 @@ pub fn main(test: &StressTest) -> bool {
         }
     });
     if show_progress {
-        let _ = write!(io::stderr(), "\r\x1b[K");
+        terminal::clear_progress();
     }
     let (Ok((total, done)), Ok(failures)) = (total.into_inner(), failures.into_inner()) else {
         return false;
@@ -172,7 +174,8 @@ pub fn main(test: &StressTest) -> bool {
         None => {
             let time = started.elapsed().as_secs_f64();
             format!(
-                "{done} runs in {time:.1} s on {workers} processors, seeds from {seed} on: no failure\n{total}PASS\n"
+                "{total}\n{} {done} runs in {time:.1} s on {workers} CPUs, starting at seed {seed}\n",
+                terminal::paint(Style::Pass, "PASS:")
             )
         }
     };
@@ -186,11 +189,12 @@ fn failure_text(test: &StressTest, number: u64, failure: &str) -> String {
     let plan = Plan::draw_for(test.workload, seed);
     let repeat = test.repeat_command(seed);
     let mut text = format!(
-        "FAIL: run {} of {runs}, seed {seed}: {failure}\n{plan}to repeat it: {repeat}\n",
+        "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {repeat}\n",
+        terminal::paint(Style::Fail, "FAIL:"),
         number + 1
     );
     if !test.shrink {
-        return text + &format!("to search for a smaller run: {repeat} --shrink\n");
+        return text + &format!("minimise:  {repeat} --shrink\n");
     }
     let small = shrink(&plan, |plan| run_and_catch_panics(plan).is_err());
     let failure = run_and_catch_panics(&small).err().unwrap_or_default();

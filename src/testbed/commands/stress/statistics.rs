@@ -20,32 +20,32 @@ macro_rules! counters {
 counters! {
     Requests "client requests"
     Messages "messages between nodes"
-    Parts "parts of long messages between voters"
-    Lost "messages lost"
+    Parts "fragments of long messages between voters"
+    Lost "messages dropped at random"
     Duplicated "messages duplicated"
     Reordered "messages delayed for reordering"
     Partitioned "messages dropped by partitions"
     Partitions "partitions"
     Pauses "pauses"
-    Components "connected components with the same state on all nodes"
-    Survivors "clusters with dead nodes, and with the same state on all others"
+    Components "connected components that converged"
+    Survivors "clusters that converged despite dead nodes"
     RunsWithStalls "runs with stalls"
-    RunsWithJvmDelays "runs with the delays of a JVM"
+    RunsWithJvmDelays "runs with JVM-like delays"
     RestartsWithoutJournal "restarts without a journal"
     RestartsWithJournal "restarts with a journal"
     OldCopies "journals replaced by older copies"
-    RollingRestarts "restarts without memory while all other nodes were quiet"
+    RollingRestarts "restarts with no state while all other nodes were idle"
     ClocksSetBack "clocks set back"
     RaisedEpochs "epochs raised because a neighbour had seen a later one"
     // Only crashes that may have cost the node new items.
     CrashesInWrite "crashes in the middle of a write"
-    DamagedJournals "damaged ends of journals cut off"
-    DiskErrors "errors of disks"
-    ForcedCompactions "journals compacted after any turn"
+    DamagedJournals "damaged journal tails truncated"
+    DiskErrors "disk errors"
+    ForcedCompactions "journal compactions forced at random"
     SkippedCompactions "journals not compacted because the disk was full"
     LostValues "values lost with the only node that had them"
     Retransmissions "retransmissions"
-    Steps "steps, with a check after each"
+    Steps "steps, each followed by a check"
 }
 
 /// The events of a run without a failure, or of several such runs.
@@ -87,9 +87,6 @@ impl fmt::Display for Statistics {
             writeln!(f, "{count:>12} {text}")?;
         }
         let share = self.recovery * 100.0;
-        writeln!(
-            f,
-            "the slowest recovery took {share:.0} % of its time limit"
-        )
+        writeln!(f, "the slowest recovery took {share:.0}% of its time limit")
     }
 }

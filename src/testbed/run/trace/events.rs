@@ -31,7 +31,7 @@ impl Tracer<'_> {
         let name = cluster::name(node);
         Some(match event {
             Event::Departs(Direction::Leaves) => {
-                format!("{name}'s batch departs: one delta to each leaf that lacks something")
+                format!("{name}'s batch departs: one delta to each leaf that is behind")
             }
             Event::Suspect(peer, _) => {
                 let of_peer = |event: &Event| match event {
@@ -43,10 +43,10 @@ impl Tracer<'_> {
                 format!("{name} marks {peer} as suspect: no {awaited} for {seconds:.2} s")
             }
             Event::Healthy(peer) => {
-                format!("{name} marks {peer} as healthy: it answered, so waiting items are sent")
+                format!("{name} marks {peer} as healthy: it replied, so queued items are sent")
             }
             Event::Hole(peer, missing, _) => {
-                format!("{name} reports a hole to {peer}: offset {missing} is missing and overdue")
+                format!("{name} reports a gap to {peer}: offset {missing} is missing and overdue")
             }
             Event::Resent(peer, offset, items) => {
                 self.describe_resend(node, peer, *offset, *items, turn)
@@ -61,12 +61,12 @@ impl Tracer<'_> {
             }
             Event::Restored(items, epoch) => {
                 format!(
-                    "{name} reads {items} values from its journal, and begins incarnation {epoch}"
+                    "{name} reads {items} values from its journal and begins incarnation {epoch}"
                 )
             }
             Event::FromThePast(peer, _) => {
                 format!(
-                    "{name} ignores a segment of {peer}'s earlier incarnation, and sends one ack"
+                    "{name} ignores a segment from {peer}'s earlier incarnation and sends one ack"
                 )
             }
             Event::Raised(peer, named, epoch) => format!(
@@ -74,12 +74,12 @@ impl Tracer<'_> {
                  was set back"
             ),
             Event::PromiseBroken(within, network) => format!(
-                "{name} stops batching: a round trip takes {network} ms, and the promise is \
+                "{name} stops batching: a round trip takes {network} ms and the latency target is \
                  {within} ms"
             ),
             Event::PromiseKept(within, network) => format!(
-                "{name} batches again: a round trip takes {network} ms, and the promise is \
-                 {within} ms"
+                "{name} resumes batching: a round trip takes {network} ms and the latency target \
+                 is {within} ms"
             ),
             _ => return None,
         })
@@ -155,15 +155,15 @@ impl Tracer<'_> {
 fn describe_backup_hub(node: usize, peer: &str) -> String {
     let name = cluster::name(node);
     match cluster::index(peer).unwrap_or_default() < node {
-        true => format!("{name} uses {peer} as its backup hub: {peer} answered"),
-        false => format!("{name} is the backup hub of {peer}: {peer} answered"),
+        true => format!("{name} uses {peer} as its backup hub: {peer} replied"),
+        false => format!("{name} is the backup hub of {peer}: {peer} replied"),
     }
 }
 
 /// The reason for a retransmission to `peer`.
 fn describe_cause(cause: ResendCause, peer: &str) -> String {
     match cause {
-        ResendCause::Missing => format!("{peer} reported a hole"),
+        ResendCause::Missing => format!("{peer} reported a gap"),
         ResendCause::AckOverdue => "the ack is overdue".into(),
         ResendCause::Timeout => "timeout".into(),
         ResendCause::Backoff => "backoff".into(),
@@ -177,14 +177,14 @@ fn describe_cause(cause: ResendCause, peer: &str) -> String {
 fn describe_sync_cause(cause: SyncCause, peer: &str) -> String {
     match cause {
         SyncCause::Requested => format!("{peer} requested it"),
-        SyncCause::Restart => format!("{peer} may lack all items"),
+        SyncCause::Restart => format!("{peer} may be missing all items"),
         SyncCause::EarlierIncarnation => format!("{peer} addressed an earlier incarnation"),
-        SyncCause::NewIncarnation => format!("{peer} may lack newer items"),
+        SyncCause::NewIncarnation => format!("{peer} may be missing newer items"),
         SyncCause::Greeting => format!("greeting: no message from {peer} yet"),
         SyncCause::CatchUp => format!("to catch up with {peer}"),
         SyncCause::CaughtUp => "after catching up".into(),
-        SyncCause::NewLink => format!("{peer} may lack some items"),
-        SyncCause::Recovery => format!("{peer} answers again"),
-        SyncCause::Repeated => "repeated: no answer yet".into(),
+        SyncCause::NewLink => format!("{peer} may be missing some items"),
+        SyncCause::Recovery => format!("{peer} is responding again"),
+        SyncCause::Repeated => "retry: no reply yet".into(),
     }
 }

@@ -55,7 +55,7 @@ impl Host for Tracer<'_> {
             let reason = match why {
                 "partition" => "the link is cut",
                 _ if self.full.insert(packet.dest) => {
-                    "it is down, and ten messages wait for it already"
+                    "it is down and already has ten messages queued"
                 }
                 _ => "it is down",
             };
@@ -125,8 +125,7 @@ impl Tracer<'_> {
             self.requests.insert((message.src.into(), id), value);
             if self.late_values.remove(&value) {
                 let item = self.item();
-                let words =
-                    format!("n{node} receives its client's {item} {value}, which has waited");
+                let words = format!("n{node} receives the queued {item} {value} from its client");
                 self.line(Tone::Plain, &[(node, '@')], &words);
             }
             return self.take_turn(node, line, None);

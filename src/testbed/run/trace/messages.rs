@@ -20,7 +20,7 @@ impl Tracer<'_> {
         if !packet.description.is_empty() {
             let known = self.describe_known_items(&packet);
             let delay = if packet.is_waiting {
-                ", which has waited"
+                " (queued while it was down)"
             } else {
                 ""
             };
@@ -48,7 +48,7 @@ impl Tracer<'_> {
             packet.is_waiting = true;
             self.end_transfer(&packet, false);
             let (dest, message) = (packet.dest, &packet.description);
-            let words = format!("n{dest} is down, so this waits: {message}");
+            let words = format!("n{dest} is down, so this is queued: {message}");
             self.describe_arrival(&packet, packet.tone, '~', &words);
             self.packets.insert(id, packet);
         }
@@ -127,7 +127,7 @@ impl Tracer<'_> {
             let at = self.clock(at);
             let words = match (towards, departure_before, src) {
                 (Direction::Leaves, None, _) => {
-                    format!("n{node} begins a batch, which departs at {at:.3} s (in {wait} ms)")
+                    format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
                 }
                 (Direction::Hub, None, _) => {
                     format!("n{node} holds the value until {at:.3} s, in time for n0's next batch")
@@ -137,7 +137,7 @@ impl Tracer<'_> {
                     let is_sample =
                         !was_measured && src.is_some_and(|src| self.is_measured(node, src));
                     let reason = match is_sample {
-                        true => format!("{sender}'s ack has measured the round trip"),
+                        true => format!("{sender}'s ack gave a round-trip sample"),
                         false => format!("{sender}'s message changes the schedule"),
                     };
                     format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
@@ -181,7 +181,7 @@ impl Tracer<'_> {
         }
         let tone = if is_lost { Tone::Loss } else { packet.tone };
         if is_lost {
-            words += "; the network loses it";
+            words += "; the network drops it";
         }
         if !packet.description.is_empty() {
             self.line(tone, &[(src, 'o')], &words);
@@ -214,14 +214,14 @@ impl Tracer<'_> {
             _ if !packet.only_acks && is_sample => " (samples the round trip)".into(),
             _ if !packet.only_acks => String::new(),
             // Two leaves send messages to each other only while the hub does not answer.
-            _ if packet.is_probe && 0 < dest && dest < src => " (searches for a backup hub)".into(),
+            _ if packet.is_probe && 0 < dest && dest < src => " (looks for a backup hub)".into(),
             _ if packet.is_probe && 0 < src && src < dest => {
-                format!(" (alerts n{dest}: n0 may not answer)")
+                format!(" (alerts n{dest}: n0 may be unreachable)")
             }
             Cause::Timer if packet.is_probe && !self.is_measured(src, dest) => {
-                " (delayed ack; the answer will measure the round trip)".into()
+                " (delayed ack; the reply will measure the round trip)".into()
             }
-            _ if packet.is_probe => format!(" (checks whether n{dest} answers)"),
+            _ if packet.is_probe => format!(" (checks that n{dest} is alive)"),
             Cause::Message { from, is_probe } if from == dest => match is_probe {
                 true => " (answers the probe)".into(),
                 false => " (immediate ack)".into(),
@@ -230,7 +230,7 @@ impl Tracer<'_> {
                 " (no longer needs the backup link)".into()
             }
             _ if watched && !packet.asks_to_watch => {
-                format!(" (n{dest}'s watch ends: all have everything)")
+                format!(" (n{dest}'s watch ends: all nodes are up to date)")
             }
             _ => format!(
                 " (delayed ack: no message to n{dest} for {} s)",

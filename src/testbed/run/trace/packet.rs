@@ -41,7 +41,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     let json = Json::parse(line).map_err(|error| error.to_string())?;
     let message = Message::read(&json)?;
     let kind = message.kind()?;
-    let dest = cluster::index(message.dest).ok_or("its destination is no node")?;
+    let dest = cluster::index(message.dest).ok_or("its destination is not a node")?;
     // The version number of the need is odd while the sender needs the link.
     let is_needed = |version: u64| version % 2 == 1;
     let items = message.body.get("values").and_then(Json::as_array);

@@ -15,7 +15,7 @@ impl Tracer<'_> {
             Action::Add(..) | Action::Read(_) | Action::Txn(..) => return,
             Action::Lose(..) | Action::End => return,
             Action::Isolate(node) => {
-                let words = format!("PARTITION: n{node} is cut off from all others");
+                let words = format!("PARTITION: n{node} is cut off from all other nodes");
                 (*node, words)
             }
             Action::Cut(src, dest) => {
@@ -23,21 +23,21 @@ impl Tracer<'_> {
                 (*src, words)
             }
             Action::CutLink(one, other) => {
-                let words = format!("CUT: n{one} and n{other} receive no messages from each other");
+                let words = format!("CUT: n{one} and n{other} cannot reach each other");
                 (*one, words)
             }
             Action::HealNode(node) => {
-                let words = format!("HEAL: the cuts between n{node} and the others end");
+                let words = format!("HEAL: n{node} is reconnected to the other nodes");
                 (*node, words)
             }
             Action::HealLink(one, other) => {
-                let words = format!("HEAL: the link between n{one} and n{other} is no longer cut");
+                let words = format!("HEAL: the link between n{one} and n{other} is restored");
                 (*one, words)
             }
             Action::Heal => {
                 let count = |node: usize| self.cut.iter().filter(|(src, _)| *src == node).count();
                 let node = (0..self.script.nodes).max_by_key(|node| count(*node));
-                let words = "HEAL: all cuts end; the nodes are not notified";
+                let words = "HEAL: all links are restored; the nodes are not notified";
                 (node.unwrap_or_default(), words.into())
             }
             Action::Kill(node) => {
@@ -60,7 +60,7 @@ impl Tracer<'_> {
             (true, true) => format!(" for the log; n{node} is down and does not reply"),
             (true, false) => " for the log".into(),
             (false, true) => format!("; n{node} is down and does not reply"),
-            (false, false) => format!("; n{node} replies at once"),
+            (false, false) => format!("; n{node} replies immediately"),
         };
         if is_down {
             self.late_values.insert(value);

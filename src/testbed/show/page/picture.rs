@@ -363,7 +363,7 @@ mod tests {
     fn text_of_the_script_is_escaped_in_the_picture() {
         let text = "# A < B\n0 say <b> & </svg>";
         let script: TraceScript = text.parse().expect("a script");
-        let transcript = in_scratch_folder(|folder| run_script(&script, false, folder));
+        let transcript = in_scratch_folder(|folder| run_script(&script, folder));
         let transcript = transcript.expect("a run");
         let picture = picture(&script, &transcript);
         for part in [">A &lt; B</text>", ">&lt;b&gt; &amp; &lt;/svg&gt;</text>"] {

@@ -215,7 +215,7 @@ impl fmt::Display for Plan {
         )?;
         writeln!(
             f,
-            "  latency {:?} {:?}; messages: {:.1} % lost, {:.1} % duplicated, {:.1} % delayed",
+            "  latency {:?} {:?}; messages: {:.1}% dropped, {:.1}% duplicated, {:.1}% delayed",
             self.network.latency,
             self.network.latency_dist,
             self.network.loss * 100.0,
@@ -244,13 +244,13 @@ impl fmt::Display for Plan {
             });
             writeln!(
                 f,
-                "  journals, compacted from {} bytes on{room}",
+                "  journals, compacted from {} bytes up{room}",
                 self.min_compaction_length
             )?;
         }
         if self.compaction_chance > 0.0 {
             let chance = self.compaction_chance * 100.0;
-            writeln!(f, "  journals compacted after {chance:.0} % of the turns")?;
+            writeln!(f, "  journals compacted after {chance:.0}% of turns")?;
         }
         for fault in &self.faults {
             write!(f, "  {} s to {} s: ", fault.start, fault.end)?;

@@ -23,7 +23,7 @@ impl Run<'_> {
         }
         if self.cluster.is_down(index) {
             if self.kills[index] == 0 {
-                return Err(format!("n{index} has ended without a fault"));
+                return Err(format!("n{index} exited although no fault was injected"));
             }
             self.last_change = self.cluster.now();
             return Ok(());
@@ -47,7 +47,7 @@ impl Run<'_> {
                 Event::Torn(..) => self.statistics[Counter::DamagedJournals] += 1,
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
                 Event::Ignored(..) | Event::Refused(..) => {
-                    return Err(format!("n{index} refuses a message: {event}"));
+                    return Err(format!("n{index} rejects a message: {event}"));
                 }
                 _ => {}
             }
@@ -113,7 +113,8 @@ impl Run<'_> {
             self.statistics[counter] += 1;
             if !self.invariants.is_synced(self.cluster.nodes(), &component) {
                 return Err(format!(
-                    "the nodes {component:?} have been connected since {since} s, but their states differ; their numbers of items: {:?}",
+                    "the nodes {component:?} have been connected since {since} s, but their \
+                     states differ; item counts: {:?}",
                     self.count_items(&component)
                 ));
             }
@@ -216,6 +217,6 @@ impl Run<'_> {
         };
         let nodes: Vec<usize> = (0..self.plan.nodes).collect();
         let items = self.count_items(&nodes);
-        format!("n{index} does not have {missing}; the numbers of items: {items:?}")
+        format!("n{index} does not have {missing}; item counts: {items:?}")
     }
 }

@@ -201,7 +201,8 @@ impl<'a> Run<'a> {
             }
         }
         Err(format!(
-            "the cluster is not quiet after {MAX_STEPS} steps: messages cause ever more messages"
+            "the cluster is not quiet after {MAX_STEPS} steps: messages keep triggering more \
+             messages"
         ))
     }
 
