@@ -435,7 +435,7 @@ fn a_users_own_node_runs_while_a_person_acts_and_ctrl_c_ends_it() {
     let story = act(&format!("lose {id}"), &story);
     assert!(story.contains("\n0 lose n0 n2\n"), "{story}");
     let again = game.act("now", &format!("lose {id}"), &story);
-    assert!(again.is_err_and(|error| error.contains("arrived already")));
+    assert!(again.is_err_and(|error| error.contains("already arrived")));
     game.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
     let why = game.ask("GET /why/11", "").to_string();
     assert!(why.contains("n2") && why.contains("lost"), "{why}");

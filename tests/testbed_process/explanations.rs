@@ -22,8 +22,8 @@ const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --bin my.sh";
 #[test]
 fn a_node_that_does_not_flush_its_replies_gets_the_advice_to_flush_them() {
     let text = fail_with_script(&empty_folder("flush"), "cat >rest; echo '{}'", ECHO);
-    let cause = "it wrote nothing on stdout until its input ended: it must read line by line, and \
-                flush each line";
+    let cause = "it wrote nothing to stdout until its stdin was closed: read line by line, and \
+                 flush each line";
     assert!(text.contains(cause), "{text}");
 }
 
@@ -38,7 +38,7 @@ fn a_relative_path_of_a_node_begins_in_the_folder_of_the_run() {
 #[test]
 fn a_node_that_does_not_find_its_files_is_reported_with_the_folder_in_which_it_ran() {
     let text = fail_with_script(&empty_folder("paths"), "exec ./other.sh", ECHO);
-    let cause = "target/runs/workload-echo, where its relative paths begin";
+    let cause = "target/runs/workload-echo\n";
     assert!(text.contains(cause), "{text}");
 }
 
@@ -80,16 +80,20 @@ fn messages_in_a_wrong_text_format_are_refused_with_the_name_of_the_format() {
 #[test]
 fn a_script_saved_on_windows_is_refused_with_the_cause() {
     for (name, text, cause) in [
-        ("crlf", "#!/bin/sh\r\nexit\r\n", "its lines end in CRLF"),
+        (
+            "crlf",
+            "#!/bin/sh\r\nexit\r\n",
+            "it has Windows line endings (CRLF)",
+        ),
         (
             "crlf-env",
             "#!/usr/bin/env sh\r\nexit\r\n",
-            "its lines end in CRLF",
+            "it has Windows line endings (CRLF)",
         ),
         (
             "mark-file",
             "\u{feff}#!/bin/sh\nexit\n",
-            "it begins with a byte-order mark",
+            "a byte-order mark hides its #! line",
         ),
     ] {
         let text = fail_with_file(&empty_folder(name), text, ECHO);

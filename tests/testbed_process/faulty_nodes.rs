@@ -30,7 +30,7 @@ fn a_node_that_exits_ends_the_run_with_its_status_and_last_log_lines() {
     let text = "n0 died; exit status: 7; its last lines on stderr:\n  something broke";
     expect("exits", node, ECHO, 1, text);
     let node = shell_node("*) exit 3 ;;");
-    let text = "n0 died; exit status: 3; it wrote nothing on stderr";
+    let text = "n0 died; exit status: 3; it wrote nothing to stderr";
     expect("exits-later", &node, ECHO, 1, text);
 }
 
@@ -41,11 +41,12 @@ fn a_crash_begins_with_its_error_and_has_the_last_message_and_the_path_of_the_lo
         for frame in 1 2 3 4 5 6 7 8 9 10 11 12; do echo \"    at line $frame\" >&2; done
         exit 1";
     let node = shell_node(&format!("*) {crash} ;;"));
-    let text = "n0 died; exit status: 1; TypeError: b is undefined; its stderr there:\n  TypeError: \
-                b is undefined\n      at line 1\n";
+    let text = "n0 died; exit status: 1; TypeError: b is undefined; from its stderr:\n  \
+                TypeError: b is undefined\n      \
+                at line 1\n";
     expect("crashes", &node, ECHO, 1, text);
-    let log = "its whole log is target/runs/workload-echo/node-logs/n0.log\nthe last message to it was \
-               {\"id\":2,\"src\":\"c0\",\"dest\":\"n0\",\"body\":{\"type\":\"echo\",";
+    let log = "full log: target/runs/workload-echo/node-logs/n0.log\nthe last message sent to it \
+               was {\"id\":2,\"src\":\"c0\",\"dest\":\"n0\",\"body\":{\"type\":\"echo\",";
     expect("crashes", &node, ECHO, 1, log);
 }
 
@@ -60,7 +61,7 @@ fn the_exit_status_of_a_node_after_the_run_does_not_matter() {
 #[test]
 fn a_node_that_closes_its_stdout_ends_the_run() {
     let node = shell_node("*) exec >&-; exec sleep 60 ;;");
-    let text = "n0 closed its stdout; it still runs";
+    let text = "n0 closed its stdout; the process is still running";
     expect("closes-stdout", &node, ECHO, 1, text);
 }
 
@@ -68,8 +69,10 @@ fn a_node_that_closes_its_stdout_ends_the_run() {
 #[test]
 fn a_malformed_line_ends_the_run_and_is_shown() {
     let node = "read line; echo 'I am ready'; cat >/dev/null";
-    let text = "n0 wrote a malformed line: not JSON at byte 0: expected a value; only messages \
-                belong on stdout, and everything else on stderr: I am ready; it still runs";
+    let text = "n0 wrote a malformed line: not JSON at byte 0: expected a value; stdout is for \
+                messages only, so log to stderr\n\
+                the line was: I am ready\n\
+                the process is still running";
     expect("garbage", node, ECHO, 1, text);
 }
 
@@ -77,7 +80,7 @@ fn a_malformed_line_ends_the_run_and_is_shown() {
 #[test]
 fn a_line_without_an_end_ends_the_run_once_it_is_too_long() {
     let node = "read line; exec cat /dev/zero";
-    let text = "n0 wrote a malformed line: more than 16777216 bytes; it still runs";
+    let text = "n0 wrote a malformed line: more than 16777216 bytes; the process is still running";
     expect("endless", node, ECHO, 1, text);
 }
 
@@ -92,16 +95,16 @@ fn a_node_may_write_more_to_stderr_than_its_log_can_have() {
 #[test]
 fn an_unfinished_line_is_shown_if_the_node_then_waits_or_exits() {
     let unfinished =
-        "it wrote 11 bytes without a line break: {\"src\":\"n0\"; it wrote nothing on stderr";
-    let silent = "did not answer init within 10 s; it still runs; it wrote nothing on stdout, \
-                  not even when its input ended: it has not answered";
+        "it wrote 11 bytes with no trailing newline: {\"src\":\"n0\"; it wrote nothing to stderr";
+    let silent = "did not reply to init within 10 s; the process is still running; it wrote \
+                  nothing to stdout, even after its stdin was closed";
     // Only Linux tells whether a process has read its input.
     let slow = match cfg!(target_os = "linux") {
-        true => "it still runs, and has read nothing of its input: it takes too long to start",
+        true => "the process is still running but has not read its stdin: it is slow to start",
         false => silent,
     };
-    let final_read = "n0 did not answer its final read within 5 s; it wrote 12 bytes without a \
-                      line break: {\"src\":\"n0\",";
+    let final_read = "n0 did not reply to its final read within 5 s; it wrote 12 bytes with no \
+                      trailing newline: {\"src\":\"n0\",";
     let stops = shell_node(
         r#"*'"topology"'*) body='"type":"topology_ok"' ;;
     *) printf '{"src":"n0",'; exec sleep 60 ;;"#,

@@ -45,7 +45,7 @@ fn a_mistyped_program_is_refused_and_the_last_report_stays() {
     let folder = folder("mistyped");
     let (_, stderr) = run_command(2, testbed(&folder, "efficient --bin ./nodee"));
     let message = format!(
-        "no node program at ./nodee (taken from {}): ",
+        "no node program at ./nodee (relative to {}): ",
         folder.display()
     );
     assert!(stderr.contains(&message), "{stderr}");
@@ -53,7 +53,7 @@ fn a_mistyped_program_is_refused_and_the_last_report_stays() {
     assert_eq!(stdout, "", "no table");
     read("mistyped/target/runs/efficient/report.html");
     let (_, stderr) = run_command(2, testbed(&folder, "trace no.story"));
-    let message = format!("the story no.story (taken from {}): ", folder.display());
+    let message = format!("the story no.story (relative to {}): ", folder.display());
     assert!(stderr.contains(&message), "{stderr}");
 }
 
@@ -63,19 +63,30 @@ fn a_program_that_does_not_start_is_reported_with_the_remedy() {
     std::fs::write(programs.join("plain"), "#!/bin/sh\n").unwrap();
     write_program(&programs.join("no-interpreter"), "#!/nowhere/python3\n");
     write_program(&programs.join("no-first-line"), "import sys\n");
+    for name in ["main.go", "main.rs", "Main.java"] {
+        std::fs::write(programs.join(name), "source code\n").unwrap();
+    }
+    std::fs::write(programs.join("script.rs"), "#!/usr/bin/env rust-script\n").unwrap();
+    write_program(&programs.join("executable.go"), "package main\n");
+    let go_build = "it is Go source code; compile it with `go build` and pass the binary to --bin";
     for (status, name, message) in [
-        (2, "plain", "it is not executable; chmod +x changes that"),
+        (2, "plain", "it is not executable; run chmod +x on it"),
+        (2, "main.go", go_build),
+        (1, "executable.go", go_build),
+        (2, "main.rs", "compile it with `cargo build`"),
+        (2, "Main.java", "`javac` and pass a script that starts it"),
+        (2, "script.rs", "run chmod +x on it"),
         (
             1,
             "no-interpreter",
-            "; the interpreter in its first line (#!) does not exist",
+            "; the interpreter in its #! line does not exist",
         ),
         (
             1,
             "no-first-line",
-            "; sh has run it, because it has no first line like #!/usr/bin/env python3",
+            "; it was run by sh because it has no #! line, such as #!/usr/bin/env python3",
         ),
-        (2, ".", "it is a folder"),
+        (2, ".", "it is a directory"),
     ] {
         let program = programs.join(name);
         let (_, stderr) = run(
@@ -100,7 +111,7 @@ fn a_second_run_at_the_same_time_is_refused_and_a_killed_run_leaves_no_lock() {
     wait_until(|| log.exists());
     let (_, stderr) = run_command(1, testbed(&folder, "efficient --virtual"));
     assert!(
-        stderr.contains("'efficient' is running here already"),
+        stderr.contains("'efficient' is already running here"),
         "{stderr}"
     );
     // Another command has files of its own.

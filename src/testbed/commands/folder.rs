@@ -103,7 +103,7 @@ impl RunFolder {
                 let hint = match owner {
                     // A container has often written to it as root.
                     Ok(user) if error.kind() == io::ErrorKind::PermissionDenied => {
-                        format!("; it belongs to the user with the number {user}")
+                        format!("; it is owned by uid {user}")
                     }
                     _ => String::new(),
                 };
@@ -136,8 +136,8 @@ impl RunFolder {
         if is_alone(&list) {
             if delete_old_runs(store, &mut list)? {
                 print_error(&format!(
-                    "{} keeps the last {MAX_RUNS} runs, so each further one deletes the oldest. Copy \
-                     those that you need to another folder",
+                    "{} keeps only the last {MAX_RUNS} runs, so each new run deletes the oldest. \
+                     Copy any you want to keep elsewhere",
                     store.display()
                 ));
             }
@@ -232,8 +232,8 @@ fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
     let file = File::create(&path).map_err(with_path(&path))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(Failure::new(format!(
-            "'{command}' is running here already, and both would write to {}/{command}/: \
-             wait until it has ended",
+            "'{command}' is already running here and writing to {}/{command}/: wait for it to \
+             finish",
             runs.display()
         ))),
         // On a file system without locks the command runs without this protection.
@@ -268,8 +268,8 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
     match replaced {
         Ok(moved) => moved.map(|moved| {
             format!(
-                "{} was a folder, perhaps from a copy of store/. It is {} now, and a link to the \
-                 last run has its place",
+                "{} was a directory, perhaps from a copy of store/. It was moved to {} and \
+                 replaced with a link to the latest run",
                 link.display(),
                 moved.display()
             )
@@ -277,7 +277,7 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
         Err(error) => {
             let _ = fs::remove_file(&new);
             Some(format!(
-                "{} does not lead to this run, because no link can be made here: {error}",
+                "{} does not point to this run, because the symlink could not be created: {error}",
                 link.display()
             ))
         }
@@ -447,7 +447,7 @@ mod tests {
                 fs::create_dir_all(store.join("latest")).expect("a folder");
                 fs::write(&old, content).expect("a file");
                 let run = RunFolder::new_in_store(store, "echo").expect("a run");
-                assert!(run.warning.contains("latest was a folder"));
+                assert!(run.warning.contains("latest was a directory"));
                 assert!(store.join("latest").is_symlink() && !old.exists());
             }
             for (copy, content) in [("latest.1", "first"), ("latest.2", "second")] {

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::folder::RunFolder;
 use super::listing::{Listed, describe_program};
 use super::{comparison, is_interactive, maelstrom, own_program, print};
-use crate::nodes::processes::Processes;
+use crate::nodes::processes::{Processes, build_hint};
 use crate::nodes::{Failure, describe_path, signals};
 use crate::run::options::{self, Job, Options};
 use crate::run::recording::Recording;
@@ -227,10 +227,12 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
     let metadata = std::fs::metadata(&path)
         .map_err(|error| no_program(&format!("{error}{}", path_hint(&path))))?;
     if metadata.is_dir() {
-        return Err(no_program("it is a folder"));
+        return Err(no_program("it is a directory"));
     }
     if metadata.permissions().mode() & 0o111 == 0 {
-        return Err(no_program("it is not executable; chmod +x changes that"));
+        let hint = build_hint(&path);
+        let chmod = "it is not executable; run chmod +x on it";
+        return Err(no_program(hint.as_deref().unwrap_or(chmod)));
     }
     // The nodes run in a folder of their own.
     Ok(std::path::absolute(path)?)

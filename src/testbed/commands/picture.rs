@@ -76,7 +76,7 @@ pub fn main(options: &Picture) -> Result<String, Failure> {
     let out = &options.out;
     std::fs::write(out, picture(&scenes, options.slower))
         .map_err(|error| Failure::new(format!("{}: {error}", describe_path(out))))?;
-    Ok(format!("{} has the picture\n", out.display()))
+    Ok(format!("Saved the picture to {}\n", out.display()))
 }
 
 fn read_scene(run: &Path, title: String, options: &Picture) -> Result<Scene, Failure> {

@@ -19,7 +19,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "test -w broadcast",
-            &["first problem: n* returns texts where clients sent numbers, such as \"0\""],
+            &["first problem: n* returned strings where clients sent numbers, such as \"0\""],
         )],
     },
     Case {
@@ -48,7 +48,8 @@ const CASES: &[Case] = &[
             ALL,
             "test -w kafka --rate 100",
             &[
-                "first problem: n* shows {\"offset\":*,\"msg\":*} in a poll, where a pair of an offset and a message is expected: *; Maelstrom refuses the reply",
+                "first problem: n* returned {\"offset\":*,\"msg\":*} in a poll instead of an \
+                 [offset, message] pair: *; Maelstrom rejects this reply",
             ],
         )],
     },
@@ -71,7 +72,10 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "test -w echo --node-count 1",
-            &["n0 did not answer init within 10 s: n0 sent its init_ok to n0, and c0 had asked"],
+            &[
+                "n0 did not reply to init within 10 s: n0 sent its init_ok to n0, but the request \
+               came from c0",
+            ],
         )],
     },
     Case {
@@ -82,7 +86,8 @@ const CASES: &[Case] = &[
             ALL,
             "test -w broadcast --node-count 1 --rate 50",
             &[
-                "first problem: no broadcast succeeded, of *: n0 sent its broadcast_ok to n0, and c0 had asked",
+                "first problem: no broadcast succeeded, of *: n0 sent its broadcast_ok to n0, but \
+                 the request came from c0",
             ],
         )],
     },
@@ -105,7 +110,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "test -w broadcast",
-            &["the last message to it was {\"id\":*\"type\":\"broadcast\""],
+            &["the last message sent to it was {\"id\":*\"type\":\"broadcast\""],
         )],
     },
 ];

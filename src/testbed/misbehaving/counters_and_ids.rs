@@ -14,7 +14,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "workload g-counter --time-limit 2",
-            &["n1's final read shows "],
+            &["n1's final read returned "],
         )],
     },
     Case {
@@ -26,7 +26,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "workload pn-counter",
-            &["n0's final read shows "],
+            &["n0's final read returned "],
         )],
     },
     Case {
@@ -36,7 +36,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "workload unique-ids",
-            &["n1 gave the id ", "id *: n1 gave it * times."],
+            &["n1 returned the id ", "id *: n1 gave it * times."],
         )],
     },
     Case {

@@ -24,7 +24,9 @@ const CASES: &[Case] = &[
             "n1",
             "partition",
             &[
-                "n1 wrote a malformed line: not JSON at byte 0*; only messages belong on stdout, and everything else on stderr: I am",
+                "n1 wrote a malformed line: not JSON at byte 0*; stdout is for messages only, so \
+                 log to stderr",
+                "the line was: I am fine",
             ],
         )],
     },
@@ -37,7 +39,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "efficient",
-            &["n1 wrote a malformed line: it is blank, and each line must be a message"],
+            &["n1 wrote a malformed line: it is blank, but every line must be a message"],
         )],
     },
     Case {
@@ -68,7 +70,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "partition --latency 20000 --duplicate 1",
-            &["n1 sent too much: more than 268435456 bytes are under way"],
+            &["n1 sent too much: more than 268435456 bytes are in flight"],
         )],
     },
     Case {
@@ -80,7 +82,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "efficient",
-            &["it has the key time, and a message has only id, src, dest and body"],
+            &["it has the key time, but only id, src, dest and body are allowed"],
         )],
     },
     Case {
@@ -92,7 +94,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "efficient",
-            &["id must be an integer, or missing"],
+            &["id must be an integer if present"],
         )],
     },
     Case {

@@ -64,17 +64,16 @@ const CASES: &[Case] = &[
                 ALL,
                 MANY,
                 &[
-                    "no read was checked: all * showed null, which Maelstrom takes for any value",
-                    "this run fails: n* shows null as the value of key 0, after a write",
+                    "no read was checked: all * returned null, which Maelstrom accepts as any \
+                     value",
+                    "this run fails: n* returned null for key 0 after a write",
                 ],
             ),
             strict(
                 Fail,
                 ALL,
                 MANY,
-                &[
-                    "problem: n* shows null as the value of key 0, after a write to it had succeeded",
-                ],
+                &["problem: n* returned null for key 0 after a write to it had succeeded"],
             ),
         ],
     },
@@ -85,7 +84,7 @@ const CASES: &[Case] = &[
             Pass,
             ALL,
             MANY,
-            &["this run fails: n* answers with error 20, which means that there is no key"],
+            &["this run fails: n* replied with error 20 (key does not exist) for key"],
         )],
     },
 ];

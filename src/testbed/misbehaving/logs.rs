@@ -17,7 +17,10 @@ const CASES: &[Case] = &[
                 Fail,
                 "n1",
                 "workload kafka",
-                &["problem: n1 lacks ", " (message 2) and shows offset "],
+                &[
+                    "problem: n1 is missing ",
+                    " (message 2) and returned offset ",
+                ],
             ),
             strict(
                 Fail,
@@ -37,13 +40,18 @@ const CASES: &[Case] = &[
             Pass,
             "n1",
             "workload kafka",
-            &["this run fails: n1 lacks "],
+            &["this run fails: n1 is missing "],
         )],
     },
     Case {
         behaviour: "appends messages twice",
         mistake: Receives(&["send"], |request| Effect::Repeat(request.line.to_vec())),
-        runs: &[strict(Fail, "n1", "workload kafka", &[" is twice in key "])],
+        runs: &[strict(
+            Fail,
+            "n1",
+            "workload kafka",
+            &[" appears twice in key "],
+        )],
     },
     Case {
         behaviour: "shows logs backwards",
@@ -54,7 +62,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "workload kafka",
-            &["a poll at n1 shows offset "],
+            &["a poll at n1 returned offset "],
         )],
     },
     Case {
@@ -67,7 +75,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "workload kafka",
-            &[" shows message 1000000 in key "],
+            &[" returned message 1000000 for key "],
         )],
     },
     Case {
@@ -81,7 +89,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "workload kafka",
-            &["polls show key 1000000 without any message"],
+            &["polls returned key 1000000 with no messages"],
         )],
     },
     Case {
@@ -115,13 +123,13 @@ const CASES: &[Case] = &[
                 Fail,
                 "n1",
                 "workload kafka",
-                &[" but had acknowledged or listed offset "],
+                &[" but had already acknowledged or listed offset "],
             ),
             maelstrom(
                 Pass,
                 "n1",
                 "workload kafka --rate 400",
-                &["this run fails: n1 lists no committed offset of key"],
+                &["this run fails: n1 listed no committed offset for key"],
             ),
         ],
     },
@@ -143,7 +151,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "workload kafka",
-            &[", and no poll shows it"],
+            &[", but no poll returned it"],
         )],
     },
     Case {
@@ -154,7 +162,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "workload kafka",
-            &[", and no poll shows it"],
+            &[", but no poll returned it"],
         )],
     },
     Case {

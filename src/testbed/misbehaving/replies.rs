@@ -17,7 +17,7 @@ const CASES: &[Case] = &[
             Pass,
             "n1",
             "partition",
-            &["n1 sent c1 *, which has no in_reply_to, so no client can match it with a request"],
+            &["n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a request"],
         )],
     },
     Case {
@@ -30,7 +30,8 @@ const CASES: &[Case] = &[
             ALL,
             "partition",
             &[
-                "problem: no broadcast succeeded, of *, which has no in_reply_to, so no client can match it",
+                "problem: no broadcast succeeded, of *, which has no in_reply_to, so the client \
+                 cannot match it",
             ],
         )],
     },
@@ -44,19 +45,24 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "efficient",
-            &["n1 answered with in_reply_to 100"],
+            &["n1 replied with in_reply_to 100"],
         )],
     },
     Case {
-        behaviour: "has an in_reply_to that is no integer",
+        behaviour: "has an in_reply_to that is not an integer",
         mistake: Sends(&["read_ok", "broadcast_ok"], |reply| {
             let text = reply.int("in_reply_to").to_string();
             reply.deliver_with("in_reply_to", Json::String(text.into()))
         }),
-        runs: &[strict(Fail, "n1", "efficient", &["which is no integer"])],
+        runs: &[strict(
+            Fail,
+            "n1",
+            "efficient",
+            &["which is not an integer"],
+        )],
     },
     Case {
-        behaviour: "has a msg_id that is no integer",
+        behaviour: "has a msg_id that is not an integer",
         mistake: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("msg_id", Json::String("1".into()))
         }),
@@ -64,7 +70,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "efficient",
-            &[r#" sent a broadcast_ok whose msg_id, "1", is no integer"#],
+            &[r#" sent a broadcast_ok whose msg_id, "1", is not an integer"#],
         )],
     },
     Case {
@@ -110,7 +116,7 @@ const CASES: &[Case] = &[
                 Fail,
                 "n1",
                 "partition",
-                &["answered a read without a list called messages"],
+                &["replied to a read without a messages list"],
             ),
             maelstrom(Fail, ALL, "efficient", &["problem: no read succeeded, of "]),
         ],
@@ -139,7 +145,7 @@ const CASES: &[Case] = &[
             "efficient",
             &[
                 "problem: no broadcast succeeded, of ",
-                " sent a broadcast_ok with the field message, which it must not have (disallowed-key)",
+                " sent a broadcast_ok with the unexpected field message (disallowed-key)",
             ],
         )],
     },
@@ -150,7 +156,10 @@ const CASES: &[Case] = &[
             Pass,
             "n1",
             "partition",
-            &["n1 sent a broadcast_ok with the field message*; Maelstrom refuses the reply"],
+            &[
+                "n1 sent a broadcast_ok with the unexpected field message*; Maelstrom rejects this \
+               reply",
+            ],
         )],
     },
     Case {
@@ -169,7 +178,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "efficient",
-            &["n1 answered *, which has no type, where topology_ok was expected"],
+            &["n1 replied with *, which has no type, where topology_ok was expected"],
         )],
     },
     Case {
@@ -181,7 +190,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "efficient",
-            &["n1 sent a topology_ok with the field version, which it must not have"],
+            &["n1 sent a topology_ok with the unexpected field version"],
         )],
     },
 ];

@@ -12,7 +12,7 @@ const TEST_KILLS: &str = "test -w echo --node-count 3 --time-limit 60 --rate 100
                           --nemesis kill --nemesis-interval 5";
 
 /// A part of the explanation for the node's author.
-const RULE: &str = " came before its init, as with Maelstrom: until init a node must ignore";
+const RULE: &str = " before init, as it can in Maelstrom: until init, a node must ignore";
 
 const CASES: &[Case] = &[
     Case {
@@ -37,8 +37,8 @@ const CASES: &[Case] = &[
                 ALL,
                 TEST_KILLS,
                 &[
-                    "n0 did not answer its second init within 10 s: Maelstrom would read no more \
-                     output of n0 from *, because n0 wrote a malformed line: ",
+                    "n0 did not reply to its second init within 10 s: Maelstrom would stop \
+                     reading n0's output at *, because n0 wrote a malformed line: ",
                     RULE,
                 ],
             ),

@@ -15,7 +15,7 @@ const CASES: &[Case] = &[
         behaviour: "shows only one of the writes of a transaction",
         mistake: Stateful(|| Box::new(ShowsOneWrite::default())),
         runs: &[
-            strict(Fail, ALL, MANY, &[" is torn: it shows T"]),
+            strict(Fail, ALL, MANY, &[" is torn: it saw T"]),
             maelstrom(Pass, ALL, MANY, &["this run fails: T"]),
         ],
     },
@@ -23,8 +23,8 @@ const CASES: &[Case] = &[
         behaviour: "shows an intermediate value",
         mistake: Stateful(|| Box::new(DropsLastWrite::default())),
         runs: &[
-            strict(Fail, "n1", MANY, &[" before it ended (G1b)"]),
-            maelstrom(Fail, "n1", MANY, &[" before it ended (G1b)"]),
+            strict(Fail, "n1", MANY, &[" before it finished (G1b)"]),
+            maelstrom(Fail, "n1", MANY, &[" before it finished (G1b)"]),
         ],
     },
     Case {

@@ -111,7 +111,7 @@ pub trait Host {
     /// Describes whether a node still runs or how it ended, with its last log lines. If it `owes` an
     /// answer, the text says whether that waits in a buffer.
     fn exit_report(&mut self, _node: usize, _owes: bool) -> String {
-        "it runs in memory".into()
+        "the node runs in memory".into()
     }
 }
 
@@ -131,7 +131,7 @@ impl Failure {
     pub const DIED: &'static str = "died";
 
     /// The beginning of the text of a failure because of a missing answer.
-    pub const NO_ANSWER: &'static str = "did not answer";
+    pub const NO_ANSWER: &'static str = "did not reply";
 
     /// A failure that no node caused.
     pub fn new(text: impl Into<String>) -> Failure {
@@ -177,7 +177,7 @@ impl From<io::Error> for Failure {
 pub fn describe_path(path: &Path) -> String {
     match std::env::current_dir() {
         Ok(folder) if path.is_relative() => {
-            format!("{} (taken from {})", path.display(), folder.display())
+            format!("{} (relative to {})", path.display(), folder.display())
         }
         _ => path.display().to_string(),
     }

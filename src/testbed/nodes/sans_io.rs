@@ -135,6 +135,6 @@ impl Host for Cluster {
     }
 
     fn exit_report(&mut self, _node: usize, _owes: bool) -> String {
-        "it runs in memory, and has no log".into()
+        "the node runs in memory and has no log".into()
     }
 }

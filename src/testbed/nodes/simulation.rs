@@ -151,6 +151,6 @@ impl Host for Simulation {
     }
 
     fn exit_report(&mut self, _node: usize, _owes: bool) -> String {
-        "it runs in memory; its log is in the run's folder".into()
+        "the node runs in memory; its log is in the run's directory".into()
     }
 }

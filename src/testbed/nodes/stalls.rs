@@ -66,7 +66,7 @@ pub fn describe_waits(stalls: &[Stall], node: usize) -> String {
     match time.as_secs() {
         0 => String::new(),
         _ => format!(
-            "; the machine is busy: the node has waited {:.1} s for a processor so far",
+            "; the machine is busy: the node has been starved of CPU for {:.1} s so far",
             time.as_secs_f64()
         ),
     }
@@ -284,7 +284,7 @@ mod tests {
             stall(Some(1), 900),
             stall(None, 5000),
         ];
-        let expected = "; the machine is busy: the node has waited 1.6 s for a processor so far";
+        let expected = "; the machine is busy: the node has been starved of CPU for 1.6 s so far";
         assert_eq!(describe_waits(&stalls, 0), expected);
         assert_eq!(describe_waits(&stalls, 1), "");
     }

@@ -267,15 +267,16 @@ mod tests {
     fn of_the_problems_that_differ_only_in_names_and_values_the_first_is_listed_with_their_number()
     {
         let mut problems = Problems::default();
-        problems.add("n1 lacks 1 value that was known: 7".into());
+        problems.add("n1 is missing 1 value that was acknowledged or seen: 7".into());
         for number in (0..MAX_PROBLEMS + 5).chain([0, 1]) {
             problems.add(format!(
                 "value {number} is lost, and n1 shows {{\"a\":[{number}]}}"
             ));
         }
-        problems.add("n2 lacks 3 values that were known: 7, 8 and 1 more".into());
+        problems
+            .add("n2 is missing 3 values that were acknowledged or seen: 7, 8 and 1 more".into());
         let expected = [
-            "n1 lacks 1 value that was known: 7 (and 1 more like this)",
+            "n1 is missing 1 value that was acknowledged or seen: 7 (and 1 more like this)",
             "value 0 is lost, and n1 shows {\"a\":[0]} (and 24 more like this)",
         ];
         assert_eq!(problems.list(true, true), expected);
@@ -300,14 +301,14 @@ mod tests {
                 client,
                 ..OperationId::default()
             };
-            let text = format!("n{client}'s final read shows 3");
+            let text = format!("n{client}'s final read returned 3");
             problems.add_about(Contradiction::new("sum", "wrong sum", [], read, text));
         }
         assert!(problems.add_cause(|client| client == 1, "it was shown an old state"));
         assert!(!problems.add_cause(|client| client == 2, "it was shown an old state"));
         let expected = [
-            "n1's final read shows 3; it was shown an old state",
-            "n10's final read shows 3",
+            "n1's final read returned 3; it was shown an old state",
+            "n10's final read returned 3",
         ];
         assert_eq!(problems.all(), expected);
     }

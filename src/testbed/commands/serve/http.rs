@@ -50,12 +50,13 @@ impl Status {
     fn text(self) -> &'static str {
         match self {
             Status::Found => "",
-            Status::Malformed => "This is no request of HTTP.",
+            Status::Malformed => "This is not an HTTP request.",
             Status::OtherHost => {
-                "This server answers to its address, to localhost, and to the name after --host."
+                "This server only accepts requests for its own address, localhost or the --host \
+                 name."
             }
             Status::NotFound => "There is no such file in store/.",
-            Status::ReadOnly => "Only GET and HEAD: this server changes nothing.",
+            Status::ReadOnly => "This server is read-only: use GET or HEAD.",
             Status::TooLong => "The request is too long.",
             Status::Busy => "The server is busy. Try again.",
         }

@@ -77,14 +77,14 @@ pub fn main(options: &Serve) -> Result<(), Failure> {
     let listener = TcpListener::bind((host.trim_matches(['[', ']']), *port));
     let listener = listener.map_err(|error| {
         let hint = match error.kind() {
-            io::ErrorKind::AddrInUse => "; -p chooses another port",
+            io::ErrorKind::AddrInUse => "; choose another port with -p",
             _ => "",
         };
         Failure::new(format!("cannot listen on {host}:{port}: {error}{hint}"))
     })?;
     let address = listener.local_addr()?;
     let hint = match address.ip().is_loopback() && std::process::id() == 1 {
-        true => "In a container, -b 0.0.0.0 opens it to the host\n",
+        true => "In a container, pass -b 0.0.0.0 to reach it from the host\n",
         false => "",
     };
     print(&format!("Listening on http://{address}/\n{hint}"));

@@ -38,7 +38,7 @@ const CASES: &[Case] = &[
             ALL,
             "workload g-counter --node-count 10 --rate 100",
             &[
-                "'s final read shows *; seq-kv may answer with an old state: at its message ",
+                "'s final read returned *; seq-kv may return stale values: request ",
                 "seq-kv showed n* the old value * of \"sum\", ",
             ],
         )],
@@ -51,7 +51,7 @@ const CASES: &[Case] = &[
             ALL,
             CHALLENGE_4,
             &[
-                "'s final read shows ",
+                "'s final read returned ",
                 "seq-kv had refused n*'s cas of \"sum\", and n* did not try again. Read the key again",
             ],
         )],
@@ -64,7 +64,7 @@ const CASES: &[Case] = &[
             ALL,
             CHALLENGE_4,
             &[
-                "'s final read shows ",
+                "'s final read returned ",
                 "whose last known value was *, wrote * over n*. A cas instead of the write",
             ],
         )],
@@ -76,7 +76,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             CHALLENGE_4,
-            &["dest is no node, no client and no service (lin-kv, seq-kv, lww-kv, lin-tso)"],
+            &["dest is not a node, client or service (lin-kv, seq-kv, lww-kv, lin-tso)"],
         )],
     },
 ];

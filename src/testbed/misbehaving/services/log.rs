@@ -43,7 +43,7 @@ const CASES: &[Case] = &[
             // Without any latency no other node is between the read and the write.
             "workload kafka --node-count 2 --concurrency 2n --rate 200 --time-limit 2",
             &[
-                "two messages are at offset ",
+                "was assigned twice: to messages ",
                 "gave the offset *: n*, whose last known value was *, wrote * over n*. A cas instead",
             ],
         )],

@@ -49,7 +49,8 @@ const CASES: &[Case] = &[
             ALL,
             FEW,
             &[
-                "problem: aborted read (G1a): T* appended, although T* was refused with the definite error 30",
+                "problem: aborted read (G1a): T* appended, although T* failed with definite error \
+                 30",
                 "T*: n* refused T* with the error 30, which says that it has not happened, but lin-kv has",
             ],
         )],
@@ -71,7 +72,7 @@ const CASES: &[Case] = &[
                 Fail,
                 ALL,
                 FEW,
-                &["problem: n*'s final read of key * lacks *, which T* appended"],
+                &["problem: n*'s final read of key * is missing *, which T* appended"],
             ),
         ],
     },

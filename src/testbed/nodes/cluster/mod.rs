@@ -369,7 +369,7 @@ impl<E> Cluster<E> {
             Err(error) => {
                 self.down.insert(node);
                 if error.kind() == io::ErrorKind::InvalidData {
-                    self.journal_error = Some(format!("n{node} refuses its journal: {error}"));
+                    self.journal_error = Some(format!("n{node} rejected its journal: {error}"));
                 }
             }
         }
@@ -444,7 +444,7 @@ impl<E> Cluster<E> {
         let mut output = Vec::new();
         self.nodes[node].end_turn(self.now);
         while self.nodes[node].poll_transmit(&mut output) {
-            assert!(output.len() < MAX_OUTPUT, "n{node} sends without end");
+            assert!(output.len() < MAX_OUTPUT, "n{node} never stops sending");
         }
         if !self.store_records(node) {
             self.down.insert(node);

@@ -25,36 +25,64 @@ pub fn is_plain_script(program: &Path) -> bool {
     is_text && !start.starts_with(b"#!") && !start.starts_with(b"\xef\xbb\xbf#!")
 }
 
-/// Explains, for the end of a sentence, why the system cannot run a script that an editor has saved
-/// in a wrong form, or why sh has run it. Returns an empty text if the form is right.
-pub fn script_hint(program: &Path) -> &'static str {
+/// Advice to build `program` first, if it is source code in a compiled language. A file with a `#!`
+/// line is a script, whatever its extension.
+pub fn build_hint(program: &Path) -> Option<String> {
+    const BINARY: &str = "the binary";
+    const LAUNCHER: &str = "a script that starts it";
+    let (language, tool, result) = match program.extension()?.to_str()? {
+        "go" => ("Go", "go build", BINARY),
+        "rs" => ("Rust", "cargo build", BINARY),
+        "c" => ("C", "cc", BINARY),
+        "cc" | "cpp" | "cxx" => ("C++", "c++", BINARY),
+        "cs" => ("C#", "dotnet build", BINARY),
+        "hs" => ("Haskell", "ghc", BINARY),
+        "swift" => ("Swift", "swiftc", BINARY),
+        "zig" => ("Zig", "zig build-exe", BINARY),
+        "java" => ("Java", "javac", LAUNCHER),
+        "kt" => ("Kotlin", "kotlinc", LAUNCHER),
+        "scala" => ("Scala", "scalac", LAUNCHER),
+        _ => return None,
+    };
+    is_plain_script(program).then(|| {
+        format!("it is {language} source code; compile it with `{tool}` and pass {result} to --bin")
+    })
+}
+
+/// A clause to append to a failure: why a script cannot run as it was saved, or why sh ran it. Empty
+/// if nothing is wrong with the file.
+pub fn script_hint(program: &Path) -> String {
+    if let Some(hint) = build_hint(program) {
+        return format!("; {hint}");
+    }
     let start = read_start(program);
     let first = start.split(|&byte| byte == b'\n').next().unwrap_or(&[]);
-    if start.starts_with(b"\xef\xbb\xbf#!") {
-        "; it begins with a byte-order mark, so the system does not see its #!: save it without one"
+    let hint = if start.starts_with(b"\xef\xbb\xbf#!") {
+        "; a byte-order mark hides its #! line: save the file without one"
     } else if first.starts_with(b"#!") && first.ends_with(b"\r") {
-        "; its lines end in CRLF, as Windows saves them, and its first line (#!) needs LF alone"
+        "; it has Windows line endings (CRLF), which break its #! line: save the file with LF"
     } else if is_plain_script(program) && program.extension().is_none_or(|end| end != "sh") {
-        "; sh has run it, because it has no first line like #!/usr/bin/env python3"
+        "; it was run by sh because it has no #! line, such as #!/usr/bin/env python3"
     } else {
         ""
-    }
+    };
+    hint.to_owned()
 }
 
 /// Explains, for the end of a sentence, why the system cannot start a program.
 pub fn error_hint(error: &io::Error) -> &'static str {
     match error.raw_os_error() {
-        Some(ENOENT) => "; the interpreter in its first line (#!) does not exist",
+        Some(ENOENT) => "; the interpreter in its #! line does not exist",
         Some(ENOEXEC) => {
-            "; a script needs a first line like #!/usr/bin/env python3, and a program must be \
-             built for this machine"
+            "; a script needs a #! line, such as #!/usr/bin/env python3, and a binary must be \
+             built for this platform"
         }
         Some(EACCES) => {
-            "; chmod +x makes it executable, unless its file system is mounted with noexec"
+            "; run chmod +x on it, and check that its file system is not mounted noexec"
         }
         // EMFILE is the limit of this process, ENFILE that of the whole system.
-        Some(EMFILE | ENFILE) => "; each node takes 4 open files: see ulimit -n",
-        Some(EAGAIN) => "; each node takes a process and 3 threads: see ulimit -u",
+        Some(EMFILE | ENFILE) => "; each node needs 4 open files: see ulimit -n",
+        Some(EAGAIN) => "; each node needs a process and 3 threads: see ulimit -u",
         _ => "",
     }
 }

@@ -31,6 +31,7 @@ use std::time::Duration;
 use super::{Failure, Host, NodeLog, describe_path, locked, log_path};
 use crate::nodes::signals;
 use crate::nodes::stalls::{Stall, Watch, describe_waits};
+pub use hints::build_hint;
 use hints::{error_hint, is_plain_script, script_hint};
 use hubcast::json::Json;
 use hubcast::stdio;
@@ -143,10 +144,10 @@ impl Processes {
         command.args(&self.args).current_dir(&self.folder);
         let process = Process::start((index, incarnation), command, log, sender);
         let process = process.map_err(|error| {
-            let hint = match script_hint(&self.program) {
-                "" => error_hint(&error),
-                hint => hint,
-            };
+            let mut hint = script_hint(&self.program);
+            if hint.is_empty() {
+                hint += error_hint(&error);
+            }
             Failure::new(format!(
                 "cannot start {}: {error}{hint}",
                 self.program.display()
@@ -175,7 +176,7 @@ impl Host for Processes {
         let mut line = line.to_vec();
         line.push(b'\n');
         if node.unread.fetch_add(line.len(), Ordering::Relaxed) > MAX_UNREAD {
-            let text = format!("does not read its input: more than {MAX_UNREAD} bytes wait for it");
+            let text = format!("is not reading its stdin: more than {MAX_UNREAD} bytes are queued");
             return Err(Failure::of(index, text));
         }
         // If the writing thread has ended, the node has ended, too. `wait` reports that.
@@ -216,7 +217,7 @@ impl Host for Processes {
                 Err(RecvTimeoutError::Timeout) if self.now() >= until => return Ok(None),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
-                    return Err(Failure::new("all nodes have ended"));
+                    return Err(Failure::new("all nodes have exited"));
                 }
             }
         }
@@ -253,11 +254,11 @@ impl Host for Processes {
         match &*locked(&self.nodes[index].open_line) {
             Some(OpenLine { length: 0, .. }) => String::new(),
             Some(OpenLine { length, text }) => {
-                format!("; it wrote {length} bytes without a line break: {text}")
+                format!("; it wrote {length} bytes with no trailing newline: {text}")
             }
             // If the node has ended, its exit status is the better explanation.
             None if self.nodes[index].outputs.stdout.load(Ordering::Relaxed) => {
-                "; it wrote nothing on stdout".into()
+                "; it wrote nothing to stdout".into()
             }
             None => String::new(),
         }
@@ -280,25 +281,25 @@ impl Host for Processes {
             if self.nodes[index].ignores_input() {
                 let waits = describe_waits(&self.watch.stalls(), index);
                 return format!(
-                    "it still runs, and has read nothing of its input: it takes too long to start \
-                     (a program should be built before the run), or never reads{waits}{last_lines}"
+                    "the process is still running but has not read its stdin: it is slow to start \
+                     (build it before the run) or never reads{waits}{last_lines}"
                 );
             }
             let cause = match self.has_output_after_input_ends(index) {
-                true => " until its input ended: it must read line by line, and flush each line",
-                false => ", not even when its input ended: it has not answered",
+                true => " until its stdin was closed: read line by line, and flush each line",
+                false => ", even after its stdin was closed",
             };
-            return format!("it still runs{partial_line}{cause}{last_lines}");
+            return format!("the process is still running{partial_line}{cause}{last_lines}");
         }
         let last_lines = node.last_log_lines(false);
         let is_running = || node.outputs.stdout.load(Ordering::Relaxed);
         if owes && is_running() {
             let answer = match self.has_late_answer(index) {
-                true => ", and wrote the answer only when its input ended: flush each line",
+                true => " and replied only after its stdin was closed: flush each line",
                 false => "",
             };
             let log = self.log_hint(index);
-            return format!("it still runs{answer}{partial_line}{last_lines}{log}");
+            return format!("the process is still running{answer}{partial_line}{last_lines}{log}");
         }
         let node = &mut self.nodes[index];
         let end = node.end();
@@ -308,11 +309,11 @@ impl Host for Processes {
             End::Exited(status) if !has_output => {
                 let folder = self.folder.display();
                 let hint = script_hint(&self.program);
-                let folder_hint = format!("\nit ran in {folder}, where its relative paths begin");
+                let folder_hint = format!("\nits working directory was {folder}");
                 (format!("{status}{hint}"), folder_hint)
             }
             End::Exited(status) => (status, String::new()),
-            End::Killed => ("it still runs".into(), String::new()),
+            End::Killed => ("the process is still running".into(), String::new()),
         };
         let last_lines = node.last_log_lines(has_ended);
         end + &partial_line + &last_lines + &self.log_hint(index) + &folder_hint
@@ -325,7 +326,7 @@ impl Processes {
         let log = &self.logs[index];
         let has_lines = std::fs::metadata(log).is_ok_and(|file| file.len() > 0);
         match has_lines {
-            true => format!("\nits whole log is {}", log.display()),
+            true => format!("\nfull log: {}", log.display()),
             false => String::new(),
         }
     }

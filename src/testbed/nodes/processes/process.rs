@@ -186,7 +186,7 @@ impl Process {
         match status {
             Ok(status) if was_running && status.signal() == Some(signals::KILL) => End::Killed,
             Ok(status) => End::Exited(status.to_string()),
-            Err(error) => End::Exited(format!("its end is not known: {error}")),
+            Err(error) => End::Exited(format!("exit status unknown: {error}")),
         }
     }
 
@@ -206,7 +206,7 @@ impl Process {
         let text = locked(&self.stderr_end);
         let text = String::from_utf8_lossy(text.trim_ascii_end());
         if text.is_empty() {
-            return "; it wrote nothing on stderr".into();
+            return "; it wrote nothing to stderr".into();
         }
         let lines: Vec<&str> = text.lines().collect();
         let last = lines.len().saturating_sub(LAST_LINES);
@@ -220,7 +220,7 @@ impl Process {
                     // Rust has the place in the first line, and the reason in the second one.
                     error += &format!(" {}", next.trim());
                 }
-                format!("; {error}; its stderr there:\n  {}", shown.join("\n  "))
+                format!("; {error}; from its stderr:\n  {}", shown.join("\n  "))
             }
             None => {
                 let shown = lines[last..].join("\n  ");

@@ -28,14 +28,14 @@ impl Engine<'_> {
             .get("in_reply_to")
             .filter(|number| **number != Json::Null)
         else {
-            let why = "which has no in_reply_to, so no client can match it with a request";
+            let why = "which has no in_reply_to, so the client cannot match it to a request";
             let text = format!("{name} sent c{client} {}, {why}", clip(&body.to_string()));
             self.note_unmatched_reply(client, text);
             return Ok(());
         };
         let Some(in_reply_to) = in_reply_to.as_int() else {
-            let why = "which is no integer, so no client can match it with a request";
-            let text = format!("{name} answered with in_reply_to {in_reply_to}, {why}");
+            let why = "which is not an integer, so the client cannot match it to a request";
+            let text = format!("{name} replied with in_reply_to {in_reply_to}, {why}");
             self.note_unmatched_reply(client, text);
             return Ok(());
         };
@@ -48,7 +48,7 @@ impl Engine<'_> {
         }
         if client >= clients {
             self.counts.problems.add_stricter(format!(
-                "{name} answered c{client}, which had sent it no request"
+                "{name} replied to c{client}, which never sent it a request"
             ));
             return Ok(());
         }
@@ -56,12 +56,12 @@ impl Engine<'_> {
         if expected != src {
             // Maelstrom's clients look at the number alone, not at the sender.
             let expected = &self.node_ids[expected];
-            let text = format!("{name} answered c{client}, which had asked {expected}");
+            let text = format!("{name} replied to c{client}, whose request went to {expected}");
             self.counts.problems.add_stricter(text);
         }
         if !(1..=self.clients[client].last_msg_id).contains(&in_reply_to) {
-            let why = "which is the msg_id of no request of the client";
-            let text = format!("{name} answered with in_reply_to {in_reply_to}, {why}");
+            let why = "which matches none of the client's requests";
+            let text = format!("{name} replied with in_reply_to {in_reply_to}, {why}");
             self.note_unmatched_reply(client, text);
             return Ok(());
         }
@@ -107,7 +107,10 @@ impl Engine<'_> {
             let is_request = |request: &Request| self.kind(request) == kind;
             if waiting.as_ref().is_some_and(is_request) && in_reply_to == Some(*last_msg_id) {
                 let (name, dest) = (&self.node_ids[src], self.server_name(dest));
-                let text = format!("{name} sent its {kind}_ok to {dest}, and c{client} had asked");
+                let text = format!(
+                    "{name} sent its {kind}_ok to {dest}, but the request came \
+                                    from c{client}"
+                );
                 self.note_unmatched_reply(client, text);
             }
         }
@@ -135,12 +138,12 @@ impl Engine<'_> {
         let after = (now - request_time).as_secs_f64();
         let text = format!(
             "{name} sent c{client} its {kind} {after:.1} s after the request, when the client had \
-             given up"
+             already given up"
         );
         if self.options.has_accidents() {
             self.ignore_node(now, node, &text);
         } else {
-            let consequence = "Maelstrom would read no more of its output";
+            let consequence = "Maelstrom would stop reading its output";
             self.counts
                 .problems
                 .add_stricter(format!("{text}; {consequence}"));
@@ -204,7 +207,7 @@ impl Engine<'_> {
             Request::Extra(operation) => self.handle_extra_answer(now, operation, body, is_ok),
             Request::Topology if is_ok => {
                 if let Some(why) = refusal(body, &[]) {
-                    let text = format!("{why}: {body}; Maelstrom refuses that and ends the run");
+                    let text = format!("{why}: {body}; Maelstrom rejects this and aborts the run");
                     return Err(Failure::of(self.node_of(client), text));
                 }
             }
@@ -238,7 +241,7 @@ impl Engine<'_> {
         let kind = self.load.kinds()[operation.kind];
         let taken = match is_ok {
             true => self.load.handle_ok(&operation, body),
-            false => Err(format!("answered its final {kind} with something else")),
+            false => Err(format!("sent an unexpected reply to its final {kind}")),
         };
         if let Err(why) = taken {
             let text = format!("{} {why}: {body}", operation.node);
@@ -324,7 +327,7 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let node = &operation.node;
         let body = clip(&body.to_string());
-        let text = format!("{node} {why}: {body}; Maelstrom refuses the reply");
+        let text = format!("{node} {why}: {body}; Maelstrom rejects this reply");
         let counts = &mut self.counts.kinds[operation.kind];
         counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
@@ -354,7 +357,7 @@ impl Engine<'_> {
         }
         let definite = definite.filter(|_| self.load.has_definite_errors());
         let counts = &mut self.counts.kinds[operation.kind];
-        let error = || format!("{name} answered {}", clip(&body.to_string()));
+        let error = || format!("{name} replied with {}", clip(&body.to_string()));
         counts.error.get_or_insert_with(error);
         let outcomes = &mut counts.outcomes;
         if definite.is_some() || operation.is_idempotent {
@@ -364,13 +367,13 @@ impl Engine<'_> {
             self.abandon(operation);
         }
         if code.is_none() {
-            self.counts
-                .problems
-                .add_stricter(format!("{name} answered an error without a code: {body}"));
+            self.counts.problems.add_stricter(format!(
+                "{name} replied with an error that has no code: {body}"
+            ));
         } else if self.phase == Phase::Final {
             self.counts
                 .problems
-                .add_stricter(format!("{name} answered its final {kind} with {body}"));
+                .add_stricter(format!("{name} replied to its final {kind} with {body}"));
         }
         let event = if definite.is_some() { "fail" } else { "info" };
         let client = format!("c{}", operation.client);
@@ -420,11 +423,11 @@ fn refusal(body: &Json<'_>, fields: &[&str]) -> Option<String> {
         "type" | "in_reply_to" => None,
         "msg_id" if is_integer(value) => None,
         "msg_id" => Some(format!(
-            "sent a {kind} whose msg_id, {value}, is no integer"
+            "sent a {kind} whose msg_id, {value}, is not an integer"
         )),
         name if fields.contains(&name) => None,
         name => Some(format!(
-            "sent a {kind} with the field {name}, which it must not have (disallowed-key)"
+            "sent a {kind} with the unexpected field {name} (disallowed-key)"
         )),
     })
 }
@@ -434,5 +437,5 @@ pub(super) fn unexpected(body: &Json<'_>, kind: &str) -> String {
         None => ", which has no type,",
         Some(_) => "",
     };
-    format!("answered {body}{without_type} where {kind}_ok was expected")
+    format!("replied with {body}{without_type} where {kind}_ok was expected")
 }

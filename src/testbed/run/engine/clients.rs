@@ -310,7 +310,7 @@ impl Engine<'_> {
             Request::Extra(_) => {
                 let (name, time) = (&self.node_ids[node], CLIENT_TIMEOUT.as_secs());
                 self.counts.problems.add_stricter(format!(
-                    "{name} did not answer its final {kind} within {time} s"
+                    "{name} did not reply to its final {kind} within {time} s"
                 ));
                 return Ok(());
             }
@@ -321,7 +321,10 @@ impl Engine<'_> {
                     _ => CLIENT_TIMEOUT,
                 };
                 let why = unmatched.map_or(String::new(), |reply| format!(": {reply}"));
-                let text = format!("did not answer {kind} within {} s{why}", timeout.as_secs());
+                let text = format!(
+                    "did not reply to {kind} within {} s{why}",
+                    timeout.as_secs()
+                );
                 return Err(Failure::of(node, text));
             }
         };
@@ -344,7 +347,7 @@ impl Engine<'_> {
                 None => self.host.partial_line(node),
             };
             self.counts.problems.add_stricter(format!(
-                "{name} did not answer its final {kind} within {time} s{detail}"
+                "{name} did not reply to its final {kind} within {time} s{detail}"
             ));
         }
         self.recording

@@ -19,14 +19,17 @@ impl Engine<'_> {
         };
         let owes = failure.text.starts_with(Failure::NO_ANSWER);
         let end = self.host.exit_report(node, owes);
-        let mut text = format!("{} {}; {end}", self.node_ids[node], failure.text);
+        // Nothing may follow a quoted line, or it would look like part of the node's output.
+        let has_quote = failure.text.contains('\n');
+        let separator = if has_quote { "\n" } else { "; " };
+        let mut text = format!("{} {}{separator}{end}", self.node_ids[node], failure.text);
         if failure.text.starts_with(MALFORMED) {
-            text += "\nMaelstrom reads no more output of a node that has written such a line";
+            text += "\nMaelstrom stops reading a node's output after a malformed line";
         }
         let last_line = &self.slots[node].last_line;
         if failure.text == Failure::DIED && !last_line.is_empty() {
             let last_line = clip(&String::from_utf8_lossy(last_line));
-            text += &format!("\nthe last message to it was {last_line}");
+            text += &format!("\nthe last message sent to it was {last_line}");
         }
         text += &self.early_requests_hint(node);
         let problems = &self.counts.problems;
@@ -72,8 +75,8 @@ impl Engine<'_> {
         };
         for (name, key, old) in self.services.old_answers().take(MAX_NAMED) {
             let cause = format!(
-                "seq-kv may answer with an old state: at its message {} {name} was shown {} as \
-                 {}, and the newest value was {}",
+                "seq-kv may return stale values: request {} from {name} saw {} as {} when the \
+                 latest value was {}",
                 old.request,
                 text_of(&old.shown),
                 key_in_words(key),
@@ -101,8 +104,8 @@ impl Engine<'_> {
             return String::new();
         }
         format!(
-            "\nit was started again, and {} came before its init, as with Maelstrom: until init \
-             a node must ignore a message or answer with error 11, and go on",
+            "\nit was restarted and received {} before init, as it can in Maelstrom: until init, \
+             a node must ignore messages or reply with error 11, and keep running",
             plural(*early_requests, "message")
         )
     }

@@ -262,7 +262,7 @@ impl Engine<'_> {
             let reason = self.ignored_nodes.get(&node);
             let reason = reason.map_or(String::new(), |reason| format!(": {reason}"));
             let text = format!(
-                "did not answer its second init within {} s{reason}",
+                "did not reply to its second init within {} s{reason}",
                 INIT_TIMEOUT.as_secs()
             );
             return Err(Failure::of(node, text));

@@ -29,10 +29,14 @@ pub struct Outputs {
     doubled: BTreeSet<usize>,
 }
 
-/// The failure because of a line that is no message.
+/// The failure for a line that is not a message. The offending line is quoted on a line of its own.
 pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
     let start = String::from_utf8_lossy(&line[..line.len().min(200)]);
-    Failure::of(node, format!("{MALFORMED}: {what}: {start}"))
+    let mut text = format!("{MALFORMED}: {what}");
+    if !start.trim().is_empty() {
+        text += &format!("\nthe line was: {}", start.trim_end());
+    }
+    Failure::of(node, text)
 }
 
 impl Engine<'_> {
@@ -64,18 +68,19 @@ impl Engine<'_> {
         let since = (now - self.load_start).as_secs_f64();
         let name = &self.node_ids[node];
         let text = format!(
-            "Maelstrom would read no more output of {name} from {since:.1} s on, because {reason}"
+            "Maelstrom would stop reading {name}'s output at {since:.1} s, because {reason}"
         );
-        self.ignored_nodes.insert(node, text.clone());
-        self.counts.unread_nodes.push(text);
+        // The report lists these one per line.
+        self.counts.unread_nodes.push(text.replace('\n', "; "));
+        self.ignored_nodes.insert(node, text);
     }
 
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {
         if line.trim_ascii().is_empty() {
             if self.outputs.doubled.contains(&src) {
-                let what = "it is blank, behind a line with two messages: several threads write at \
-                            the same time. A lock helps, or one write for each message with its \
-                            line end";
+                let what = "it is blank and follows a line with two messages, so several threads \
+                            are probably writing at once: use a lock, or write each message and \
+                            its newline in one call";
                 return Err(malformed(src, what, line));
             }
             // Some loggers begin with a line end. Then the next line has the reason.
@@ -95,19 +100,19 @@ impl Engine<'_> {
             }
         };
         if self.outputs.blank.remove(&src) {
-            let what = "it is blank, and each line must be a message";
+            let what = "it is blank, but every line must be a message";
             return Err(malformed(src, what, b"\n"));
         }
         if let Json::Object(members) = &json {
             let known = ["id", "src", "dest", "body"];
             if let Some((key, _)) = members.iter().find(|(key, _)| !known.contains(&&**key)) {
                 let what =
-                    format!("it has the key {key}, and a message has only id, src, dest and body");
+                    format!("it has the key {key}, but only id, src, dest and body are allowed");
                 return Err(malformed(src, &what, line));
             }
         }
         if json.get("id").is_some_and(|id| !is_integer(id)) {
-            return Err(malformed(src, "id must be an integer, or missing", line));
+            return Err(malformed(src, "id must be an integer if present", line));
         }
         self.handle_message(now, src, line, &json)
     }
@@ -123,12 +128,12 @@ impl Engine<'_> {
         if rest.starts_with(b"{") {
             self.outputs.doubled.insert(src);
             self.counts.problems.add_useless_reply(format!(
-                "{name} wrote two messages on one line; Maelstrom reads the first, and this one is \
-                 lost: {text}"
+                "{name} wrote two messages on one line; Maelstrom reads the first and drops the \
+                 second: {text}"
             ));
         } else {
             let problems = &mut self.counts.problems;
-            problems.add_stricter(format!("{name} writes {text:?} behind a message"));
+            problems.add_stricter(format!("{name} wrote {text:?} after a message"));
         }
     }
 }
@@ -137,7 +142,7 @@ impl Engine<'_> {
 fn explain(line: &[u8], error: &JsonError) -> String {
     let is_log = !line.trim_ascii_start().starts_with(b"{");
     let cause = likely_cause(line, error);
-    let log = "only messages belong on stdout, and everything else on stderr";
+    let log = "stdout is for messages only, so log to stderr";
     let cause = cause.or(is_log.then_some(log));
     let cause = cause.map_or(String::new(), |cause| format!("; {cause}"));
     format!("{error}{cause}")

@@ -260,8 +260,8 @@ impl<'a> Engine<'a> {
             && models != Consistency::STRICT_SERIALIZABLE
         {
             verdict.notes.push(format!(
-                "Maelstrom would check strict-serializable by default, and {} was checked here: \
-                 --consistency-models strict-serializable does the same",
+                "this run checked {}, but Maelstrom's default is strict-serializable: pass \
+                 --consistency-models strict-serializable to match it",
                 models.names().join(", ")
             ));
         }

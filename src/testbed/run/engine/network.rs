@@ -41,7 +41,7 @@ impl Engine<'_> {
             return Err(malformed("src must be the name of a node or a client"));
         }
         if sender != name {
-            let text = format!("{name} sent a message in the name of {sender}");
+            let text = format!("{name} sent a message with src set to {sender}");
             self.counts.problems.add_stricter(text);
         }
         if let Some(&dest) = self.node_index.get(dest) {
@@ -64,7 +64,7 @@ impl Engine<'_> {
         let Some(client) = self.find_client(dest) else {
             let services = services::NAMES.join(", ");
             return Err(malformed(&format!(
-                "dest is no node, no client and no service ({services})"
+                "dest is not a node, client or service ({services})"
             )));
         };
         self.log_send(now, line);
@@ -209,7 +209,7 @@ impl Engine<'_> {
         }
         self.bytes_in_transit += line.len() * copies.iter().flatten().count();
         if self.bytes_in_transit > MAX_IN_TRANSIT {
-            let text = format!("sent too much: more than {MAX_IN_TRANSIT} bytes are under way");
+            let text = format!("sent too much: more than {MAX_IN_TRANSIT} bytes are in flight");
             // If a service sends too much, the node has sent it too many requests.
             let node = if src < self.node_ids.len() { src } else { dest };
             return Err(Failure::of(node, text));

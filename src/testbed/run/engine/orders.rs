@@ -13,7 +13,7 @@ use hubcast::time::Instant;
 pub const INTERVAL: Duration = Duration::from_millis(10);
 
 /// The failure of a run that has ended as ordered.
-pub const ENDED: &str = "the game ends";
+pub const ENDED: &str = "the session ends";
 
 /// What a person orders.
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl Engine<'_> {
             match order {
                 Order::Step(action) => self.perform(now, action)?,
                 Order::Lose(id) if !self.lose(now, id)? => {
-                    answered = Err("the message has arrived already".into());
+                    answered = Err("the message has already arrived".into());
                 }
                 Order::Lose(_) => {}
                 Order::Read => self.read_from_nodes()?,

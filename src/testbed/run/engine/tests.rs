@@ -132,7 +132,7 @@ fn a_client_accepts_the_answer_of_any_node_as_maelstroms_clients_do() {
     let problems = &result.counts.problems;
     assert!(problems.list(true, false).is_empty());
     let note = problems.list(true, true).remove(0);
-    assert!(note.contains(", which had asked n"), "{note}");
+    assert!(note.contains(", whose request went to n"), "{note}");
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn partitions_do_not_affect_services_but_their_messages_can_be_lost() {
 #[test]
 fn a_message_to_an_unknown_service_ends_the_run_and_the_error_lists_all_services() {
     let failure = run_echo("big-kv", "--node-count 1").expect_err("no such service");
-    let words = "dest is no node, no client and no service (lin-kv, seq-kv, lww-kv, lin-tso)";
+    let words = "dest is not a node, client or service (lin-kv, seq-kv, lww-kv, lin-tso)";
     assert!(failure.text.contains(words), "{}", failure.text);
     assert!(failure.text.contains("big-kv"), "{}", failure.text);
 }

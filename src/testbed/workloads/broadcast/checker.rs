@@ -114,7 +114,7 @@ impl Set {
         // All elements of the node have this form.
         if self.with_other_form.insert((node.to_owned(), form)) {
             self.problems.add_useless_reply(format!(
-                "{node} returns {form}, such as {}",
+                "{node} returned {form}, such as {}",
                 clip(&element.to_string())
             ));
         }
@@ -132,7 +132,7 @@ impl Set {
             values.sort_unstable();
         }
         for pair in values.windows(2).filter(|pair| pair[0] == pair[1]) {
-            let text = format!("a read at {node} shows {} twice", pair[0]);
+            let text = format!("a read at {node} returned {} twice", pair[0]);
             self.problems.add_stricter(text);
         }
         values.dedup();
@@ -168,7 +168,8 @@ impl Set {
         for (&value, element) in &self.elements {
             if let (Some(code), Some(_)) = (element.refused, element.last_present) {
                 let text = format!(
-                    "{value} is in a read, though its broadcast was refused with the definite error {code}"
+                    "{value} was returned by a read, although its broadcast failed with definite \
+                     error {code}"
                 );
                 problems.add_stricter(text);
             }
@@ -216,7 +217,7 @@ impl Set {
         let missing: Vec<i64> = missing.map(|(&value, _)| value).collect();
         if let [first, ..] = missing[..] {
             let text = format!(
-                "{node} lacks {} that {} known: {}",
+                "{node} is missing {} that {} acknowledged or seen: {}",
                 plural(missing.len(), "value"),
                 if missing.len() == 1 { "was" } else { "were" },
                 name_some(&missing)
@@ -240,7 +241,7 @@ impl Set {
 fn other_form(element: &Json<'_>) -> Option<&'static str> {
     match element {
         Json::String(text) if text.parse::<i64>().is_ok() => {
-            Some("texts where clients sent numbers")
+            Some("strings where clients sent numbers")
         }
         Json::Number(_) => Some("decimals where clients sent integers"),
         Json::Array(list) if !list.is_empty() => Some("lists where clients sent numbers"),
@@ -251,7 +252,7 @@ fn other_form(element: &Json<'_>) -> Option<&'static str> {
 
 /// The problem of a read with an unknown value.
 fn unknown(node: &str, value: impl std::fmt::Display) -> String {
-    format!("a read at {node} shows {value}, which no client sent")
+    format!("a read at {node} returned {value}, which no client sent")
 }
 
 impl Element {
@@ -352,8 +353,8 @@ mod tests {
             verdict.problems.all(),
             [
                 "8 values were lost: 1, 2, 3, 4, 5 and 3 more",
-                "n1 lacks 7 values that were known: 1, 2, 3, 4, 5 and 2 more",
-                "n2 lacks 1 value that was known: 8"
+                "n1 is missing 7 values that were acknowledged or seen: 1, 2, 3, 4, 5 and 2 more",
+                "n2 is missing 1 value that was acknowledged or seen: 8"
             ]
         );
     }
@@ -396,7 +397,7 @@ mod tests {
         assert_eq!(verdict.problems.list(true, false), [""; 0]);
         assert_eq!(
             verdict.problems.list(false, true),
-            ["8 is in a read, though its broadcast was refused with the definite error 11"]
+            ["8 was returned by a read, although its broadcast failed with definite error 11"]
         );
         assert_eq!((verdict.lost.len(), verdict.stable.len()), (0, 2));
     }
@@ -409,7 +410,11 @@ mod tests {
         assert_eq!(checker.verdict().lost, [8]);
         checker.handle_final_read(OperationId::default(), "n1", &[7]);
         let problems = checker.verdict().problems.list(true, false);
-        let expected = ["1 value was lost: 8", "n1 lacks 1 value that was known: 8"];
+        let expected = [
+            "1 value was lost: 8",
+            "n1 is missing 1 value that was acknowledged or \
+                                                seen: 8",
+        ];
         assert_eq!(problems, expected);
     }
 
@@ -456,9 +461,9 @@ mod tests {
         assert_eq!(
             checker.verdict().problems.all(),
             [
-                "a read at n1 shows 7 twice",
-                "a read at n1 shows 3, which no client sent",
-                "a read at n1 shows 9, which no client sent"
+                "a read at n1 returned 7 twice",
+                "a read at n1 returned 3, which no client sent",
+                "a read at n1 returned 9, which no client sent"
             ]
         );
     }

@@ -83,7 +83,7 @@ fn integers<N: Names>(body: &Json<'_>) -> Option<Vec<i64>> {
 
 /// The problem of a run without a stable value.
 pub const NOTHING_STABLE: &str =
-    "no value was stable in the end, so Maelstrom cannot call the run valid";
+    "no value became stable, so Maelstrom would not consider the run valid";
 
 const ADD: usize = 0;
 const READ: usize = 1;
@@ -179,7 +179,7 @@ impl<N: Names> Load for Growing<N> {
         }
         let (Some(elements), Some(values)) = (elements::<N>(body), integers::<N>(body)) else {
             let name = N::VALUES;
-            return Err(format!("answered a read without a list called {name}"));
+            return Err(format!("replied to a read without a {name} list"));
         };
         for other in elements.iter().filter(|element| element.as_int().is_none()) {
             self.checker.handle_other_element(&operation.node, other);
@@ -301,7 +301,7 @@ mod tests {
     fn a_read_may_show_any_json_and_other_elements_break_only_our_own_rule() {
         let text = Json::String("zero".into());
         for element in [Json::Null, text, Json::Array(Vec::new()), Json::Int(-1)] {
-            let unknown = format!("a read at n1 shows {element}, which no client sent");
+            let unknown = format!("a read at n1 returned {element}, which no client sent");
             let [broadcast, set] = [
                 problems_with::<BroadcastNames>(&element),
                 problems_with::<SetNames>(&element),
@@ -325,10 +325,10 @@ mod tests {
         };
         let problems = read(r#"["0","1"]"#);
         assert_eq!(problems.list(false, true), [""; 0]);
-        let expected = r#"n0 returns texts where clients sent numbers, such as "0""#;
+        let expected = r#"n0 returned strings where clients sent numbers, such as "0""#;
         assert_eq!(problems.useless_replies(), [expected]);
         let problems = read(r#"["0","1","2",{"message":3}]"#);
-        let other = r#"n0 returns objects where clients sent numbers, such as {"message":3}"#;
+        let other = r#"n0 returned objects where clients sent numbers, such as {"message":3}"#;
         assert_eq!(problems.useless_replies(), [expected, other]);
     }
 
@@ -338,7 +338,7 @@ mod tests {
         for body in [r#"{"messages":{}}"#, r#"{"messages":"x"}"#, "{}"] {
             let body = Json::parse(body.as_bytes()).expect("JSON");
             let refusal = load.handle_ok(&executed(read::<BroadcastNames>()), &body);
-            let why = "answered a read without a list called messages";
+            let why = "replied to a read without a messages list";
             assert_eq!(refusal, Err(why.into()));
         }
     }

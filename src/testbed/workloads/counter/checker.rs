@@ -87,7 +87,8 @@ impl Counter {
         let (min, max) = self.begun;
         if !(min..=max).contains(&value) {
             self.problems.add_stricter(format!(
-                "a read at {node} shows {value}, but the additions begun so far allow only {min} to {max}"
+                "a read at {node} returned {value}, but the increments started so far allow only \
+                 {min} to {max}"
             ));
         }
         let peak = self.highest.entry(node.to_owned()).or_default();
@@ -95,7 +96,7 @@ impl Counter {
             && min == 0
         {
             self.problems.add_stricter(format!(
-                "reads at {node} decrease from {before} to {value}, but nothing was subtracted"
+                "reads at {node} decreased from {before} to {value}, but nothing was subtracted"
             ));
         }
     }
@@ -129,7 +130,7 @@ impl Counter {
                 let mut ranges = ranges.iter();
                 ranges.any(|&(first, last)| (first..=last).contains(value))
             };
-            let shows = format!("{node}'s final read shows {value}, but");
+            let shows = format!("{node}'s final read returned {value}, but");
             if !is_in(&maelstroms) {
                 let sums = spell(self.sum, &maelstroms);
                 // The sum does not show which addition is missing, or counted twice.
@@ -138,12 +139,13 @@ impl Counter {
                     kind: "wrong sum",
                     error_type: None,
                     operations: vec![*read],
-                    text: format!("{shows} the acknowledged additions add up to {sums}"),
+                    text: format!("{shows} the acknowledged increments add up to {sums}"),
                 });
             } else if !is_in(&ours) {
                 let sums = spell(self.sum, &ours);
                 problems.add_stricter(format!(
-                    "{shows} without the additions refused with a definite error the sum is {sums}"
+                    "{shows} without the increments that failed with a definite error, the sum is \
+                     {sums}"
                 ));
             }
         }
@@ -152,12 +154,12 @@ impl Counter {
                 && shows != instead
             {
                 problems.add_stricter(format!(
-                    "final reads differ: {one} shows {shows}, {other} shows {instead}"
+                    "final reads differ: {one} returned {shows}, {other} returned {instead}"
                 ));
             }
         }
         if self.final_reads.is_empty() {
-            problems.add_stricter("no node answered its final read".into());
+            problems.add_stricter("no node replied to its final read".into());
         }
         problems.append(&self.problems);
         Verdict {
@@ -199,7 +201,7 @@ fn spell(sum: i64, ranges: &[(i64, i64)]) -> String {
         })
         .collect();
     let spelled = join_with_or(&spelled);
-    format!("{sum} (with those of unknown outcome: {spelled})")
+    format!("{sum} (counting indeterminate ones: {spelled})")
 }
 
 #[cfg(test)]
@@ -239,7 +241,7 @@ mod tests {
         let problems = final_problems(acknowledged(&[5, 2]), &[5, 5]);
         assert_eq!(
             problems[0],
-            "n0's final read shows 5, but the acknowledged additions add up to 7"
+            "n0's final read returned 5, but the acknowledged increments add up to 7"
         );
         assert_eq!(problems.len(), 2);
     }
@@ -248,7 +250,7 @@ mod tests {
     fn a_final_read_that_counts_an_addition_twice_is_a_problem() {
         assert_eq!(
             final_problems(acknowledged(&[4]), &[8]),
-            ["n0's final read shows 8, but the acknowledged additions add up to 4"]
+            ["n0's final read returned 8, but the acknowledged increments add up to 4"]
         );
     }
 
@@ -266,8 +268,8 @@ mod tests {
         assert_eq!(
             final_problems(history(), &[22]),
             [
-                "n0's final read shows 22, but the acknowledged additions add up to 20 \
-                 (with those of unknown outcome: 19 to 20 or 24 to 25)"
+                "n0's final read returned 22, but the acknowledged increments add up to 20 \
+                 (counting indeterminate ones: 19 to 20 or 24 to 25)"
             ]
         );
     }
@@ -278,7 +280,7 @@ mod tests {
         counter.begin_add(5);
         assert_eq!(
             final_problems(counter, &[20, 25, 25]),
-            ["final reads differ: n0 shows 20, n1 shows 25"]
+            ["final reads differ: n0 returned 20, n1 returned 25"]
         );
     }
 
@@ -293,11 +295,11 @@ mod tests {
             [problems.list(true, false), problems.list(false, true)]
         };
         assert_eq!(verdict(3), [vec![""; 0], vec![]]);
-        let ours = "n0's final read shows 7, but without the additions refused with a definite \
-                    error the sum is 3";
+        let ours = "n0's final read returned 7, but without the increments that failed with a \
+                    definite error, the sum is 3";
         assert_eq!(verdict(7), [vec![], vec![ours]]);
-        let maelstroms = "n0's final read shows 5, but the acknowledged additions add up to 3 \
-                          (with those of unknown outcome: 3 or 7)";
+        let maelstroms = "n0's final read returned 5, but the acknowledged increments add up to 3 \
+                          (counting indeterminate ones: 3 or 7)";
         assert_eq!(verdict(5), [vec![maelstroms], vec![]]);
     }
 
@@ -311,7 +313,7 @@ mod tests {
         read(&mut counter, 40, "n1", 4);
         assert_eq!(
             final_problems(counter, &[1]),
-            ["a read at n1 shows 4, but the additions begun so far allow only -2 to 3"]
+            ["a read at n1 returned 4, but the increments started so far allow only -2 to 3"]
         );
     }
 
@@ -324,7 +326,7 @@ mod tests {
         read(&mut counter, 80, "n1", 3);
         assert_eq!(
             final_problems(counter, &[7]),
-            ["reads at n1 decrease from 7 to 3, but nothing was subtracted"]
+            ["reads at n1 decreased from 7 to 3, but nothing was subtracted"]
         );
     }
 
@@ -350,7 +352,7 @@ mod tests {
         assert_eq!(problems.list(true, false), [""; 0]);
         assert_eq!(
             problems.list(false, true),
-            ["no node answered its final read"]
+            ["no node replied to its final read"]
         );
     }
 }

@@ -131,9 +131,9 @@ impl<D: Deltas> Load for Sum<D> {
         let sum = match body.get("value") {
             Some(Json::Int(sum)) => *sum,
             Some(Json::Number(sum)) if !sum.contains(['.', 'e', 'E']) => {
-                return Err("answered a read with a sum of more than 64 bits".into());
+                return Err("replied to a read with a sum that does not fit in 64 bits".into());
             }
-            _ => return Err("answered a read without an integer called value".into()),
+            _ => return Err("replied to a read without an integer value".into()),
         };
         if operation.is_final {
             let read = operation.operation_id();
@@ -193,8 +193,8 @@ mod tests {
     #[test]
     fn a_node_that_shows_an_old_sum_is_caught() {
         let problems = run::<Growing>(|_| 1, |sum| sum.min(20));
-        assert!(problems[0].starts_with("n1's final read shows 20, but the acknowledged"));
-        assert!(problems[1].starts_with("final reads differ: n0 shows "));
+        assert!(problems[0].starts_with("n1's final read returned 20, but the acknowledged"));
+        assert!(problems[1].starts_with("final reads differ: n0 returned "));
     }
 
     #[test]
@@ -202,7 +202,7 @@ mod tests {
         let twice = |added| if added % 7 == 3 { 2 } else { 1 };
         let problems = run::<Growing>(twice, |sum| sum);
         assert!(
-            problems[0].starts_with("n0's final read shows "),
+            problems[0].starts_with("n0's final read returned "),
             "{problems:?}"
         );
     }

@@ -19,7 +19,7 @@ impl Texts {
     /// A node has answered the request to send `sent` back with `answer`.
     pub fn handle_answer(&mut self, node: &str, sent: &Json<'_>, answer: &Json<'_>) {
         if answer != sent {
-            let text = format!("{node} answered the echo of {sent} with {answer}");
+            let text = format!("{node} replied to the echo of {sent} with {answer}");
             self.problems.add(text);
         }
     }
@@ -27,7 +27,7 @@ impl Texts {
     /// The definite error `code` has answered the request to send `sent` back.
     pub fn handle_refusal(&mut self, sent: &Json<'_>, code: i64) {
         self.problems.add(format!(
-            "the echo of {sent} was refused with the definite error {code}, but each text must be sent back"
+            "the echo of {sent} failed with definite error {code}, but every echo must succeed"
         ));
     }
 

@@ -31,7 +31,7 @@ impl Load for Echo {
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
         let Some(answer) = body.get("echo") else {
-            return Err("answered an echo without a field called echo".into());
+            return Err("replied to an echo without an echo field".into());
         };
         let sent = &operation.fields[0].1;
         (self.checker).handle_answer(&operation.node, sent, answer);
@@ -84,7 +84,7 @@ mod tests {
         let problems = load.verdict().problems.list(true, false);
         assert_eq!(
             problems,
-            [r#"n0 answered the echo of "hello" with ["hello"]"#]
+            [r#"n0 replied to the echo of "hello" with ["hello"]"#]
         );
     }
 
@@ -92,7 +92,7 @@ mod tests {
     fn an_answer_without_a_text_is_refused_and_leaves_an_unknown_outcome() {
         let mut load = Echo::default();
         let refusal = answer(&mut load, "{}").expect_err("no answer");
-        assert_eq!(refusal, "answered an echo without a field called echo");
+        assert_eq!(refusal, "replied to an echo without an echo field");
         assert_eq!(load.verdict().problems.all(), [""; 0]);
     }
 
@@ -102,9 +102,7 @@ mod tests {
         load.handle_refusal(&request("hello".into()), 11);
         assert_eq!(
             load.verdict().problems.list(true, false),
-            [
-                "the echo of \"hello\" was refused with the definite error 11, but each text must be sent back"
-            ]
+            ["the echo of \"hello\" failed with definite error 11, but every echo must succeed"]
         );
     }
 

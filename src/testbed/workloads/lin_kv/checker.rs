@@ -79,15 +79,12 @@ impl Registers {
     /// A read has shown null.
     pub fn handle_null(&mut self, number: i64) {
         self.shown[1] += 1;
-        self.check_existence(number, "shows null as the value of");
+        self.check_existence(number, "returned null for");
     }
 
     /// The answer to an operation says that its key does not exist.
     pub fn handle_missing_key(&mut self, number: i64) {
-        self.check_existence(
-            number,
-            "answers with error 20, which means that there is no",
-        );
+        self.check_existence(number, "replied with error 20 (key does not exist) for");
     }
 
     /// Reports the answer to an operation that cannot be right if the key exists.
@@ -99,9 +96,9 @@ impl Registers {
         if written.is_some_and(|written| *begun > Some(*written)) {
             // Another change may have succeeded during the operation.
             let newest = self.newest.get(key).filter(|(at, _)| *begun > Some(*at));
-            let value = newest.map(|(_, value)| format!("; the last one had set it to {value}"));
+            let value = newest.map(|(_, value)| format!("; the last write set it to {value}"));
             self.problems.add_stricter(format!(
-                "{node} {answer} key {key}, after a write to it had succeeded{}",
+                "{node} {answer} key {key} after a write to it had succeeded{}",
                 value.unwrap_or_default()
             ));
         }
@@ -131,7 +128,8 @@ impl Registers {
             && nulls > 0
         {
             verdict.warnings.push(format!(
-                "no read was checked: all {nulls} showed null, which Maelstrom takes for any value"
+                "no read was checked: all {nulls} returned null, which Maelstrom accepts as any \
+                 value"
             ));
         }
         let (mut steps, mut explanation_steps) = match self.is_limited {
@@ -142,7 +140,7 @@ impl Registers {
         for (key, records) in &keys {
             if verdict.disorders.len() == MAX_NAMED && !self.is_limited {
                 let note =
-                    format!("{MAX_NAMED} keys have no order, so not all others were checked");
+                    format!("{MAX_NAMED} keys are not linearizable, so checking stopped early");
                 verdict.notes.push(note);
                 break;
             }
@@ -173,7 +171,7 @@ impl Registers {
             keys.sort_unstable();
             let keys = name_some(&keys);
             verdict.undecided.push(format!(
-                "the search for an order of the operations gave up at key {keys}: it needs {limit}"
+                "the linearizability check gave up on key {keys}: it needs {limit}"
             ));
         }
         verdict
@@ -218,9 +216,9 @@ mod tests {
         assert_eq!(found.problems.all(), [expected]);
         assert_eq!(
             found.disorders[0].text(),
-            "these operations on key 7 have no order:\n  \
-         0.070 to 0.080 s        c1 at n1 wrote 2\n  \
-         0.090 to 0.095 s        c3 at n3 read 4\n"
+            "these operations on key 7 cannot be linearized:\n  \
+             0.070 to 0.080 s        c1 at n1 wrote 2\n  \
+             0.090 to 0.095 s        c3 at n3 read 4\n"
         );
     }
 
@@ -264,14 +262,15 @@ mod tests {
         registers.handle_missing_key(cas);
         let verdict = registers.verdict();
         let expected = [
-            "n1 shows null as the value of key 7, after a write to it had succeeded; the last one had \
-             set it to 1",
-            "n1 answers with error 20, which means that there is no key 7, after a write to it had \
-             succeeded; the last one had set it to 1",
+            "n1 returned null for key 7 after a write to it had succeeded; the last write set it \
+             to 1",
+            "n1 replied with error 20 (key does not exist) for key 7 after a write to it had \
+             succeeded; the last write set it to 1",
         ];
         assert_eq!(verdict.problems.list(false, true), expected);
         assert_eq!(verdict.problems.list(true, false), [""; 0]);
-        let note = "no read was checked: all 2 showed null, which Maelstrom takes for any value";
+        let note = "no read was checked: all 2 returned null, which Maelstrom accepts as any \
+                    value";
         assert_eq!(verdict.warnings, [note]);
     }
 
@@ -283,8 +282,8 @@ mod tests {
             (2, Cas(2, 4), 30, 50),
             (3, Cas(2, 0), 31, 51),
         ]);
-        let expected = "key 7 is not linearizable: c3 replaced 2 by 0 at n3 (0.031 to 0.051 s), when its \
-                value may have been 2, but cannot have become 0";
+        let expected = "key 7 is not linearizable: c3 replaced 2 with 0 at n3 (0.031 to 0.051 s), \
+                        when its value may have been 2, but cannot have become 0";
         assert_eq!(found.problems.all(), [expected]);
     }
 
@@ -294,8 +293,8 @@ mod tests {
         let many: Vec<_> = writes(MAX_FLAGS).collect();
         let found = verdict(&many);
         assert_eq!(found.problems.all(), [""; 0]);
-        let expected = "the search for an order of the operations gave up at key 7: it needs too many \
-                operations at the same time";
+        let expected = "the linearizability check gave up on key 7: it needs too many concurrent \
+                        operations";
         assert_eq!(found.undecided, [expected]);
     }
 }

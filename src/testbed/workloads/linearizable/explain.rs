@@ -242,8 +242,8 @@ impl Shown {
             (Action::Read(value), _) => format!("read {value}"),
             (Action::Write(value), Some(_)) => format!("wrote {value}"),
             (Action::Write(value), None) => format!("may have written {value}"),
-            (Action::Cas(from, to), Some(_)) => format!("replaced {from} by {to}"),
-            (Action::Cas(from, to), None) => format!("may have replaced {from} by {to}"),
+            (Action::Cas(from, to), Some(_)) => format!("replaced {from} with {to}"),
+            (Action::Cas(from, to), None) => format!("may have replaced {from} with {to}"),
         }
     }
 
@@ -252,7 +252,7 @@ impl Shown {
         let begun = self.id.begun.time.as_secs_f64();
         match self.ended {
             Some(ended) => format!("{begun:.3} to {:.3} s", ended.as_secs_f64()),
-            None => format!("{begun:.3} s, no answer"),
+            None => format!("{begun:.3} s, no reply"),
         }
     }
 }
@@ -287,7 +287,7 @@ impl Disorder {
             return format!("its value may have been {from}, but cannot have become {to}");
         }
         match possible {
-            None => "no order of all operations allows this".into(),
+            None => "no ordering of the operations allows this".into(),
             Some([]) => format!("it had no value{others}"),
             Some(values) => format!("its value can only have been {}{others}", spell(values)),
         }
@@ -295,7 +295,10 @@ impl Disorder {
 
     /// All operations, one on each line.
     pub fn text(&self) -> String {
-        let mut text = format!("these operations on key {} have no order:\n", self.key);
+        let mut text = format!(
+            "these operations on key {} cannot be linearized:\n",
+            self.key
+        );
         for shown in &self.operations {
             let (client, node, did) = (shown.id.client, &shown.node, shown.text());
             let _ = writeln!(text, "  {:<22}  c{client} at {node} {did}", shown.times());

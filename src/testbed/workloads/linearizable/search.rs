@@ -106,7 +106,7 @@ impl Limit {
         match self {
             Limit::Configurations => "too much memory",
             Limit::Steps => "too much time",
-            Limit::Open => "too many operations at the same time",
+            Limit::Open => "too many concurrent operations",
         }
     }
 }

@@ -23,8 +23,9 @@ pub mod steps;
 pub use models::Consistency;
 
 /// The problem of a history in which no transaction depends on another one.
-pub const NO_DEPENDENCY: &str = "no transaction depends on another one, so Maelstrom cannot check them \
-                             (empty-transaction-graph)";
+pub const NO_DEPENDENCY: &str = "no transaction depends on another, so Maelstrom cannot check \
+                                 them (empty-transaction-graph)";
 
 /// The open question if the search for cycles has reached a limit.
-pub const TOO_MANY: &str = "the transactions have too many dependencies to search all for cycles";
+pub const TOO_MANY: &str = "the transactions have too many dependencies for a complete cycle \
+                            search";

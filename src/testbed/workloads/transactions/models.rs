@@ -152,7 +152,7 @@ impl Consistency {
             let place = place.ok_or_else(|| {
                 let all: Vec<&str> = MODELS.iter().map(|model| model.name).collect();
                 UsageError(format!(
-                    "--consistency-models takes some of these names, with commas: {}; not '{name}'",
+                    "--consistency-models takes a comma-separated list of {}; got '{name}'",
                     all.join(", ")
                 ))
             })?;
@@ -222,7 +222,7 @@ mod tests {
         let UsageError(text) =
             Consistency::parse("serializable,linearizable").expect_err("unknown");
         assert!(
-            text.ends_with("strict-serializable; not 'linearizable'"),
+            text.ends_with("strict-serializable; got 'linearizable'"),
             "{text}"
         );
     }

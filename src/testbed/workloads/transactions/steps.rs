@@ -49,7 +49,7 @@ pub fn decode<Step>(
 ) -> Result<Decoded<Step>, String> {
     let (mut decoded, mut other_key) = (Vec::new(), None);
     let steps = body.get("txn").and_then(elements);
-    for step in steps.ok_or("answered a transaction without a list of steps called txn")? {
+    for step in steps.ok_or("replied to a transaction without a txn list")? {
         let mut decode_one = || {
             let [Json::String(kind), key, value] = step.as_array()? else {
                 return None;
@@ -71,18 +71,18 @@ pub fn decode<Step>(
 /// Describes a step in a wrong form, as the end of a sentence.
 fn describe_wrong_step(step: &Json<'_>) -> String {
     let reason = match step.as_array() {
-        Some([_, _]) => "has no value; that of a missing key is null",
-        Some([..]) => "has another form than [kind, key, value]",
-        None => "is no list",
+        Some([_, _]) => "has no value; use null for a missing key",
+        Some([..]) => "is not of the form [kind, key, value]",
+        None => "is not a list",
     };
-    format!("answered a transaction with the step {step}, which {reason}")
+    format!("replied to a transaction with the step {step}, which {reason}")
 }
 
 /// Returns the problem of an answer with a key that is no integer.
 pub fn other_key_problem(operation: &Operation, key: &str) -> Contradiction {
     let (node, number) = (&operation.node, operation.id as usize);
     let text = format!(
-        "{node} answered T{number} with the key {key}, but all keys in requests are integers"
+        "{node} replied to T{number} with the key {key}, but all keys in requests are integers"
     );
     contradict("unknown key", &[number], |_| operation.operation_id(), text)
 }
@@ -94,16 +94,16 @@ mod tests {
     #[test]
     fn a_step_in_a_wrong_form_is_named() {
         for (step, reason) in [
-            (r#"["r",7]"#, "has no value; that of a missing key is null"),
-            (r#"["x",7,1]"#, "has another form than [kind, key, value]"),
-            ("5", "is no list"),
+            (r#"["r",7]"#, "has no value; use null for a missing key"),
+            (r#"["x",7,1]"#, "is not of the form [kind, key, value]"),
+            ("5", "is not a list"),
         ] {
             let body = format!(r#"{{"txn":[["r",8,null],{step}]}}"#);
             let body = Json::parse(body.as_bytes()).expect("JSON");
             let decode_read = |kind: &str, _: i64, _: &Json<'_>| (kind == "r").then_some(());
             assert_eq!(
                 decode(&body, decode_read).expect_err("a wrong step"),
-                format!("answered a transaction with the step {step}, which {reason}")
+                format!("replied to a transaction with the step {step}, which {reason}")
             );
         }
     }

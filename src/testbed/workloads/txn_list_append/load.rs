@@ -228,10 +228,11 @@ mod tests {
         }
         let (result, problems) = answer(r#"[["r",1,["x"]]]"#);
         assert_eq!(result, Ok(()));
-        let words = "unknown element: T0 at n0 has a value for key 1 that is no list of integers";
+        let words = "unknown element: T0 at n0 has a value for key 1 that is not a list of \
+                     integers";
         assert_eq!(problems, [words]);
         let (_, problems) = answer(r#"[["r","1",[]]]"#);
-        let words = "n0 answered T0 with the key \"1\", but all keys in requests are integers";
+        let words = "n0 replied to T0 with the key \"1\", but all keys in requests are integers";
         assert_eq!(problems, [words]);
     }
 

@@ -220,8 +220,8 @@ mod tests {
     #[test]
     fn a_node_that_shows_only_a_part_of_a_transaction_is_caught() {
         let problems = run(|count, state, half| if count < 900 { half } else { state }.clone());
-        let torn = |problem: &String| problem.contains(" is torn: it shows T");
-        let intermediate = |problem: &String| problem.ends_with("before it ended (G1b)");
+        let torn = |problem: &String| problem.contains(" is torn: it saw T");
+        let intermediate = |problem: &String| problem.ends_with("before it finished (G1b)");
         assert!(problems.iter().any(torn), "{problems:?}");
         assert!(problems.iter().any(intermediate), "{problems:?}");
     }
@@ -234,7 +234,7 @@ mod tests {
             state
         });
         let differs =
-            |problem: &String| problem.starts_with("final reads of key 9 differ: n0 shows ");
+            |problem: &String| problem.starts_with("final reads of key 9 differ: n0 returned ");
         assert!(problems.iter().any(differs), "{problems:?}");
     }
 
@@ -262,7 +262,7 @@ mod tests {
         assert_eq!(result, Ok(()));
         assert_eq!(
             problems,
-            [r#"n0 answered T0 with the key "1", but all keys in requests are integers"#]
+            [r#"n0 replied to T0 with the key "1", but all keys in requests are integers"#]
         );
     }
 

@@ -30,14 +30,14 @@ impl Ids {
     pub fn handle_id(&mut self, operation: OperationId, node: &str, id: &Json<'_>) {
         if let Some(other) = self.extend_range(id) {
             self.problems.add(format!(
-                "{node} gave the id {id}, which Maelstrom cannot compare with {other}"
+                "{node} returned the id {id}, which Maelstrom cannot compare with {other}"
             ));
         }
         if let Some((other, first)) = self.senders.get(&text(id)) {
             *self.duplicated.entry(text(id)).or_insert(1) += 1;
             let text = match first == node {
-                true => format!("{node} gave the id {id} twice"),
-                false => format!("{node} gave the id {id}, which {first} had given before"),
+                true => format!("{node} returned the id {id} twice"),
+                false => format!("{node} returned the id {id}, which {first} had already returned"),
             };
             // The user types a text without quotation marks.
             let item = id.as_str().map_or_else(|| id.to_string(), String::from);
@@ -201,7 +201,7 @@ mod tests {
         }
         assert_eq!(
             problems(&[("n0", "1"), ("n1", r#""1""#)]),
-            [r#"n1 gave the id "1", which Maelstrom cannot compare with 1"#]
+            [r#"n1 returned the id "1", which Maelstrom cannot compare with 1"#]
         );
     }
 
@@ -214,8 +214,8 @@ mod tests {
             ("n1", r#""A""#),
         ]);
         let expected = [
-            r#"n0 gave the id "7" twice"#,
-            r#"n1 gave the id "A", which n0 had given before"#,
+            r#"n0 returned the id "7" twice"#,
+            r#"n1 returned the id "A", which n0 had already returned"#,
         ];
         assert_eq!(problems, expected);
     }

@@ -40,7 +40,7 @@ impl Load for UniqueIds {
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
         let Some(id) = body.get("id") else {
-            return Err("answered generate without an id".into());
+            return Err("replied to generate without an id".into());
         };
         (self.checker).handle_id(operation.operation_id(), &operation.node, id);
         Ok(())

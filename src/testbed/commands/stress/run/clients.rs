@@ -371,7 +371,7 @@ mod tests {
         assert_eq!(clients.check(), Ok(()));
         clients.begin_operation(Instant::ZERO, 3, 0);
         answer_all(&mut clients, 7);
-        assert_eq!(clients.check(), Err("n3 gave the id 7 twice".into()));
+        assert_eq!(clients.check(), Err("n3 returned the id 7 twice".into()));
     }
 
     #[test]

@@ -63,8 +63,8 @@ impl Committed {
     ) {
         let commits = self.keys.entry(key).or_default();
         let lists = match offset {
-            Some(offset) => format!("{node} lists offset {offset} of key {key} as committed"),
-            None => format!("{node} lists no committed offset of key {key}"),
+            Some(offset) => format!("{node} listed offset {offset} of key {key} as committed"),
+            None => format!("{node} listed no committed offset for key {key}"),
         };
         if offset > commits.requested {
             let highest = match commits.requested {
@@ -77,13 +77,13 @@ impl Committed {
         // No offset is below 0, so -1 stands for no offset.
         if let Some(before) = Peak::update(peak, when, offset.unwrap_or(-1)) {
             problems.add_stricter(format!(
-                "{lists}, but had acknowledged or listed offset {before} before"
+                "{lists}, but had already acknowledged or listed offset {before}"
             ));
         } else if let Some(highest) = commits.acknowledged.filter(|_| is_final)
             && offset < Some(highest)
         {
             problems.add_stricter(format!(
-                "{lists} in the end, but a node had acknowledged offset {highest}"
+                "{lists} at the end of the run, but a node had acknowledged offset {highest}"
             ));
         }
     }

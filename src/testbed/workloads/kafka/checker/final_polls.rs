@@ -49,7 +49,7 @@ impl FinalPolls {
             }
             let were = if missing.len() == 1 { "was" } else { "were" };
             problems.add_stricter(format!(
-                "{node} lacks {} that {were} known: {named}",
+                "{node} is missing {} that {were} acknowledged or seen: {named}",
                 plural(missing.len(), "message")
             ));
         }

@@ -104,7 +104,8 @@ impl KeyLog {
         self.highest_polled = self.highest_polled.max(Some(offset));
         let Some(sent) = self.messages.get_mut(&message) else {
             return problems.add(format!(
-                "a poll at {node} shows message {message} in key {key}, which no client had sent"
+                "a poll at {node} returned message {message} for key {key}, which no client had \
+                 sent"
             ));
         };
         sent.known.get_or_insert(answered);
@@ -140,7 +141,7 @@ impl KeyLog {
         let (send, item) = (sent.sent, item(key, message));
         if let Some((other, first)) = sent.offsets.first() {
             let text = format!(
-                "message {message} is twice in key {key}, at offset {other} and at {offset}"
+                "message {message} appears twice in key {key}, at offsets {other} and {offset}"
             );
             let earlier = [send, *first];
             let found = Contradiction::new(&item, TWO_OFFSETS, earlier, operation, text);
@@ -150,8 +151,10 @@ impl KeyLog {
         let here = self.entries.entry(offset).or_default();
         here.push(message);
         if let [other, _, ..] = here[..] {
-            let text =
-                format!("two messages are at offset {offset} of key {key}, {other} and {message}");
+            let text = format!(
+                "offset {offset} of key {key} was assigned twice: to messages {other} and \
+                         {message}"
+            );
             let sends = [send, self.send_of(other)];
             let last = sends[0].max(sends[1]);
             let found = Contradiction::new(item, SHARED_OFFSET, sends, last, text);
@@ -171,11 +174,11 @@ impl KeyLog {
             // Of a message behind all that polls show, Jepsen says only that it is unseen.
             let error_type = higher.map_or(":unseen", |_| ":lost-write");
             let higher = higher.map_or(String::new(), |polled| {
-                format!(", although polls show offset {polled}")
+                format!(", although polls reached offset {polled}")
             });
             let text = format!(
                 "message {message} is lost: it was acknowledged at offset {offset} of key {key}, \
-                 and no poll shows it{higher}"
+                 but no poll returned it{higher}"
             );
             let poll = self.polls.range(..=offset).next_back();
             let poll = poll.filter(|(_, poll)| Some(poll.begun) > sent.known);
@@ -192,8 +195,8 @@ impl KeyLog {
         for (&message, sent) in self.messages.iter().filter(|(_, sent)| sent.is_polled) {
             if let (Some(code), Some((_, poll))) = (sent.refused, sent.offsets.first()) {
                 let text = format!(
-                    "message {message} of key {key} is in a poll, though its send was refused with \
-                     the definite error {code}"
+                    "message {message} of key {key} was returned by a poll, although its send \
+                     failed with definite error {code}"
                 );
                 let found = Contradiction::new(
                     item(key, message),
@@ -214,8 +217,8 @@ impl KeyLog {
         let is_empty = self.was_empty && self.highest_polled.is_none();
         if is_empty && self.was_unrequested {
             problems.add(format!(
-                "polls show key {key} without any message, and it was not in the request: Maelstrom's \
-                 checker ends with an error"
+                "polls returned key {key} with no messages although it was not requested, which \
+                 crashes Maelstrom's checker"
             ));
         }
         is_empty && !self.was_unrequested

@@ -144,7 +144,7 @@ impl Log {
     /// A poll at `node` shows a key or a message that is no integer. Clients use only integers.
     pub fn handle_unknown_item(&mut self, node: &str, item: &str) {
         self.problems.add(format!(
-            "a poll at {node} shows {item}, which no client sent"
+            "a poll at {node} returned {item}, which no client sent"
         ));
     }
 
@@ -162,7 +162,7 @@ impl Log {
             if !requested.contains_key(&key) {
                 log.was_unrequested = true;
                 self.problems.add_stricter(format!(
-                    "a poll at {node} shows key {key}, which was not in the request"
+                    "a poll at {node} returned key {key}, which was not requested"
                 ));
             }
             log.was_empty |= entries.is_empty();
@@ -250,8 +250,8 @@ impl Log {
         if !empty.is_empty() {
             let keys = if empty.len() == 1 { "key" } else { "keys" };
             verdict.notes.push(format!(
-                "polls show the {keys} {} without any message: Maelstrom's checker would end with an \
-                 error, which is no mistake of a node",
+                "polls returned no messages for {keys} {}, which would crash Maelstrom's checker; \
+                 this is not a bug in the node",
                 name_some(&empty)
             ));
         }
@@ -259,7 +259,7 @@ impl Log {
         verdict.stable.sort_unstable();
         if gaps > 0 {
             let text = format!(
-                "{} without a message, below others with one",
+                "{} skipped, leaving gaps in the log",
                 plural(gaps, "offset")
             );
             verdict.notes.push(text);

@@ -122,11 +122,11 @@ impl Order {
                          offsets are {first_offset} and {second_offset}"
                     ),
                     Pair::WithinPoll => format!(
-                        "a poll at {name} shows offset {first_offset} of key {key} before offset \
-                         {second_offset}"
+                        "a poll at {name} returned offset {first_offset} of key {key} before \
+                         offset {second_offset}"
                     ),
                     Pair::BetweenPolls => format!(
-                        "a poll at {name} goes back from offset {first_offset} of key {key} to \
+                        "a poll at {name} went back from offset {first_offset} of key {key} to \
                          {second_offset}"
                     ),
                 };
@@ -161,7 +161,7 @@ impl Order {
         for (from, offset, node) in &self.starts {
             if offset < from {
                 problems.add_stricter(format!(
-                    "a poll at {node} from offset {from} of key {key} goes back to {offset}"
+                    "a poll at {node} from offset {from} of key {key} went back to {offset}"
                 ));
             } else if let Some((_, text)) = find_skip(key, entries, node, (*from, *offset)) {
                 problems.add_stricter(text);
@@ -181,8 +181,8 @@ fn find_skip(
     let (offset, messages) = entries.range(from..shown).next()?;
     let message = *messages.first()?;
     let text = format!(
-        "a poll at {node} skips offset {offset} of key {key} (message {message}) and shows offset \
-         {shown}"
+        "a poll at {node} skipped offset {offset} of key {key} (message {message}) and returned \
+         offset {shown}"
     );
     Some((message, text))
 }

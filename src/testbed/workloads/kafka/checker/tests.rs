@@ -78,8 +78,9 @@ fn an_acknowledged_message_that_polls_skip_is_lost() {
     assert_eq!(
         verdict.problems.all(),
         [
-            "message 11 is lost: it was acknowledged at offset 1 of key 1, and no poll shows it, although polls show offset 2",
-            "a poll at n1 skips offset 1 of key 1 (message 11) and shows offset 2"
+            "message 11 is lost: it was acknowledged at offset 1 of key 1, but no poll returned \
+             it, although polls reached offset 2",
+            "a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2"
         ]
     );
     assert_eq!(verdict.lost, [11]);
@@ -127,7 +128,7 @@ fn an_acknowledged_message_in_no_poll_is_lost_even_at_the_end_of_its_log() {
     let verdict = log.verdict();
     assert_eq!(
         verdict.problems.list(true, false),
-        ["message 12 is lost: it was acknowledged at offset 2 of key 1, and no poll shows it"]
+        ["message 12 is lost: it was acknowledged at offset 2 of key 1, but no poll returned it"]
     );
     assert_eq!(verdict.lost, [12]);
 }
@@ -151,7 +152,7 @@ fn a_known_message_that_the_final_polls_of_one_node_lack_breaks_only_our_own_rul
     poll(&mut log, 100, "n1", 0, &THREE);
     log.handle_final_poll("n1", &key_1(&THREE));
     log.handle_final_poll("n2", &key_1(&THREE[..2]));
-    let lacks = "n2 lacks 1 message that was known: 12 of key 1".to_owned();
+    let lacks = "n2 is missing 1 message that was acknowledged or seen: 12 of key 1".to_owned();
     assert_eq!(problems_by_rules(&log), [vec![], vec![lacks]]);
     assert_eq!(log.verdict().lost, []);
 }
@@ -168,7 +169,7 @@ fn a_message_without_an_answer_is_not_required_until_a_poll_shows_it() {
     poll(&mut log, 100, "n2", 0, &THREE);
     assert_eq!(
         problems(&log),
-        ["n1 lacks 1 message that was known: 12 of key 1"]
+        ["n1 is missing 1 message that was acknowledged or seen: 12 of key 1"]
     );
 }
 
@@ -177,7 +178,7 @@ fn one_message_at_two_offsets_is_a_duplicate() {
     let mut log = acknowledged(2);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 11), (2, 10)]);
     poll(&mut log, 110, "n2", 0, &[(0, 10), (1, 11), (2, 10)]);
-    let twice = "message 10 is twice in key 1, at offset 0 and at 2".to_owned();
+    let twice = "message 10 appears twice in key 1, at offsets 0 and 2".to_owned();
     let problems = problems(&log);
     assert_eq!(problems.iter().filter(|text| **text == twice).count(), 1);
 }
@@ -191,7 +192,7 @@ fn two_messages_at_one_offset_are_inconsistent_even_at_different_nodes() {
     poll(&mut log, 110, "n2", 0, &[(0, 10), (1, 12)]);
     assert_eq!(
         problems(&log),
-        ["two messages are at offset 1 of key 1, 11 and 12"]
+        ["offset 1 of key 1 was assigned twice: to messages 11 and 12"]
     );
 }
 
@@ -200,7 +201,7 @@ fn two_acknowledgements_of_one_offset_are_inconsistent() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(3), 1, 11);
     log.handle_send_ok(Mark::at(50), 3, (1, 11), 0);
-    let two = "two messages are at offset 0 of key 1, 10 and 11".to_owned();
+    let two = "offset 0 of key 1 was assigned twice: to messages 10 and 11".to_owned();
     assert!(problems(&log).contains(&two));
 }
 
@@ -208,7 +209,7 @@ fn two_acknowledgements_of_one_offset_are_inconsistent() {
 fn offsets_of_one_answer_must_ascend() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12), (1, 11)]);
-    let back = "a poll at n1 shows offset 2 of key 1 before offset 1".to_owned();
+    let back = "a poll at n1 returned offset 2 of key 1 before offset 1".to_owned();
     assert!(problems(&log).contains(&back));
 }
 
@@ -217,7 +218,7 @@ fn a_client_must_not_get_a_message_twice() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     poll(&mut log, 110, "n1", 2, &THREE[1..]);
-    let back = "a poll at n1 goes back from offset 1 of key 1 to 1".to_owned();
+    let back = "a poll at n1 went back from offset 1 of key 1 to 1".to_owned();
     assert_eq!(problems_by_rules(&log), [vec![back], vec![]]);
 }
 
@@ -226,8 +227,9 @@ fn an_answer_that_does_not_begin_at_the_requested_offset_breaks_only_our_own_rul
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 1, &THREE);
     poll(&mut log, 100, "n2", 0, &THREE[1..]);
-    let back = "a poll at n1 from offset 1 of key 1 goes back to 0".to_owned();
-    let skip = "a poll at n2 skips offset 0 of key 1 (message 10) and shows offset 1".to_owned();
+    let back = "a poll at n1 from offset 1 of key 1 went back to 0".to_owned();
+    let skip =
+        "a poll at n2 skipped offset 0 of key 1 (message 10) and returned offset 1".to_owned();
     assert_eq!(problems_by_rules(&log), [vec![], vec![skip, back]]);
 }
 
@@ -244,7 +246,7 @@ fn after_an_assign_of_other_keys_or_a_replacement_a_client_may_get_messages_agai
     poll(&mut log, 130, "n1", 3, &THREE);
     assert_eq!(
         problems(&log),
-        ["a poll at n1 goes back from offset 2 of key 1 to 0"]
+        ["a poll at n1 went back from offset 2 of key 1 to 0"]
     );
 }
 
@@ -257,12 +259,12 @@ fn an_answer_must_not_skip_an_entry_that_becomes_known_later() {
     assert_eq!(problems(&log), NONE, "offset 1 might be a gap");
     assert_eq!(
         log.verdict().notes,
-        ["1 offset without a message, below others with one"]
+        ["1 offset skipped, leaving gaps in the log"]
     );
     poll(&mut log, 110, "n2", 0, &THREE);
     assert_eq!(
         problems(&log),
-        ["a poll at n1 skips offset 1 of key 1 (message 11) and shows offset 2"]
+        ["a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2"]
     );
 }
 
@@ -274,7 +276,7 @@ fn an_answer_must_not_skip_the_entry_after_the_last_poll() {
     poll(&mut log, 120, "n2", 0, &THREE);
     assert_eq!(
         problems(&log),
-        ["a poll at n1 skips offset 1 of key 1 (message 11) and shows offset 2"]
+        ["a poll at n1 skipped offset 1 of key 1 (message 11) and returned offset 2"]
     );
 }
 
@@ -305,7 +307,7 @@ fn a_poll_must_not_show_a_refused_message() {
     assert_eq!(
         problems(&log),
         [
-            "message 11 of key 1 is in a poll, though its send was refused with the definite \
+            "message 11 of key 1 was returned by a poll, although its send failed with definite \
              error 11"
         ]
     );
@@ -316,7 +318,7 @@ fn a_message_that_no_client_had_sent_to_the_key_is_a_problem() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(SENDER), 2, 77);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 77)]);
-    let unknown = "a poll at n1 shows message 77 in key 1, which no client had sent".to_owned();
+    let unknown = "a poll at n1 returned message 77 for key 1, which no client had sent".to_owned();
     assert_eq!(problems_by_rules(&log), [vec![unknown], vec![]]);
 }
 
@@ -326,8 +328,8 @@ fn an_unrequested_key_breaks_our_own_rule_and_without_messages_also_maelstroms()
     let when = [100, 101].map(Mark::at);
     log.handle_poll_ok(when, (1, "n1"), &Offsets::new(), &key_1(&[]));
     let [maelstroms, ours] = problems_by_rules(&log);
-    assert!(maelstroms[1].contains("Maelstrom's checker ends with an error"));
-    let unrequested = "a poll at n1 shows key 1, which was not in the request".to_owned();
+    assert!(maelstroms[1].contains("crashes Maelstrom's checker"));
+    let unrequested = "a poll at n1 returned key 1, which was not requested".to_owned();
     assert_eq!(ours, std::slice::from_ref(&unrequested));
     poll(&mut log, 110, "n1", 0, &THREE[..1]);
     assert_eq!(problems_by_rules(&log), [vec![], vec![unrequested]]);
@@ -340,7 +342,7 @@ fn a_requested_key_without_messages_is_only_a_note() {
     let verdict = log.verdict();
     assert_eq!(verdict.problems.all(), NONE);
     assert!(
-        verdict.notes[0].contains("no mistake of a node"),
+        verdict.notes[0].contains("not a bug in the node"),
         "{verdict:?}"
     );
 }
@@ -379,8 +381,10 @@ fn a_node_must_list_the_commits_that_it_acknowledged() {
     assert_eq!(
         problems(&log),
         [
-            "n1 lists offset 4 of key 1 as committed, but had acknowledged or listed offset 5 before",
-            "n1 lists no committed offset of key 1, but had acknowledged or listed offset 5 before"
+            "n1 listed offset 4 of key 1 as committed, but had already acknowledged or listed \
+             offset 5",
+            "n1 listed no committed offset for key 1, but had already acknowledged or listed \
+             offset 5"
         ]
     );
 }
@@ -396,7 +400,10 @@ fn a_lower_commit_does_not_lower_the_committed_offset() {
     list(&mut log, 50, "n1", Some(3));
     assert_eq!(
         problems(&log),
-        ["n1 lists offset 3 of key 1 as committed, but had acknowledged or listed offset 5 before"]
+        [
+            "n1 listed offset 3 of key 1 as committed, but had already acknowledged or listed offset \
+          5"
+        ]
     );
 }
 
@@ -406,7 +413,7 @@ fn a_node_must_not_list_a_higher_offset_than_clients_committed() {
     list(&mut log, 30, "n2", Some(6));
     assert_eq!(
         problems(&log),
-        ["n2 lists offset 6 of key 1 as committed, but the highest commit was 5"]
+        ["n2 listed offset 6 of key 1 as committed, but the highest commit was 5"]
     );
 }
 
@@ -425,7 +432,8 @@ fn in_the_end_every_node_must_list_each_acknowledged_commit() {
     assert_eq!(
         problems(&log),
         [
-            "n2 lists offset 4 of key 1 as committed in the end, but a node had acknowledged offset 5"
+            "n2 listed offset 4 of key 1 as committed at the end of the run, but a node had \
+             acknowledged offset 5"
         ]
     );
 }

@@ -141,7 +141,7 @@ impl Kafka {
 
     fn handle_send_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
         let Some(offset) = body.get("offset").and_then(Json::as_int) else {
-            return Err("answered a send without an integer called offset".into());
+            return Err("replied to a send without an integer offset".into());
         };
         let (key, message) = (
             operation.id,
@@ -157,10 +157,12 @@ impl Kafka {
         let Some(shown) = read_entries(body) else {
             return Err(match wrong_entry(body) {
                 Some(entry) => format!(
-                    "shows {} in a poll, where a pair of an offset and a message is expected",
+                    "returned {} in a poll instead of an [offset, message] pair",
                     clip(&entry.to_string())
                 ),
-                None => "answered a poll without msgs: for each key, a list of pairs".into(),
+                None => {
+                    "replied to a poll without valid msgs (a list of pairs for each key)".into()
+                }
             });
         };
         let from = read_offsets(&operation.fields[0].1).unwrap_or_default();
@@ -189,7 +191,9 @@ impl Kafka {
     fn handle_assign_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
         let Some(listed) = body.get("offsets").and_then(read_offsets) else {
             return Err(
-                "answered list_committed_offsets without offsets: an integer for each key".into(),
+                "replied to list_committed_offsets without valid offsets (an integer for each \
+                 key)"
+                    .into(),
             );
         };
         let keys = operation.fields[0].1.as_array().unwrap_or(&[]).iter();

@@ -125,7 +125,10 @@ fn a_send_that_is_stored_twice_is_caught() {
             done = true;
         }
     });
-    assert!(problems[0].contains(" is twice in key "), "{problems:?}");
+    assert!(
+        problems[0].contains(" appears twice in key "),
+        "{problems:?}"
+    );
 }
 
 #[test]
@@ -136,7 +139,7 @@ fn a_node_that_loses_committed_offsets_is_caught() {
             logs.committed.clear();
         }
     });
-    let expected = ", but had acknowledged or listed offset ";
+    let expected = ", but had already acknowledged or listed offset ";
     assert!(problems[0].contains(expected), "{problems:?}");
 }
 

@@ -215,7 +215,7 @@ impl Load for LinKv {
             return Ok(());
         }
         let Some(value) = body.get("value") else {
-            return Err("answered a read without a field called value".into());
+            return Err("replied to a read without a value field".into());
         };
         match value {
             Json::Int(value) => self
@@ -225,7 +225,7 @@ impl Load for LinKv {
             other => {
                 let (node, key) = (&operation.node, &operation.fields[0].1);
                 let text = format!(
-                    "{node} shows {other} as the value of key {key}, but clients write only integers"
+                    "{node} returned {other} for key {key}, but clients only write integers"
                 );
                 let read = operation.operation_id();
                 let found = Contradiction::new(key, "no integer", [], read, text);
@@ -254,7 +254,8 @@ impl Load for LinKv {
         if group_size(self.nodes) > MAX_PROCESSES {
             let nodes = MAX_PROCESSES / group_size(1);
             verdict.notes.push(format!(
-                "with more than {nodes} nodes Maelstrom itself begins no operation of lin-kv"
+                "with more than {nodes} nodes, Maelstrom itself would not start any lin-kv \
+                 operations"
             ));
         }
         verdict

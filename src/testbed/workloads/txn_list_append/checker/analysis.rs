@@ -87,12 +87,13 @@ impl<'a> Analysis<'a> {
                 continue;
             }
             if let Outcome::Refused(code) = *self.outcome(writer) {
-                self.anomalies.add(("aborted read", "G1a"), &[reader, writer], || {
-                    format!(
-                        "T{reader} read {element} from key {key}, which T{writer} appended, although \
-                         T{writer} was refused with the definite error {code}"
-                    )
-                });
+                self.anomalies
+                    .add(("aborted read", "G1a"), &[reader, writer], || {
+                        format!(
+                            "T{reader} read {element} from key {key}, which T{writer} appended, \
+                         although T{writer} failed with definite error {code}"
+                        )
+                    });
                 continue;
             }
             let before = version
@@ -106,8 +107,8 @@ impl<'a> Analysis<'a> {
                 let txns = [writer, refused];
                 self.anomalies.add(("dirty update", "dirty-update"), &txns, || {
                     format!(
-                        "T{writer} appended {element} to key {key} behind T{refused}'s {before}, although \
-                         T{refused} was refused with the definite error {code}"
+                        "T{writer} appended {element} to key {key} after T{refused}'s {before}, \
+                         although T{refused} failed with definite error {code}"
                     )
                 });
             }
@@ -283,7 +284,8 @@ impl<'a> Analysis<'a> {
                 let is_done = matches!(self.outcome(number), Outcome::Done { .. });
                 if is_done && !shown.contains(&element) {
                     self.problems.add_stricter(format!(
-                        "{node}'s final read of key {key} lacks {element}, which T{number} appended"
+                        "{node}'s final read of key {key} is missing {element}, which T{number} \
+                         appended"
                     ));
                 }
             }

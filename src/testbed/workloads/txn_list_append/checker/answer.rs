@@ -22,7 +22,8 @@ impl Lists {
             match step {
                 Step::Other(key) => self.anomalies.add(("unknown element", ""), &[number], || {
                     format!(
-                        "T{number} at {node} has a value for key {key} that is no list of integers"
+                        "T{number} at {node} has a value for key {key} that is not a list of \
+                         integers"
                     )
                 }),
                 Step::Append(key, element) => {

@@ -156,7 +156,7 @@ impl Lists {
         let has_same = steps.len() == requested.len() && requested.iter().zip(steps).all(is_same);
         if !has_same && !self.has_other_keys {
             self.problems.add_stricter(format!(
-                "{node} answered T{number}, {}, with other steps: {}",
+                "{node} replied to T{number}, {}, with different steps: {}",
                 Spelled(requested),
                 Spelled(steps)
             ));
@@ -222,10 +222,10 @@ impl Describe<Reason> for Lists {
         match reason {
             Reason::Read(key, element) => format!("T{to} read T{from}'s {element} from key {key}"),
             Reason::Appended(key, first, second) => {
-                format!("T{to} appended {second} to key {key} behind T{from}'s {first}")
+                format!("T{to} appended {second} to key {key} after T{from}'s {first}")
             }
             Reason::Unseen(key, last, element) => {
-                format!("no read up to T{from}'s {last} in key {key} shows T{to}'s {element}")
+                format!("no read up to T{from}'s {last} in key {key} returned T{to}'s {element}")
             }
             Reason::ReadBefore(key, element) => {
                 format!("T{from} read key {key} without T{to}'s {element}")
@@ -242,7 +242,7 @@ impl Describe<Reason> for Lists {
         let steps = Spelled(&steps.collect::<Vec<_>>()).to_string();
         match &txn.outcome {
             Outcome::Done { node, .. } => format!("{steps} at {node}"),
-            _ => format!("{steps} without an answer"),
+            _ => format!("{steps} with no reply"),
         }
     }
 }

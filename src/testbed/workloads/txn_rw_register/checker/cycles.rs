@@ -178,7 +178,8 @@ impl Reason {
             }
             Reason::Final(key, value, last) => {
                 format!(
-                    "T{from} wrote {value} to key {key}, but the final reads show T{to}'s {last}"
+                    "T{from} wrote {value} to key {key}, but the final reads returned T{to}'s \
+                     {last}"
                 )
             }
         }

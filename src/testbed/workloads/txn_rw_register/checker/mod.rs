@@ -199,7 +199,7 @@ impl Registers {
         let has_same = steps.len() == txn.steps.len() && txn.steps.iter().zip(&steps).all(is_same);
         if !has_same && !self.has_other_keys {
             self.problems.add_stricter(format!(
-                "{node} answered T{number}, {}, with other steps: {}",
+                "{node} replied to T{number}, {}, with different steps: {}",
                 Spelled(&txn.steps),
                 Spelled(&steps)
             ));

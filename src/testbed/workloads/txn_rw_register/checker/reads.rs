@@ -23,7 +23,7 @@ impl HistoryAnalysis<'_> {
                     }
                     Step::Other(key) => {
                         self.problems.add_stricter(format!(
-                            "T{number} at {node} has a value for key {key} that is no integer"
+                            "T{number} at {node} has a value for key {key} that is not an integer"
                         ));
                         continue;
                     }
@@ -46,7 +46,7 @@ impl HistoryAnalysis<'_> {
                         spell(value)
                     )),
                     Some((before, false)) if self.is_read_committed => Some(format!(
-                        "read key {key} twice without a write in between, and got first {} and then {}",
+                        "read key {key} twice with no write in between, but got {} and then {}",
                         spell(before),
                         spell(value)
                     )),
@@ -74,15 +74,14 @@ impl HistoryAnalysis<'_> {
         }
         let read = format!("read {value} from key {key}, which T{writer}");
         if let Outcome::Refused(code) = self.txns[writer].outcome {
-            let text = format!(
-                "{read} wrote, although T{writer} was refused with the definite error {code} (G1a)"
-            );
+            let text =
+                format!("{read} wrote, although T{writer} failed with definite error {code} (G1a)");
             return Some(("aborted read", writer, text));
         }
         let last = self.writes[writer].get(&key).copied();
         (last != Some(value)).then(|| {
             let last = spell(last);
-            let text = format!("{read} overwrote with {last} before it ended (G1b)");
+            let text = format!("{read} overwrote with {last} before it finished (G1b)");
             ("intermediate read", writer, text)
         })
     }
@@ -111,7 +110,7 @@ impl HistoryAnalysis<'_> {
                 if shows != value {
                     disagree.insert(key);
                     self.final_problems.add_stricter(format!(
-                        "final reads of key {key} differ: {other} shows {}, {node} shows {}",
+                        "final reads of key {key} differ: {other} returned {}, {node} returned {}",
                         spell(shows),
                         spell(value)
                     ));
@@ -131,14 +130,16 @@ impl HistoryAnalysis<'_> {
                 let problem = match last {
                     None => {
                         format!(
-                            "the final reads of key {key} show nothing, but T{number} wrote {value} to it"
+                            "the final reads of key {key} returned nothing, but T{number} wrote \
+                             {value} to it"
                         )
                     }
                     Some(last)
                         if last != value && self.version_before(key, value) == Some(Some(last)) =>
                     {
                         format!(
-                            "the final reads of key {key} show {last}, but T{number} had overwritten it with {value}"
+                            "the final reads of key {key} returned {last}, but T{number} had \
+                             overwritten it with {value}"
                         )
                     }
                     Some(_) => continue,
@@ -171,7 +172,8 @@ impl HistoryAnalysis<'_> {
                 && shown.contains(&write)
             {
                 let text = format!(
-                    "the answers to T{one} and T{other} both have a write of {} to key {}, and a read shows this value",
+                    "the replies to T{one} and T{other} both contain a write of {} to key {}, and \
+                     a read returned that value",
                     spell(write.1),
                     write.0
                 );

@@ -180,7 +180,9 @@ impl Describe<Reason> for Registers {
 
     fn txn(&self, number: usize) -> String {
         let txn = &self.txns[number];
-        let node = txn.done().map_or("a node without an answer", |done| done.0);
+        let node = txn
+            .done()
+            .map_or("a node that never replied", |done| done.0);
         format!("{} at {node}", Spelled(&txn.steps))
     }
 }

@@ -89,7 +89,7 @@ fn a_transaction_must_read_its_own_write() {
 fn two_reads_of_a_key_in_one_transaction_must_agree() {
     assert_eq!(
         problems(&[&[w(1, 1)], &[nil(1), r(1, 1)]], &[r(1, 1)]),
-        ["T1 at n1 read key 1 twice without a write in between, and got first nothing and then 1"]
+        ["T1 at n1 read key 1 twice with no write in between, but got nothing and then 1"]
     );
 }
 
@@ -118,8 +118,10 @@ fn a_value_of_a_refused_transaction_must_not_be_read() {
     run(&mut registers, [30, 31], "n2", false, &[r(1, 1)]);
     assert_eq!(
         registers.verdict().problems.all(),
-        ["T4 at n2 read 1 from key 1, which T3 wrote, \
-             although T3 was refused with the definite error 30 (G1a)"]
+        [
+            "T4 at n2 read 1 from key 1, which T3 wrote, although T3 failed with definite error 30 \
+          (G1a)"
+        ]
     );
 }
 
@@ -144,7 +146,7 @@ fn a_transaction_without_an_answer_may_have_happened_or_not() {
 fn other_transactions_must_not_read_an_intermediate_value() {
     assert_eq!(
         problems(&[&[w(1, 1), r(1, 1), w(1, 2)], &[r(1, 1)]], &[r(1, 2)]),
-        ["T1 at n1 read 1 from key 1, which T0 overwrote with 2 before it ended (G1b)"]
+        ["T1 at n1 read 1 from key 1, which T0 overwrote with 2 before it finished (G1b)"]
     );
 }
 
@@ -167,8 +169,8 @@ fn final_reads_with_one_write_of_each_of_two_transactions_are_a_dirty_write() {
             &[&[w(1, 1), w(2, 1)], &[w(1, 2), w(2, 2)]],
             &[r(1, 2), r(2, 1)]
         )[0],
-        "dirty write (G0): T0 wrote 1 to key 1, but the final reads show T1's 2; \
-         T1 wrote 2 to key 2, but the final reads show T0's 1"
+        "dirty write (G0): T0 wrote 1 to key 1, but the final reads returned T1's 2; T1 wrote 2 \
+         to key 2, but the final reads returned T0's 1"
     );
 }
 
@@ -216,8 +218,10 @@ fn a_read_that_shows_one_of_two_writes_is_torn() {
             &[&[w(1, 1), w(2, 1)], &[r(1, 1), nil(2)]],
             &[r(1, 1), r(2, 1)]
         ),
-        ["T1 at n1 is torn: it shows T0's write of 1 to key 1, \
-             but in key 2 it shows nothing and not T0's 1"]
+        [
+            "T1 at n1 is torn: it saw T0's write of 1 to key 1, but in key 2 it saw nothing instead \
+          of T0's 1"
+        ]
     );
 }
 
@@ -231,8 +235,10 @@ fn writes_that_follow_reads_can_prove_that_a_read_is_torn() {
     ];
     assert_eq!(
         problems(&txns, &[r(1, 1), r(2, 3)]),
-        ["T3 at n3 is torn: it shows T2's write of 1 to key 1, \
-             but in key 2 it shows 1 and not T2's 3"]
+        [
+            "T3 at n3 is torn: it saw T2's write of 1 to key 1, but in key 2 it saw 1 instead of \
+          T2's 3"
+        ]
     );
 }
 
@@ -241,8 +247,10 @@ fn final_reads_can_prove_that_a_read_is_torn() {
     let txns: [&[Step]; 3] = [&[w(2, 1)], &[w(1, 1), w(2, 2)], &[r(1, 1), r(2, 1)]];
     assert_eq!(
         problems(&txns, &[r(1, 1), r(2, 2)]),
-        ["T2 at n2 is torn: it shows T1's write of 1 to key 1, \
-             but in key 2 it shows 1 and not T1's 2"]
+        [
+            "T2 at n2 is torn: it saw T1's write of 1 to key 1, but in key 2 it saw 1 instead of \
+          T1's 2"
+        ]
     );
 }
 
@@ -283,7 +291,7 @@ fn a_node_that_shows_an_overwritten_value_again_goes_back() {
     }
     assert_eq!(
         registers.verdict().problems.all(),
-        ["T4 at n1 goes back: it shows 1 in key 1, but n1 had the newer 2 before"]
+        ["T4 at n1 went back in time: it read 1 from key 1, but n1 already had the newer 2"]
     );
 }
 
@@ -301,7 +309,7 @@ fn final_reads_must_agree() {
     run(&mut registers, [2000, 2001], "n3", true, &[r(1, 1)]);
     assert_eq!(
         registers.verdict().problems.all(),
-        ["final reads of key 1 differ: n8 shows 2, n3 shows 1"]
+        ["final reads of key 1 differ: n8 returned 2, n3 returned 1"]
     );
 }
 
@@ -311,7 +319,7 @@ fn an_empty_final_read_of_a_written_key_breaks_only_our_own_rule() {
     assert_eq!(verdict.problems.list(true, false), NONE);
     assert_eq!(
         verdict.problems.list(false, true),
-        ["the final reads of key 1 show nothing, but T0 wrote 1 to it"]
+        ["the final reads of key 1 returned nothing, but T0 wrote 1 to it"]
     );
     assert_eq!(verdict.lost, [0; 0]);
 }
@@ -321,7 +329,7 @@ fn a_final_read_of_an_overwritten_value_breaks_only_our_own_rule() {
     let verdict = history(&[&[w(1, 1)], &[r(1, 1), w(1, 2)]], &[r(1, 1)]).verdict();
     assert_eq!(
         verdict.problems.list(false, true),
-        ["the final reads of key 1 show 1, but T1 had overwritten it with 2"]
+        ["the final reads of key 1 returned 1, but T1 had overwritten it with 2"]
     );
     assert_eq!(verdict.problems.list(true, false), [""; 0]);
     assert_eq!(verdict.lost, [0; 0]);
@@ -335,7 +343,7 @@ fn an_answer_with_other_steps_is_a_problem() {
     registers.handle_txn_ok(when, "n1", false, number, vec![nil(1), w(2, 6)]);
     assert_eq!(
         registers.verdict().problems.all()[0],
-        "n1 answered T0, [[\"r\",1,null],[\"w\",2,5]], with other steps: \
+        "n1 replied to T0, [[\"r\",1,null],[\"w\",2,5]], with different steps: \
          [[\"r\",1,null],[\"w\",2,6]]"
     );
 }

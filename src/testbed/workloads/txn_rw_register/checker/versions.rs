@@ -58,7 +58,8 @@ impl HistoryAnalysis<'_> {
             };
             let node = self.txns[number].done().map_or("", |done| done.0);
             self.problems.add_stricter(format!(
-                "T{number} at {node} goes back: it shows {} in key {key}, but {node} had the newer {version} before",
+                "T{number} at {node} went back in time: it read {} from key {key}, but {node} \
+                 already had the newer {version}",
                 spell(shown)
             ));
         }
@@ -115,8 +116,8 @@ impl HistoryAnalysis<'_> {
                 if let Some((other, missing, shown)) = torn.filter(|_| reported.insert(writer)) {
                     let node = self.txns[number].done().map_or("", |done| done.0);
                     self.problems.add_stricter(format!(
-                        "T{number} at {node} is torn: it shows T{writer}'s write of {value} to key {key}, \
-                         but in key {other} it shows {} and not T{writer}'s {missing}",
+                        "T{number} at {node} is torn: it saw T{writer}'s write of {value} to key \
+                         {key}, but in key {other} it saw {} instead of T{writer}'s {missing}",
                         spell(shown)
                     ));
                 }

@@ -193,11 +193,13 @@ fn the_problem_of_each_anomaly_names_the_transactions() {
         ),
         (
             "ax1!; rx1",
-            "aborted read (G1a): T1 read 1 from key 0, which T0 appended, although T0 was refused with the definite error 30",
+            "aborted read (G1a): T1 read 1 from key 0, which T0 appended, although T0 failed with \
+             definite error 30",
         ),
         (
             "ax1!; ax2; rx12",
-            "dirty update (dirty-update): T1 appended 2 to key 0 behind T0's 1, although T0 was refused with the definite error 30",
+            "dirty update (dirty-update): T1 appended 2 to key 0 after T0's 1, although T0 failed \
+             with definite error 30",
         ),
         (
             "ax1 ax2 | rx1 | rx12",
@@ -221,10 +223,10 @@ fn the_problem_of_each_anomaly_names_the_transactions() {
         ),
         (
             "ax1 ay2 | ax2 ay1 | rx12 ry12",
-            "dirty write (G0): T1 appended 2 to key 0 behind T0's 1, so T0 came before T1, but T0 \
-             appended 2 to key 1 behind T1's 1, so T1 came before T0. \
-             T0 was [[\"append\",0,1],[\"append\",1,2]] at n1. \
-             T1 was [[\"append\",0,2],[\"append\",1,1]] at n1",
+            "dirty write (G0): T1 appended 2 to key 0 after T0's 1, so T0 came before T1, but T0 \
+             appended 2 to key 1 after T1's 1, so T1 came before T0. T0 was \
+             [[\"append\",0,1],[\"append\",1,2]] at n1. T1 was [[\"append\",0,2],[\"append\",1,1]] \
+             at n1",
         ),
         (
             "ax1 ry1 | ay1 rx1",
@@ -235,10 +237,10 @@ fn the_problem_of_each_anomaly_names_the_transactions() {
         ),
         (
             "ax1 ay1? | rx1 ry | ry1",
-            "read skew (G-single-item): T1 read T0's 1 from key 0, so T0 came before T1, but T1 read key \
-             1 without T0's 1, so T1 came before T0. \
-             T0 was [[\"append\",0,1],[\"append\",1,1]] without an answer. \
-             T1 was [[\"r\",0,[1]],[\"r\",1,[]]] at n1",
+            "read skew (G-single-item): T1 read T0's 1 from key 0, so T0 came before T1, but T1 \
+             read key 1 without T0's 1, so T1 came before T0. T0 was \
+             [[\"append\",0,1],[\"append\",1,1]] with no reply. T1 was \
+             [[\"r\",0,[1]],[\"r\",1,[]]] at n1",
         ),
         (
             "rx ay1 | ry ax1 | rx1 ry1",
@@ -303,7 +305,7 @@ fn a_final_read_must_not_lack_an_acknowledged_append() {
         NONE,
         "Maelstrom makes no final reads"
     );
-    let words = "n2's final read of key 0 lacks 2, which T1 appended";
+    let words = "n2's final read of key 0 is missing 2, which T1 appended";
     assert_eq!(verdict.problems.list(false, true), [words]);
 }
 
@@ -315,8 +317,8 @@ fn an_answer_with_other_steps_is_a_problem() {
     assert_eq!(
         lists.verdict().problems.list(false, true),
         [
-            "n1 answered T0, [[\"r\",0,[]],[\"append\",1,1]], with other steps: \
-          [[\"r\",0,[]],[\"append\",1,2]]"
+            "n1 replied to T0, [[\"r\",0,[]],[\"append\",1,1]], with different steps: \
+             [[\"r\",0,[]],[\"append\",1,2]]"
         ]
     );
 }
