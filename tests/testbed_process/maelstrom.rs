@@ -147,6 +147,11 @@ fn a_link_with_the_name_maelstrom_leaves_maelstroms_files() {
         stdout.ends_with("Everything looks good! ヽ(‘ー`)ノ\n"),
         "{stdout}"
     );
+    let results = read("link/store/latest/results.edn");
+    assert!(
+        stdout.contains(&format!("\n{results}\n\nEverything")),
+        "{stdout}"
+    );
     for run in ["latest", "current", "broadcast/latest"] {
         let file = |name: &str| read(&format!("link/store/{run}/{name}"));
         assert!(file("results.edn").ends_with("\n :valid? true}\n"));

@@ -12,7 +12,7 @@ use crate::nodes::{Failure, describe_path, signals};
 use crate::run::options::{self, Job, Options};
 use crate::run::recording::Recording;
 use crate::run::result::RunResult;
-use crate::run::{lookalikes, run, run_virtual};
+use crate::run::{caller, lookalikes, run, run_virtual};
 use crate::show::maelstrom::last_line;
 use crate::show::{self, page, settings};
 
@@ -61,6 +61,11 @@ fn run_once(options: &Options) -> Result<bool, Failure> {
         print(&format!("\n{table}"));
     }
     if options.job == Job::Test {
+        if caller::is_maelstrom() {
+            // Maelstrom prints its results map, and scripts read figures from it.
+            let path = maelstrom::results_path(options, &folder.path);
+            print(&format!("\n{}\n", std::fs::read_to_string(path)?));
+        }
         // Scripts look for Maelstrom's verdict on the last line.
         print(&format!("\n{}\n", last_line(&result)));
     }

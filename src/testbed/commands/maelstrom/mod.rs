@@ -108,6 +108,16 @@ pub fn arguments(options: &Options, program: &Path) -> Result<Vec<String>, Failu
     Ok(args)
 }
 
+/// The path of `results.edn` for a run in `folder`. The real Maelstrom keeps its own store there.
+pub fn results_path(options: &Options, folder: &Path) -> PathBuf {
+    let store = if options.maelstrom {
+        "store/latest"
+    } else {
+        ""
+    };
+    folder.join(store).join("results.edn")
+}
+
 /// Runs Maelstrom in `folder`, where its `store` will be, and reads its results.
 ///
 /// # Errors
