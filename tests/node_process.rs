@@ -388,7 +388,7 @@ fn wrong_arguments_cause_exit_status_2_and_one_sentence() {
 
 #[test]
 fn help_and_version_go_to_stdout() {
-    let help = run_with_input(&mut hubcast(&["--help"]), b"");
+    let help = run_with_input(&mut hubcast(&["help", "node"]), b"");
     assert!(help.status.success() && text(&help.stdout).contains("--within-ms"));
     let version = run_with_input(&mut hubcast(&["--version"]), b"");
     assert_eq!(

@@ -112,29 +112,26 @@ fn run_sh_without_cargo_prints_the_address_of_its_installer() {
 #[test]
 fn the_list_of_commands_and_usage_errors_need_no_build() {
     let script = root().join("run.sh");
-    for args in [&[][..], &["--help"], &["-h"], &["mutants", "--help"]] {
+    for args in [&[][..], &["help"], &["-h"], &["mutants", "--help"]] {
         let output = run(command("list", &script, args));
         assert_eq!(output.status.code(), Some(0));
         let stdout = text(&output.stdout);
-        assert!(stdout.contains("  mutants  "), "{args:?}: {stdout}");
+        assert!(stdout.contains(" mutants"), "{args:?}: {stdout}");
         assert!(!has_called_cargo(&stdout), "{args:?}: {stdout}");
     }
     for (args, message) in [
         (
             &["efficien"][..],
-            "there is no command 'efficien'; did you mean efficient?",
+            "unknown command 'efficien'; did you mean efficient?",
         ),
         (&["help", "tortue"], "did you mean torture?"),
-        (&["x"], "there is no command 'x'; "),
-        (&["usage:"], "there is no command 'usage:'"),
-        (&["*"], "there is no command '*'"),
-        (&["mutants", "--fast"], "takes no options, not '--fast'"),
-        (
-            &["mutants", "backup", "hubs"],
-            "takes no options, not 'hubs'",
-        ),
-        (&["ablation", "--fast"], "takes no options, not '--fast'"),
-        (&["lesson", "links"], "takes no options, not 'links'"),
+        (&["x"], "unknown command 'x'; "),
+        (&["usage:"], "unknown command 'usage:'"),
+        (&["*"], "unknown command '*'"),
+        (&["mutants", "--fast"], "unexpected argument '--fast'"),
+        (&["mutants", "backup", "hubs"], "unexpected argument 'hubs'"),
+        (&["ablation", "--fast"], "unexpected argument '--fast'"),
+        (&["lesson", "links"], "unexpected argument 'links'"),
     ] {
         let output = run(command("wrong", &script, args));
         assert_eq!(output.status.code(), Some(2), "{args:?}");
@@ -189,6 +186,8 @@ fn a_run_of_another_node_builds_only_the_testbed() {
     let script = root().join("run.sh");
     for args in [
         &["test", "-w", "echo", "--bin", "node.py"][..],
+        &["test", "-wecho", "--bin", "node.py"],
+        &["test", "--bin", "node.py", "--node-count", "3"],
         &["efficient", "--bin=node.py", "--", "--bin", "x"],
         &["challenges", "--only", "1,3a", "--bin", "a folder"],
     ] {
@@ -205,17 +204,15 @@ fn a_run_of_another_node_builds_only_the_testbed() {
 fn the_help_of_a_command_needs_no_build_and_names_the_script_as_typed() {
     let script = root().join("run.sh");
     for (args, message) in [
+        (&["crash", "--help"][..], "\n  --volatile "),
+        (&["workload", "echo", "-h"], "/run.sh workload <NAME>"),
+        (&["test", "-w", "echo", "--help"], "`cargo test`"),
+        (&["--help", "torture"], "\n  --runs N "),
+        (&["lesson", "--help"], "/run.sh lesson [challenges]\n"),
         (
-            &["crash", "--help"][..],
-            "\noptions\n  -w, --workload NAME ",
+            &["--version"],
+            concat!(" ", env!("CARGO_PKG_VERSION"), "\n"),
         ),
-        (&["workload", "echo", "-h"], "  workload W  25 nodes"),
-        (&["test", "-w", "echo", "--help"], "nodes (default 5)"),
-        (&["challenges", "--help"], "\n  --only IDS "),
-        (&["torture", "--help"], "\n  --runs N "),
-        (&["help", "torture"], "\n  --runs N "),
-        (&["trace", "--help"], "/run.sh trace RUN [ITEM]\n"),
-        (&["scale", "--help"], "\nIt takes no options.\n"),
     ] {
         let output = run(command("options", &script, args));
         let stdout = text(&output.stdout);
@@ -224,7 +221,27 @@ fn the_help_of_a_command_needs_no_build_and_names_the_script_as_typed() {
         assert!(!has_called_cargo(&stdout), "{args:?}: {stdout}");
     }
     let list = text(&run(command("as-called", &script, &[])).stdout);
-    assert!(list.starts_with(&format!("usage: {} COMMAND", script.display())));
+    assert!(list.contains(&format!("Usage: {} <command>", script.display())));
+}
+
+#[test]
+fn run_sh_prints_the_same_help_as_the_testbed() {
+    let script = root().join("run.sh");
+    let usage = include_str!("../src/testbed/cli/usage.txt");
+    let topics = usage.lines().filter_map(|line| line.strip_prefix("@ "));
+    for topic in topics.chain(["node"]) {
+        let from_script = text(&run(command("same", &script, &["help", topic])).stdout);
+        let mut testbed = Command::new(env!("CARGO_BIN_EXE_testbed"));
+        testbed.args(["help", topic]).env("RUN_SH", &script);
+        let from_testbed = text(&run(testbed).stdout);
+        let extra = from_script.strip_prefix(&from_testbed).expect(topic);
+        // Only these two pages mention commands for working on the source.
+        assert_eq!(
+            extra.is_empty(),
+            !["help", "test"].contains(&topic),
+            "{topic}"
+        );
+    }
 }
 
 #[test]

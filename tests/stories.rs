@@ -331,6 +331,20 @@ fn the_story_of_transactions_says_that_they_fit_together() {
 }
 
 #[test]
+fn each_workload_has_a_built_in_story() {
+    for (workload, part) in [
+        ("kafka", "returns 11 12"),
+        ("g-counter", "the sum 3"),
+        ("pn-counter", "the sum 3"),
+        ("txn-rw-register", r#"[["r",1,6]]"#),
+    ] {
+        let output = trace(&[Path::new("-w"), Path::new(workload)]);
+        assert_eq!(output.status.code(), Some(0), "{output:?}");
+        assert!(text(&output.stdout).contains(part), "{output:?}");
+    }
+}
+
+#[test]
 fn the_help_lists_the_commands_of_a_story() {
     let help = trace(&[Path::new("--help")]);
     assert_eq!(help.status.code(), Some(0));

@@ -1,7 +1,7 @@
 //! The node's settings and its command line.
 //!
-//! Users set one *promise*: how soon a value must reach all nodes. The promise trades latency for
-//! messages. The longer a hub may wait for more items, the fewer messages it sends
+//! Users set a *latency target*: how soon a value must reach all nodes. It trades latency for
+//! messages: the longer a hub may wait for more items, the fewer messages it sends
 //! ([`timetable`](crate::gossip::timetable)).
 
 use std::fmt;
@@ -13,26 +13,11 @@ use crate::event::Level;
 pub use crate::hubcast::deprecated::{Pace, whole};
 use crate::workload;
 
-/// The text that `--help` prints.
-pub const HELP: &str = "\
-hubcast: a node for Maelstrom, and a testbed for nodes. The node reads messages from
-stdin, one JSON object per line, writes messages to stdout and logs to stderr.
+/// The node's options, as `hubcast help node` prints them.
+pub const HELP: &str = include_str!("usage.txt");
 
-usage: hubcast COMMAND ...   tests a node, yours or this one, without Maelstrom:
-                             hubcast test -w broadcast --bin ./node
-                             hubcast challenges --only 1,3a --bin ./node
-                             hubcast help lists all commands
-       hubcast [OPTION]...   is a node
-  --workload NAME broadcast (default), echo, unique-ids, g-set, g-counter, pn-counter,
-                  kafka, txn-rw-register, lin-kv or txn-list-append
-  --within-ms MS  how soon a value must reach all nodes (default 400); the node measures
-                  the network, and uses the remaining time to combine messages
-  --hubs K        number of hubs (default: 1 up to 2000 nodes, about sqrt(n) beyond)
-  --data-dir DIR  keep a journal in DIR, so that a restarted node has lost nothing
-  --log LEVEL     error, warn, info or debug (default info)
-  --help          print this text
-  --version       print name and version
-";
+/// Where a usage error sends the user.
+const SEE_HELP: &str = "see `hubcast help node`";
 
 /// The longest time that an option accepts: one hour, in milliseconds.
 ///
@@ -41,8 +26,7 @@ pub const MAX_MS: u64 = 3_600_000;
 
 /// The largest number of hubs that `--hubs` accepts.
 ///
-/// A cluster that has fewer nodes than `--hubs` names uses every node as a hub. So this limit only
-/// catches typing errors.
+/// A cluster with fewer nodes than `--hubs` makes every node a hub, so this limit only catches typos.
 pub const MAX_HUBS: usize = 100_000;
 
 /// The settings of a node.
@@ -53,20 +37,20 @@ pub const MAX_HUBS: usize = 100_000;
 pub struct Config {
     /// The workload that the node runs.
     pub workload: workload::Name,
-    /// The promise: how soon a value must reach all nodes on a healthy network.
+    /// The latency target: how soon a value must reach all nodes on a healthy network.
     ///
     /// The default is 400 ms. With 25 nodes and 100 ms per message, the median latency is then
     /// well below the 400 ms that challenge 3d allows.
     pub within: Duration,
-    /// How a hub and its children use the time that the network leaves of the promise. Only tests
-    /// change this setting.
+    /// How a hub and its children spend the part of the latency target that the network leaves
+    /// over. Only tests change this setting.
     pub pace: BatchMode,
     /// The epoch: the number of this run of the node.
     ///
     /// It is not 0, it differs from the epochs of all earlier runs, and normally it is higher. A
     /// driver that stores no epoch uses the wall clock in microseconds.
     pub epoch: u64,
-    /// The folder of the [journal](crate::journal); `None` if the node keeps no journal. Only the
+    /// The directory of the [journal](crate::journal); `None` if the node keeps no journal. Only the
     /// driver uses the path.
     pub data_dir: Option<PathBuf>,
     /// The number of hubs; `None` for that of [`default_hubs`](crate::tree::default_hubs).
@@ -89,7 +73,7 @@ impl Default for Config {
     }
 }
 
-/// How a hub and its children use the time that the network leaves of the promise; see
+/// How a hub and its children spend the part of the latency target that the network leaves over; see
 /// [`timetable`](crate::gossip::timetable).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BatchMode {
@@ -139,14 +123,14 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
             None => (arg.as_str(), None),
         };
         let mut value = || match given.or_else(|| args.next().map(String::as_str)) {
-            None => Err(UsageError(format!("{option} needs a value; see --help"))),
-            // A shell leaves out a variable that is not set, or passes on an empty text.
+            None => Err(UsageError(format!("{option} needs a value; {SEE_HELP}"))),
+            // An unset shell variable expands to an empty string, or to nothing if unquoted.
             Some("") => Err(UsageError(format!(
-                "{option} needs a value, not an empty one: is a variable not set?"
+                "{option} needs a value, but got an empty string; is a shell variable unset?"
             ))),
             Some(next) if given.is_none() && option_names().any(|name| name == next) => {
                 Err(UsageError(format!(
-                    "{option} needs a value, but {next} follows it: is a variable empty?"
+                    "{option} needs a value, but is followed by {next}; is a shell variable unset?"
                 )))
             }
             Some(value) => Ok(value),
@@ -167,12 +151,14 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
             "--hubs" => {
                 config.hubs = Some(parse_integer(option, value()?, 1, MAX_HUBS as u64)? as usize);
             }
-            "--workload" => config.workload = parse_choice(option, value()?, &workload::Name::ALL)?,
+            "--workload" | "-w" => {
+                config.workload = parse_choice(option, value()?, &workload::Name::ALL)?
+            }
             "--data-dir" => match value()? {
-                // Otherwise there would be a folder with the name `~`, which is dangerous to delete.
+                // This would create a directory named `~`, which is dangerous to delete.
                 folder if folder == "~" || folder.starts_with("~/") => {
                     return Err(UsageError(format!(
-                        "{option} got '{folder}' from a shell that has not replaced the ~: use $HOME"
+                        "the shell did not expand the ~ in {option} '{folder}'; use $HOME"
                     )));
                 }
                 folder => config.data_dir = Some(PathBuf::from(folder)),
@@ -181,7 +167,7 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
             _ => {
                 return Err(UsageError(match find_similar(option, option_names()) {
                     Some(similar) => format!("unknown option '{option}'; did you mean {similar}?"),
-                    None => format!("unknown option '{option}'; see --help"),
+                    None => format!("unknown option '{option}'; {SEE_HELP}"),
                 }));
             }
         }
@@ -191,18 +177,19 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
 
 /// The names of all options in [`HELP`].
 fn option_names() -> impl Iterator<Item = &'static str> {
-    HELP.split_whitespace()
-        .filter(|word| word.starts_with("--"))
+    HELP.lines()
+        .filter(|line| line.starts_with("  --"))
+        .filter_map(|line| line.split_whitespace().next())
+        .chain(["--help"])
 }
 
-/// Returns the name that a mistyped one probably means: the most similar of `names`, if at most two
-/// characters are missing, wrong or too many.
+/// Returns the closest of `names` to a mistyped one, if it is within an edit distance of two.
 pub fn find_similar<'a>(
     mistyped: &str,
     names: impl IntoIterator<Item = &'a str>,
 ) -> Option<&'a str> {
     let count_differences = |name: &str| {
-        // The differences between the beginning of `mistyped` so far and each beginning of `name`.
+        // The edit distance from the prefix of `mistyped` read so far to each prefix of `name`.
         let mut counts: Vec<usize> = (0..=name.chars().count()).collect();
         for (row, typed) in mistyped.chars().enumerate() {
             let mut diagonal = std::mem::replace(&mut counts[0], row + 1);
@@ -287,11 +274,17 @@ mod tests {
 
     #[test]
     fn a_usage_error_names_the_valid_values() {
-        assert_eq!(usage_error("--fast"), "unknown option '--fast'; see --help");
-        assert_eq!(usage_error("--hubs"), "--hubs needs a value; see --help");
-        assert!(usage_error("--data-dir=").contains("--data-dir needs a value, not an empty one"));
+        assert_eq!(
+            usage_error("--fast"),
+            "unknown option '--fast'; see `hubcast help node`"
+        );
+        assert_eq!(
+            usage_error("--hubs"),
+            "--hubs needs a value; see `hubcast help node`"
+        );
+        assert!(usage_error("--data-dir=").contains("needs a value, but got an empty string"));
         assert!(usage_error("--data-dir=~/journals").contains("use $HOME"));
-        assert!(usage_error("--data-dir --log debug").contains("value, but --log follows it"));
+        assert!(usage_error("--data-dir --log debug").contains("but is followed by --log"));
         assert!(usage_error("--hubs 0").contains("from 1 to 100000, not '0'"));
         assert!(usage_error("--within-ms -1").contains("from 0 to 3600000, not '-1'"));
         assert!(usage_error("--within-ms 1.5").contains("not '1.5'"));

@@ -3,8 +3,8 @@
 //! The exit code is 0 at the end of the input, and 2 for invalid arguments. It is 1 if stdin,
 //! stdout or the journal fails. A closed stdout is such a failure.
 //!
-//! With a command, as in `hubcast test -w broadcast --bin ./node`, the process becomes the testbed
-//! that lies beside it. So one installed program is a node, and tests nodes.
+//! With a command, as in `hubcast test -w broadcast --bin ./node`, the process execs the testbed
+//! installed next to it, so that one program is both a node and a test harness.
 
 use std::io::{self, ErrorKind, IsTerminal};
 use std::path::PathBuf;
@@ -38,12 +38,13 @@ const FLUSH_AT: usize = 1 << 20;
 const FINAL_LOG_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// What a damaged journal means, and what to do.
-const DAMAGED: &str = "The journal no longer holds all that the node has acknowledged. If most of \
-    the other nodes still have their journals, move the file away: the node then gets from them \
-    what they hold. Never move away the journals of several nodes at once";
+const DAMAGED: &str = "The journal is missing data that this node acknowledged. If most of the \
+    other nodes still have their journals, move the file away and the node will recover from them. \
+    Never remove the journals of several nodes at once";
 
 /// The greeting when stdin is a terminal.
-const WELCOME: &str = r#"hubcast is a Maelstrom node. It reads one JSON message per line; Ctrl-D ends it, and --help shows how it tests nodes. Try:
+const WELCOME: &str = r#"hubcast is a Maelstrom node. It reads one JSON message per line until Ctrl-D.
+To test your own node instead, see `hubcast help`. Try pasting these lines:
 {"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}
 {"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2,"echo":"hello"}}
 {"src":"c1","dest":"n1","body":{"type":"broadcast","msg_id":3,"message":42}}
@@ -51,21 +52,26 @@ const WELCOME: &str = r#"hubcast is a Maelstrom node. It reads one JSON message 
 
 fn main() -> ExitCode {
     end_on_signals_as_process_1();
-    let args: Vec<String> = std::env::args_os()
+    let mut args: Vec<String> = std::env::args_os()
         .skip(1)
         .map(|arg| arg.to_string_lossy().into_owned())
         .collect();
-    // All options of the node begin with a dash, and no command does.
-    if let Some(command) = args.first().filter(|arg| !arg.starts_with('-')) {
+    let first = args.first().map(String::as_str);
+    if matches!(first, Some("help" | "--help" | "-h")) {
+        // The testbed has the full help. If it is not installed, the node's own help will do.
+        let _ = exec_neighbour("testbed");
+        args = vec!["--help".into()];
+    } else if let Some(command) = first.filter(|arg| !arg.starts_with('-')) {
+        // Node options start with a dash; commands never do.
         let error = exec_neighbour("testbed");
         let hint = match error.kind() {
-            // Archives of a CI lose this permission.
-            ErrorKind::PermissionDenied => "; chmod +x makes it executable",
+            // CI artifacts often lose the executable bit.
+            ErrorKind::PermissionDenied => "; make it executable with chmod +x",
             _ => "",
         };
         log_final_line(&format!(
-            "hubcast: '{command}' is a command of the program testbed, which must lie in the same \
-             folder as hubcast: {error}{hint}"
+            "hubcast: '{command}' needs the testbed program in the same directory as hubcast: \
+             {error}{hint}"
         ));
         return ExitCode::from(2);
     }
@@ -176,7 +182,7 @@ impl Process {
 
     fn handle_line(&mut self, now: Instant, line: Line<'_>) -> io::Result<()> {
         match line {
-            // An empty line is no message, but no mistake either.
+            // Blank lines are ignored.
             Line::Complete([]) => {}
             Line::Complete(line) => {
                 self.node.handle_line(now, line);

@@ -16,14 +16,14 @@ fn wrong_usage_causes_exit_status_2_and_names_the_valid_values() {
         ("fly", "unknown command 'fly'"),
         (
             "workload fly",
-            "takes one of these names first, not 'fly': broadcast, echo",
+            "unknown workload 'fly'; choose from broadcast, echo",
         ),
     ] {
         let (_, stderr) = run(2, "usage", args);
         assert!(stderr.contains(part), "{args}: {stderr}");
     }
     let (stdout, _) = run(0, "usage", "");
-    assert!(stdout.starts_with("usage: testbed COMMAND"));
+    assert!(stdout.contains("Usage: testbed <command>"));
     let (of_command, _) = run(0, "usage", "help efficient");
     assert_eq!(of_command, run(0, "usage", "efficient --help").0);
 }

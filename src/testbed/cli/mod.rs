@@ -3,39 +3,43 @@
 mod help;
 mod maelstrom;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use hubcast::config::{UsageError, find_similar};
 use hubcast::workload::Name;
 
-use crate::commands::challenges::{self, Challenges};
-use crate::commands::picture::{self, Picture};
-use crate::commands::play::{self, Play};
-use crate::commands::serve::{self, Serve};
-use crate::commands::stress::{self, StressTest};
+use crate::commands::challenges::Challenges;
+use crate::commands::picture::Picture;
+use crate::commands::play::Play;
+use crate::commands::serve::Serve;
+use crate::commands::stress::StressTest;
 use crate::commands::trace::Trace;
+use crate::run::arguments::{self, Given};
+use crate::run::lookalikes;
 use crate::run::options::{self, DEFAULT_SEED, Job, Options};
-use crate::run::{arguments, caller, lookalikes};
-use help::{command_names, help, options_help};
+use help::{accepted_options, command_names, help};
+
+/// What `--version` prints.
+const VERSION: &str = concat!("hubcast ", env!("CARGO_PKG_VERSION"), "\n");
 
 /// A command with its options.
 #[derive(Clone, Debug)]
 pub enum Command {
-    /// Carries out one run, or several with `--test-count`.
+    /// Performs one run, or several with `--test-count`.
     Run(Box<Options>),
-    /// Carries out the challenges of Gossip Glomers.
+    /// Runs the Gossip Glomers challenges.
     Challenges(Challenges),
     /// Runs the stress test.
     StressTest(StressTest),
-    /// Runs a script, or tells the story of an item.
+    /// Runs a story, or traces an item.
     Trace(Trace),
-    /// Draws runs as a moving picture.
+    /// Renders runs as an animated SVG.
     Picture(Picture),
-    /// Lets a person act in a cluster.
+    /// Serves the playground.
     Play(Play),
-    /// Shows the runs to a browser.
+    /// Serves past runs to a browser.
     Serve(Serve),
-    /// Measures how messages depend on the promise and on the rate.
+    /// Measures how messages depend on the latency target and the rate.
     Frontier,
     /// Compares clusters of different sizes.
     Scale,
@@ -47,12 +51,12 @@ pub enum Command {
     Help(String),
 }
 
-/// Returns the arguments with the names of all options in plain characters, and a line about those
-/// that were changed, which is empty if there are none.
+/// Replaces lookalike characters in option names. Also returns a note about the replacements, which
+/// is empty if there were none.
 pub fn with_plain_names(args: &[String]) -> (Vec<String>, String) {
     match args.split_first() {
-        Some((command, behind)) => {
-            let (mut args, change) = lookalikes::with_plain_names(&options_help(command), behind);
+        Some((command, rest)) => {
+            let (mut args, change) = lookalikes::with_plain_names(&accepted_options(command), rest);
             args.insert(0, command.clone());
             (args, change)
         }
@@ -68,11 +72,11 @@ pub fn with_plain_names(args: &[String]) -> (Vec<String>, String) {
 /// contradict each other.
 pub fn parse(args: &[String]) -> Result<Command, UsageError> {
     let Some((command, args)) = args.split_first() else {
-        return Ok(Command::Help(help("")));
+        return show_help("help");
     };
     let mut own_args = args.iter().take_while(|arg| *arg != "--");
-    if own_args.any(|arg| arg == "--help" || arg == "-h") {
-        return Ok(Command::Help(help(command)));
+    if !command.starts_with('-') && own_args.any(|arg| arg == "--help" || arg == "-h") {
+        return show_help(command);
     }
     match command.as_str() {
         "efficient" => parse_run(Options::new(Job::Efficient), args),
@@ -87,18 +91,20 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         "scale" => parse_no_options(command, args, Command::Scale),
         "agreement" => parse_no_options(command, args, Command::Agreement),
         "bench" => parse_no_options(command, args, Command::Bench),
-        "--help" | "-h" | "help" => match args {
-            [] => Ok(Command::Help(help(""))),
-            [command, ..] if command_names().any(|name| name == command) => {
-                Ok(Command::Help(help(command)))
-            }
-            [command, ..] => refuse_command(command),
-        },
+        "--help" | "-h" | "help" => {
+            let topic = args.first().filter(|arg| !arg.starts_with('-'));
+            show_help(topic.map_or("help", String::as_str))
+        }
+        "--version" | "-V" | "version" => Ok(Command::Help(VERSION.into())),
         "picture" => parse_picture(args),
         "play" => parse_play(args),
         "serve" => parse_serve(args),
         other => refuse_command(other),
     }
+}
+
+fn show_help(topic: &str) -> Result<Command, UsageError> {
+    help(topic).map_or_else(|| refuse_command(topic), |text| Ok(Command::Help(text)))
 }
 
 fn refuse_command<T>(name: &str) -> Result<T, UsageError> {
@@ -114,17 +120,19 @@ fn parse_run(defaults: Options, args: &[String]) -> Result<Command, UsageError> 
     Ok(Command::Run(Box::new(defaults.with(args)?)))
 }
 
-/// Reads `workload NAME`, and the options of the run.
+/// Parses `workload NAME` or `workload -w NAME`, and the options of the run.
 fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
-    let (name, args) = match args.split_first() {
-        Some((name, args)) => (name.as_str(), args),
-        None => ("", args),
+    let (name, args) = match args {
+        [flag, name, args @ ..] if flag == "-w" || flag == "--workload" => (name, args),
+        [name, args @ ..] if !name.starts_with('-') => (name, args),
+        _ => {
+            let names = workload_names();
+            return refuse(format!("workload needs a name first; choose from {names}"));
+        }
     };
-    let Some((_, workload)) = Name::ALL.into_iter().find(|(known, _)| *known == name) else {
-        return refuse(format!(
-            "workload takes one of these names first, not '{name}': {}",
-            workload_names()
-        ));
+    let Some((_, workload)) = Name::ALL.into_iter().find(|(known, _)| known == name) else {
+        let names = workload_names();
+        return refuse(format!("unknown workload '{name}'; choose from {names}"));
     };
     let options = Options {
         workload,
@@ -133,7 +141,7 @@ fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     let options = options.with(args)?;
     if options.workload != workload {
         return refuse(format!(
-            "workload {name} runs {name}; leave '-w {}' out",
+            "workload {name} conflicts with -w {}",
             options.workload.name()
         ));
     }
@@ -151,10 +159,36 @@ fn workload_names() -> String {
     Name::ALL.map(|(name, _)| name).join(", ")
 }
 
+/// Calls `set` for each option of a command that takes no node options. Returns the positional
+/// arguments, of which there may be `max_words`.
+fn parse_options(
+    command: &str,
+    args: &[String],
+    max_words: usize,
+    set: impl FnMut(Given<'_>) -> Result<(), UsageError>,
+) -> Result<Vec<String>, UsageError> {
+    let help = accepted_options(command);
+    let (words, node_args) = arguments::parse_with_words(&help, args, set)?;
+    if let Some(word) = words.get(max_words) {
+        return Err(arguments::unexpected_word(&help, word));
+    }
+    if !node_args.is_empty() {
+        return refuse(format!("{command} takes no node options"));
+    }
+    Ok(words)
+}
+
+/// Parses `challenges [ID]...` and its options. The IDs add to those of `--only`.
 fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     let mut challenges = Challenges::default();
-    if !arguments::parse(challenges::HELP, args, |given| challenges.set(given))?.is_empty() {
-        return refuse("challenges takes no node options".into());
+    for word in parse_options("challenges", args, usize::MAX, |given| {
+        challenges.set(given)
+    })? {
+        if !word.starts_with(|c: char| c.is_ascii_digit()) {
+            let help = accepted_options("challenges");
+            return Err(arguments::unexpected_word(&help, &word));
+        }
+        challenges.select(&word)?;
     }
     if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
         return refuse(options::NOT_IN_MEMORY.into());
@@ -165,75 +199,59 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Challenges(challenges))
 }
 
+/// Parses `torture [WORKLOAD]` and its options.
 fn parse_stress_test(args: &[String]) -> Result<Command, UsageError> {
     let mut test = StressTest::default();
-    match arguments::parse(stress::HELP, args, |given| test.set(given))? {
-        [] => Ok(Command::StressTest(test)),
-        _ => refuse("torture takes no node options".into()),
+    if let [value] = &parse_options("torture", args, 1, |given| test.set(given))?[..] {
+        test.set(Given { name: "-w", value })?;
     }
+    Ok(Command::StressTest(test))
 }
 
-/// Reads `picture RUN [RUN]`, and its options. The folders of the runs may stand anywhere.
+/// Parses `picture RUN [RUN]` and its options.
 fn parse_picture(args: &[String]) -> Result<Command, UsageError> {
-    let mut options = Picture::new(&[]);
-    let set = |given: arguments::Given<'_>| options.set(given);
-    let (runs, node_args) = arguments::parse_with_words(picture::HELP, args, set)?;
-    if !node_args.is_empty() {
-        return refuse("picture takes no node options".into());
-    }
+    let mut picture = Picture::new(&[]);
+    let runs = parse_options("picture", args, usize::MAX, |given| picture.set(given))?;
     if !(1..=2).contains(&runs.len()) {
         return refuse(format!(
-            "picture takes the folders of one or two runs, not {}",
+            "picture takes one or two run directories, not {}",
             runs.len()
         ));
     }
-    options.runs = runs.iter().map(PathBuf::from).collect();
-    Ok(Command::Picture(options))
+    picture.runs = runs.iter().map(PathBuf::from).collect();
+    Ok(Command::Picture(picture))
 }
 
+/// Parses `play [FILE | WORKLOAD]` and its options.
 fn parse_play(args: &[String]) -> Result<Command, UsageError> {
-    let mut options = Play::default();
-    match arguments::parse(play::HELP, args, |given| options.set(given))? {
-        [] => Ok(Command::Play(options)),
-        _ => refuse("play takes no node options".into()),
+    let mut play = Play::default();
+    if let [value] = &parse_options("play", args, 1, |given| play.set(given))?[..] {
+        let is_workload = Name::ALL.iter().any(|(name, _)| name == value);
+        let name = if is_workload { "-w" } else { "--story" };
+        play.set(Given { name, value })?;
     }
+    Ok(Command::Play(play))
 }
 
+/// Parses `serve [PORT]` and its options.
 fn parse_serve(args: &[String]) -> Result<Command, UsageError> {
-    let mut options = Serve::default();
-    match arguments::parse(serve::HELP, args, |given| options.set(given))? {
-        [] => Ok(Command::Serve(options)),
-        _ => refuse("serve takes no node options".into()),
+    let mut serve = Serve::default();
+    if let [value] = &parse_options("serve", args, 1, |given| serve.set(given))?[..] {
+        serve.set(Given { name: "-p", value })?;
     }
+    Ok(Command::Serve(serve))
 }
 
-/// Reads what `trace` shows: a script, with hubcast or another program, or an item.
+/// Parses what `trace` shows: a story, or an item of a run.
 fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
     let mut trace = Trace::default();
-    let mut args = args.iter();
-    while let Some(arg) = args.next() {
-        match arg.strip_prefix("--bin") {
-            Some("") => match args.next() {
-                Some(path) => trace.bin = Some(caller::find_path(Path::new(path))),
-                None => return refuse("--bin needs a value; see trace --help".into()),
-            },
-            Some(path) if path.starts_with('=') => {
-                trace.bin = Some(caller::find_path(Path::new(&path[1..])));
-            }
-            _ if arg.starts_with('-') => {
-                return refuse(format!(
-                    "trace takes only the option --bin, not '{arg}'; see trace --help"
-                ));
-            }
-            _ => trace.words.push(arg.clone()),
-        }
-    }
+    trace.words = parse_options("trace", args, usize::MAX, |given| trace.set(given))?;
     match (&trace.words[..], &trace.bin) {
         ([_, second, ..], Some(_)) => refuse(format!(
-            "trace --bin takes one file, not '{second}' as well"
+            "unexpected argument '{second}': trace --bin takes one story file"
         )),
         ([_, _, third, ..], None) => refuse(format!(
-            "trace takes a run and one item, not '{third}' as well"
+            "unexpected argument '{third}': trace takes one run and one item"
         )),
         _ => Ok(Command::Trace(trace)),
     }
@@ -243,7 +261,9 @@ fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
 fn parse_no_options(name: &str, args: &[String], command: Command) -> Result<Command, UsageError> {
     match args.first() {
         None => Ok(command),
-        Some(first) => refuse(format!("{name} takes no options, not '{first}' either")),
+        Some(arg) => refuse(format!(
+            "unexpected argument '{arg}': {name} takes no options"
+        )),
     }
 }
 
@@ -263,8 +283,38 @@ mod tests {
     use super::*;
 
     #[test]
+    fn natural_guesses_mean_the_same_as_the_full_form() {
+        for (guess, full) in [
+            ("challenges 3b", "challenges --only 3b"),
+            ("challenges 3c 3B", "challenges --only 3b,3c"),
+            ("challenges 3b, 3c", "challenges --only 3b,3c"),
+            ("challenges --only 3b 3c", "challenges --only 3b,3c"),
+            ("challenges --only 3", "challenges --only 3a,3b,3c,3d,3e"),
+            ("challenges 1,5", "challenges --only 1,5a,5b,5c"),
+            ("play -w kafka", "play --workload kafka"),
+            ("play kafka", "play --workload kafka"),
+            ("play my.story", "play --story my.story"),
+            ("serve 8000", "serve --port 8000"),
+            ("torture kafka", "torture -w kafka"),
+            ("workload -w kafka", "workload kafka"),
+            ("--help", "help"),
+            ("-h trace", "trace --help"),
+        ] {
+            let parsed = |line| format!("{:?}", parse_line(line).expect(line));
+            assert_eq!(parsed(guess), parsed(full), "{guess}");
+        }
+    }
+
+    #[test]
     fn a_wrong_command_line_is_refused_with_the_valid_values() {
         for (line, part) in [
+            ("jump --help", "unknown command 'jump'"),
+            ("challenges 7", "unknown challenge '7'"),
+            ("challenges run.sh", "did you mean --bin run.sh?"),
+            ("trace -w echo", "-w takes broadcast, kafka,"),
+            ("efficient --quiet", "--quiet does not silence the output"),
+            ("test --quiet --rate 5", "as in --quiet 10"),
+            ("efficient --nodes 5", "did you mean --node-count 5?"),
             ("jump", "unknown command 'jump'; ./run.sh help lists"),
             ("patrition", "did you mean partition? ./run.sh help lists"),
             ("help tset", "unknown command 'tset'; did you mean test?"),
@@ -304,12 +354,15 @@ mod tests {
             ("efficient --volatile", "--volatile is for crash"),
             (
                 "workload",
-                "workload takes one of these names first, not '': broadcast, echo",
+                "workload needs a name first; choose from broadcast, echo",
             ),
-            ("workload sing", "not 'sing': broadcast, echo"),
+            (
+                "workload sing",
+                "unknown workload 'sing'; choose from broadcast, echo",
+            ),
             (
                 "workload echo -w kafka",
-                "workload echo runs echo; leave '-w kafka' out",
+                "workload echo conflicts with -w kafka",
             ),
             (
                 "efficient --key-count 0",
@@ -319,7 +372,10 @@ mod tests {
                 "efficient --virtual --log-stderr",
                 "nodes in memory have no stderr",
             ),
-            ("challenges --only 3f", "--only takes 1, 2, 3a,"),
+            (
+                "challenges --only 3f",
+                "unknown challenge '3f'; choose from 1, 2, 3a,",
+            ),
             ("efficient -w sing", "-w takes broadcast, echo"),
             (
                 "efficient --concurrency 2m",
@@ -352,25 +408,25 @@ mod tests {
             ),
             (
                 "test -w echo --bin --time-limit 1",
-                "--bin needs a value, but --time-limit follows it: is a variable empty?",
+                "--bin needs a value, but is followed by --time-limit; is a shell variable unset?",
             ),
             (
                 "test -w echo --bin=",
-                "--bin needs a value, not an empty one",
+                "--bin needs a value, but got an empty string",
             ),
             (
                 "efficient --virtual --bin /bin/cat",
                 "broadcast with --bin target/release/flood",
             ),
+            ("trace --what", "unknown option '--what'"),
+            ("trace one --bin", "--bin needs a value"),
             (
-                "trace --what",
-                "only the option --bin, not '--what'; see trace --help",
+                "trace one two --bin x",
+                "'two': trace --bin takes one story file",
             ),
-            ("trace one --bin", "--bin needs a value; see trace --help"),
-            ("trace one two --bin x", "one file, not 'two' as well"),
             (
                 "trace one two three",
-                "a run and one item, not 'three' as well",
+                "'three': trace takes one run and one item",
             ),
             (
                 "efficient -- --hubs 0",

@@ -12,9 +12,6 @@ use crate::run::arguments::Given;
 use crate::run::caller;
 use crate::show::motion::{Scene, picture};
 
-/// The help text, which is also the list of the options.
-pub const HELP: &str = include_str!("../cli/options/picture.txt");
-
 /// The options of `picture`.
 #[derive(Clone, Debug)]
 pub struct Picture {

@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use hubcast::config::UsageError;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
@@ -18,6 +19,7 @@ use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{describe_read, find_lacks};
 use crate::causes::recorded::{Files, Message, Operation, Party, Recorded};
 use crate::nodes::{Failure, describe_path, lesson};
+use crate::run::arguments::Given;
 use crate::run::caller;
 use crate::run::options::Options;
 use crate::run::text;
@@ -33,6 +35,22 @@ const REST: Duration = Duration::from_secs(5);
 /// How long before the script the values are sent that each node has before.
 const WARM_UP: Duration = Duration::from_secs(2);
 
+/// The built-in story's events for a counter.
+const ADDS: &str = "0 add n1 1\n0 add n2 2\n2000 read n0\n";
+
+/// The workloads that a story can have, each with the events of its built-in story. Broadcast has
+/// the default story instead.
+const BUILT_IN: [(Name, Option<&str>); 5] = [
+    (Name::Broadcast, None),
+    (
+        Name::Kafka,
+        Some("0 send n1 11\n0 send n2 12\n2000 read n0\n"),
+    ),
+    (Name::GCounter, Some(ADDS)),
+    (Name::PnCounter, Some(ADDS)),
+    (Name::Txn, Some("0 txn n1 r 1 w 1 6\n2000 txn n2 r 1\n")),
+];
+
 /// The arguments of `trace`.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
@@ -40,6 +58,8 @@ pub struct Trace {
     pub words: Vec<String>,
     /// The program that runs the script; `None`: hubcast.
     pub bin: Option<PathBuf>,
+    /// The workload given with `-w`, and the events of its built-in story.
+    workload: Option<(Name, Option<&'static str>)>,
 }
 
 /// What `trace` shows.
@@ -52,12 +72,36 @@ pub enum Subject {
 }
 
 impl Trace {
+    /// Sets one option.
+    pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+        match given.name {
+            "--bin" => self.bin = Some(caller::find_path(Path::new(given.text()?))),
+            "-w" => self.workload = Some(given.one_of(BUILT_IN.map(|each| (each.0.name(), each)))?),
+            other => unreachable!("{other} is only in the help; a test sets every option"),
+        }
+        Ok(())
+    }
+
     /// Finds out what the words mean.
     ///
     /// # Errors
     ///
     /// If there is no such file and no such item.
     pub fn find_subject(&self) -> Result<Subject, String> {
+        if let Some((workload, events)) = self.workload {
+            let name = workload.name();
+            if let Some(word) = self.words.first() {
+                return Err(format!(
+                    "-w selects a built-in story, and '{word}' has its own workload; \
+                     remove -w {name}"
+                ));
+            }
+            if let Some(events) = events {
+                let script = format!("workload {name}\nnodes 3\n{events}").parse();
+                let script = script.map_err(|bad| format!("the built-in story's {bad}"))?;
+                return Ok(Subject::Script(script, None));
+            }
+        }
         match (&self.bin, &self.words[..]) {
             (None, words) => find_subject(words),
             (Some(_), words) => {
@@ -82,7 +126,11 @@ impl Trace {
                     .map_or(String::new(), |path| format!(" {}", quote(path)));
                 let bin = program.as_deref();
                 let bin = bin.map_or(String::new(), |path| format!(" --bin {}", quote(path)));
-                let command = caller::adapt_text("./run.sh trace") + &file + &bin;
+                let workload = self
+                    .workload
+                    .map(|(name, _)| format!(" -w {}", name.name()));
+                let workload = workload.unwrap_or_default();
+                let command = caller::adapt_text("./run.sh trace") + &workload + &file + &bin;
                 match program {
                     None if trace::can_describe(&script) => main(&script, &command),
                     program => run_with(&script, program.as_deref(), &command),

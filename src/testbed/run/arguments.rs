@@ -22,30 +22,12 @@ pub struct Given<'a> {
     pub value: &'a str,
 }
 
-/// Calls `set` for each option. Returns the arguments after `--`. `help` is the command's help text.
-/// It has the options before its first empty line.
+/// Calls `set` for each option that `help` lists. Returns the positional arguments, and those after
+/// `--`.
 ///
 /// # Errors
 ///
-/// [`UsageError`] for an unknown option, for a word that belongs to no option, for a missing or bad
-/// value, and the errors of `set`.
-pub fn parse<'a>(
-    help: &str,
-    args: &'a [String],
-    set: impl FnMut(Given<'_>) -> Result<(), UsageError>,
-) -> Result<&'a [String], UsageError> {
-    let (words, behind) = parse_with_words(help, args, set)?;
-    match words.first() {
-        Some(word) => Err(unexpected_word(help, word)),
-        None => Ok(behind),
-    }
-}
-
-/// Does the same as [`parse`], and also returns the words that belong to no option.
-///
-/// # Errors
-///
-/// Those of [`parse`], except for the words.
+/// [`UsageError`] for an unknown option or a missing value, and any error from `set`.
 pub fn parse_with_words<'a>(
     help: &str,
     args: &'a [String],
@@ -80,11 +62,21 @@ pub fn parse_with_words<'a>(
                 return refuse(format!("{name} takes no value, not '{value}'"));
             }
             (None, false, _) => "",
+            // Most programs have a `--quiet` that means something else.
+            (None, true, next)
+                if name == "--quiet" && next.is_none_or(|(next, _)| next.starts_with('-')) =>
+            {
+                return refuse(
+                    "--quiet does not silence the output; it takes the seconds to wait before \
+                     the final reads, as in --quiet 10"
+                        .into(),
+                );
+            }
             (None, true, None) => return refuse(format!("{name} needs a value; see --help")),
             // A shell leaves out a variable that is not set: `--bin $NODE --rate 10`.
             (None, true, Some((next, _))) if next == "--" || find_head(help, next).is_some() => {
                 return refuse(format!(
-                    "{name} needs a value, but {next} follows it: is a variable empty?"
+                    "{name} needs a value, but is followed by {next}; is a shell variable unset?"
                 ));
             }
             (None, true, Some((value, behind))) => {
@@ -152,7 +144,7 @@ pub fn has_value(head: &[&str]) -> bool {
 /// Returns the words before each explanation in a help text: the names of an option, and the word for
 /// its value.
 fn heads(help: &str) -> impl Iterator<Item = Vec<&str>> {
-    let lines = help.lines().take_while(|line| !line.is_empty());
+    let lines = help.lines().filter(|line| line.starts_with("  -"));
     lines.map(|line| {
         let head = line.get(..HELP_COLUMN).unwrap_or(line);
         let words = head.split_whitespace();
@@ -165,7 +157,7 @@ impl<'a> Given<'a> {
     pub fn text(self) -> Result<&'a str, UsageError> {
         match self.value {
             "" => Err(UsageError(format!(
-                "{} needs a value, not an empty one: is a variable unset?",
+                "{} needs a value, but got an empty string; is a shell variable unset?",
                 self.name
             ))),
             value => Ok(value),

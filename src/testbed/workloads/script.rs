@@ -9,7 +9,7 @@
 //! 500 broadcast n3 13
 //! ```
 //!
-//! The usage page, `./run.sh trace --help`, is the reference. People write scripts by hand. So every
+//! `src/docs/stories.md` is the reference. People write scripts by hand, so every
 //! mistake is an error that names the line and the right form.
 
 use std::collections::BTreeSet;

@@ -105,16 +105,39 @@ impl Challenges {
     }
 }
 
-/// The help text.
-pub const HELP: &str = include_str!("../../cli/options/challenges.txt");
-
 impl Challenges {
+    /// Adds comma-separated challenges to the selection. A bare number selects all of its parts.
+    ///
+    /// # Errors
+    ///
+    /// [`UsageError`] for an unknown challenge.
+    pub fn select(&mut self, ids: &str) -> Result<(), UsageError> {
+        let known: Vec<&str> = CHALLENGES.iter().map(|challenge| challenge.id).collect();
+        for id in ids.split_terminator(',').map(str::trim) {
+            let is_selected = |index: &usize| {
+                let full = known[*index];
+                full.eq_ignore_ascii_case(id) || full.trim_end_matches(char::is_alphabetic) == id
+            };
+            let selected: Vec<usize> = (0..known.len()).filter(is_selected).collect();
+            if selected.is_empty() {
+                return Err(UsageError(format!(
+                    "unknown challenge '{id}'; choose from {}",
+                    known.join(", ")
+                )));
+            }
+            self.only.extend(selected);
+        }
+        self.only.sort_unstable();
+        self.only.dedup();
+        Ok(())
+    }
+
     /// Sets one option.
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
         match given.name {
             "--only" => {
-                let ids = || CHALLENGES.iter().map(|challenge| challenge.id).zip(0..);
-                self.only = given.some_of(ids)?;
+                self.only.clear();
+                self.select(given.text()?)?;
             }
             "--virtual" => self.virtual_time = true,
             "--maelstrom" => self.maelstrom = true,

@@ -47,9 +47,6 @@ use crate::workloads::script::{BadLine, TraceScript};
 use live::Live;
 use memory::MemoryRun;
 
-/// The help text, which is also the list of the options.
-pub const HELP: &str = include_str!("../../cli/options/play.txt");
-
 const PAGE: &str = include_str!("page.html");
 
 /// The story of a new game.
@@ -80,7 +77,7 @@ impl Play {
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
         match given.name {
             "--bin" => self.bin = Some(caller::find_path(Path::new(given.value))),
-            "--workload" => self.workload = Some(given.value.to_owned()),
+            "-w" => self.workload = Some(given.value.to_owned()),
             "--story" => self.file = Some(PathBuf::from(given.value)),
             _ => self.port = given.whole(0, u64::from(u16::MAX))? as u16,
         }

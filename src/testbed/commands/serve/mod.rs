@@ -28,9 +28,6 @@ use crate::run::arguments::Given;
 use crate::run::caller;
 use http::{Request, Response, Status};
 
-/// The help text, which is also the list of the options.
-pub const HELP: &str = include_str!("../../cli/options/serve.txt");
-
 /// The maximum number of requests at the same time. A browser uses six.
 const MAX_REQUESTS: usize = 64;
 

@@ -98,9 +98,6 @@ impl Default for StressTest {
     }
 }
 
-/// The help text.
-pub const HELP: &str = include_str!("../../cli/options/torture.txt");
-
 impl StressTest {
     /// Sets one option.
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {

@@ -27,8 +27,8 @@ use crate::world::topology::Topology;
 pub use checks::NOT_IN_MEMORY;
 pub use concurrency::Concurrency;
 
-/// The help text. `test --help` has other defaults, and the same options.
-pub const HELP: &str = include_str!("../../cli/options/efficient.txt");
+/// The help for all options of a run. It also tells the parser which options exist.
+pub const HELP: &str = include_str!("../../cli/run-options.txt");
 
 /// The default seed.
 pub const DEFAULT_SEED: u64 = 1;
