@@ -94,7 +94,7 @@ fn a_maelstrom_that_rejects_kill_and_pause_is_explained() {
 #[test]
 fn nodes_beyond_the_number_of_clients_are_initialised_but_get_no_operations() {
     for workload in ["echo", "broadcast", "g-counter", "kafka", "txn-list-append"] {
-        let args = "--virtual --node-count 3 --concurrency 2 --time-limit 2 --rate 50";
+        let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 9";
         run(0, "few-clients", &format!("test -w {workload} {args}"));
         let file = |name| read(&format!("few-clients/target/runs/test-{workload}/{name}"));
         assert!(file("messages.jsonl").contains(r#""node_id":"n2""#));
