@@ -41,18 +41,21 @@ fn continuation(line: &str) -> Option<&str> {
 /// place that depends on the figures in them.
 pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = Vec::new();
-    let mut is_about_value = false;
+    // The indentation of the sentence about a value that the next line may continue.
+    let mut open_indent = None;
     for (index, line) in (first_index..).zip(lines) {
         let line = line.trim_end().to_owned();
-        let begins = line.starts_with("value ") || line.contains(" trace ");
-        let is_wrapped = is_about_value && !begins && !line.is_empty() && !line.starts_with(' ');
+        let indent = line.len() - line.trim_start().len();
+        let is_about_value = line.trim_start().starts_with("value ");
+        let begins = is_about_value || line.contains(" trace ");
+        let is_wrapped = open_indent == Some(indent) && !begins && !line.is_empty();
         if (is_wrapped || continuation(&line).is_some())
             && let Some(last) = sentences.last_mut()
         {
             last.lines.push(line);
             continue;
         }
-        is_about_value = line.starts_with("value ");
+        open_indent = is_about_value.then_some(indent);
         if !line.is_empty() {
             let lines = vec![line];
             sentences.push(Sentence { index, lines });

@@ -1,16 +1,13 @@
 //! Runs of each command: their verdicts, tables and files.
 
-use crate::{SHORT, read, run};
+use crate::{SHORT, read, run, write_script};
 
 #[test]
 fn a_small_run_passes_and_writes_its_files() {
     let (stdout, _) = run(0, "small", &format!("efficient --node-count 5 {SHORT}"));
-    assert!(stdout.contains("PASS: valid"), "{stdout}");
+    assert!(stdout.contains("\nPASS: "), "{stdout}");
     let last = stdout.lines().next_back();
-    assert_eq!(
-        last,
-        Some("to watch it, open target/runs/efficient/report.html")
-    );
+    assert_eq!(last, Some("report: target/runs/efficient/report.html"));
     let read = |name: &str| read(&format!("small/target/runs/efficient/{name}"));
     assert!(read("results.json").starts_with(r#"{"valid":true,"command":"efficient","seed":1,"#));
     assert!(read("messages.jsonl").contains(r#""type":"delta""#));
@@ -31,7 +28,7 @@ fn flooding_five_nodes_costs_four_messages_for_each_value_also_in_memory() {
     for time in ["", "--virtual"] {
         let args = format!("efficient --node-count 5 {SHORT} {time} --bin {flood} --topology line");
         let (stdout, _) = run(0, "flood", &args);
-        assert!(stdout.contains("PASS: valid"), "{stdout}");
+        assert!(stdout.contains("\nPASS: "), "{stdout}");
         let results = read("flood/target/runs/efficient/results.json");
         // On a line each of the other four nodes receives each value once.
         let messages = 4 * number(&results, "broadcasts");
@@ -45,7 +42,7 @@ fn the_star_needs_less_than_two_messages_for_each_value_also_in_memory() {
     for time in ["", "--virtual"] {
         let args = format!("efficient --node-count 5 {SHORT} {time} --bin {star}");
         let (stdout, _) = run(0, "star", &args);
-        assert!(stdout.contains("PASS: valid"), "{stdout}");
+        assert!(stdout.contains("\nPASS: "), "{stdout}");
         let results = read("star/target/runs/efficient/results.json");
         let messages = 2 * number(&results, "broadcasts");
         assert!(number(&results, "total") < messages, "{results}");
@@ -68,7 +65,8 @@ fn the_star_loses_no_value_in_a_partition_or_with_lost_messages() {
         for seed in 1..=3 {
             let args = format!("{args} --virtual --bin star --seed {seed}");
             let (stdout, _) = run(0, "star-faults", &args);
-            assert!(stdout.contains("\n0 values lost, 0 never read"), "{stdout}");
+            assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
+            assert!(!stdout.contains("never read"), "{stdout}");
         }
     }
 }
@@ -85,8 +83,12 @@ fn the_promise_is_shown_and_kept_on_slow_nodes_and_slow_networks() {
             " 400 ms  impossible: the network takes 402 ms\n",
         ),
     ] {
-        let (stdout, _) = run(0, "promise", &format!("efficient --virtual {args}"));
-        let (_, shown) = stdout.split_once("\npromised within").expect("a row");
+        let (stdout, _) = run(
+            0,
+            "promise",
+            &format!("efficient --verbose --virtual {args}"),
+        );
+        let (_, shown) = stdout.split_once("\nlatency target").expect("a row");
         assert!(shown.trim_start().starts_with(row.trim_start()), "{stdout}");
     }
 }
@@ -106,7 +108,7 @@ fn a_virtual_run_has_the_same_messages_only_with_the_same_seed() {
 
 #[test]
 fn partition_shows_the_recovery_from_each_kind_of_partition_and_the_median() {
-    let (stdout, _) = run(0, "several", "partition --virtual");
+    let (stdout, _) = run(0, "several", "partition --virtual --verbose");
     let rows = stdout
         .lines()
         .skip_while(|line| !line.starts_with("partition  "));
@@ -128,7 +130,7 @@ fn partition_shows_the_recovery_from_each_kind_of_partition_and_the_median() {
 
 #[test]
 fn the_report_of_a_long_partition_counts_the_values_that_reached_their_component() {
-    let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8";
+    let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8 --verbose";
     let (stdout, _) = run(0, "spread", args);
     let row = stdout.lines().find(|line| line.starts_with("one  "));
     let cells: Vec<&str> = row.expect("a fault").split_whitespace().collect();
@@ -158,7 +160,7 @@ fn the_report_of_a_long_partition_counts_the_values_that_reached_their_component
 #[test]
 fn crash_loses_no_value_with_journals_and_reports_the_lost_ones_without() {
     let (stdout, _) = run(0, "crash", "crash --virtual");
-    assert!(stdout.contains("\n0 values lost"), "{stdout}");
+    assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
     for fault in ["\nkill ", "\npause ", "\npartition "] {
         assert!(stdout.matches(fault).count() > 1, "{fault}: {stdout}");
     }
@@ -187,27 +189,67 @@ fn real_nodes_restart_with_their_journals_after_a_kill_and_continue_after_a_paus
 }
 
 #[test]
-fn a_recovery_that_no_reply_can_show_is_not_judged() {
+fn a_recovery_that_no_reply_can_show_is_not_measured() {
     let args = "workload echo --virtual --nemesis partition --nemesis-interval 2";
     let (stdout, _) = run(0, "unjudged", args);
-    assert!(stdout.contains("  not judged\n"), "{stdout}");
+    assert!(stdout.contains("  not measured\n"), "{stdout}");
 }
 
 #[test]
-fn tables_fit_80_columns_and_each_metric_has_one_name() {
-    for args in [
-        "efficient --virtual",
-        "crash --virtual",
-        "workload kafka --virtual",
+fn reports_fit_80_columns() {
+    for (status, args) in [
+        (0, "efficient --virtual --verbose --time-limit 3"),
+        (0, "crash --virtual --verbose --nemesis-interval 8"),
+        (0, "workload kafka --virtual --verbose"),
+        (1, "efficient --virtual --time-limit 3 --bin flood"),
+        (
+            1,
+            "test -w broadcast --virtual --bin flood --nemesis partition",
+        ),
     ] {
-        let (stdout, _) = run(0, "columns", args);
-        let (_, report) = stdout.split_once("\n\n").expect("a headline");
-        let (table, _) = report.rsplit_once("\n\n").expect("a verdict");
-        assert!(
-            table.lines().all(|line| line.chars().count() <= 80),
-            "{stdout}"
-        );
-        assert!(!stdout.contains("retransmitted"), "{stdout}");
+        let (stdout, _) = run(status, "columns", args);
+        // Commands are never wrapped, so that they can be pasted.
+        let fits = |line: &str| line.chars().count() <= 80 || line.starts_with("trace: ");
+        assert!(stdout.lines().all(fits), "{stdout}");
+    }
+}
+
+#[test]
+fn a_passing_efficient_run_is_short_and_ends_with_the_verdict_and_the_report() {
+    let (stdout, _) = run(0, "short", "efficient --virtual");
+    assert_eq!(
+        stdout,
+        "\
+broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 1)
+
+                           result      3d limit        3e limit
+messages per operation       1.65      30    ok        20    ok
+stable latency, median     277 ms     400 ms ok      1000 ms ok
+stable latency, maximum    392 ms     600 ms ok      2000 ms ok
+
+976 broadcasts, 1031 reads, 3311 messages between nodes
+
+PASS: meets 3d and 3e; no values lost
+report: target/runs/efficient/report.html
+"
+    );
+    let (stdout, _) = run(0, "short", "efficient --virtual --verbose");
+    let (details, _) = stdout.split_once("\nPASS: ").expect("a verdict");
+    for part in ["link counters: ", "median reply", " star "] {
+        assert!(details.contains(part), "{part}: {stdout}");
+    }
+}
+
+#[test]
+fn partition_says_that_nothing_was_lost_and_keeps_the_rows_that_scripts_read() {
+    let (stdout, _) = run(0, "nothing-lost", "partition --virtual");
+    for line in [
+        "messages per operation       2.70",
+        "stable latency, median     572 ms",
+        "stable latency, maximum   3113 ms",
+        "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
+    ] {
+        assert!(stdout.lines().any(|each| each == line), "{line}: {stdout}");
     }
 }
 
@@ -231,4 +273,14 @@ fn challenges_shows_a_row_for_each_challenge_and_writes_its_files() {
         page.contains(command),
         "the command that runs only this challenge"
     );
+}
+
+#[test]
+fn a_crashed_node_ends_test_with_a_verdict_and_maelstroms_last_line() {
+    let node = write_script("aborted", "read line; exit 7");
+    let args = format!("test -w echo --node-count 1 --bin {node}");
+    let (stdout, _) = run(1, "aborted", &args);
+    assert!(stdout.contains("\nFAIL: n0 "), "{stdout}");
+    let last = stdout.lines().next_back().unwrap_or_default();
+    assert!(last.starts_with("Analysis invalid!"), "{stdout}");
 }

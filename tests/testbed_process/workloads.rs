@@ -7,9 +7,12 @@ use crate::{read, run, write_script};
 fn each_workload_has_its_own_folder_and_spreads_its_clients_over_the_nodes() {
     let args = "workload echo --node-count 3 --concurrency 2n --time-limit 1 --quiet 0";
     let (stdout, _) = run(0, "echo", args);
-    assert!(stdout.starts_with("workload echo: 3 nodes, "), "{stdout}");
-    assert!(stdout.contains("PASS: valid\n"), "no limits: {stdout}");
-    assert!(stdout.contains("\nechos "), "{stdout}");
+    assert!(stdout.starts_with("echo: 3 nodes, "), "{stdout}");
+    assert!(
+        stdout.contains("PASS: every echo matched its request\n"),
+        "no limits: {stdout}"
+    );
+    assert!(stdout.contains(" echoes, "), "{stdout}");
     let read = |name: &str| read(&format!("echo/target/runs/workload-echo/{name}"));
     assert!(read("results.json").contains(r#""workload":"echo""#));
     let messages = read("messages.jsonl");
@@ -33,18 +36,18 @@ fn the_ids_of_another_program_are_valid_unless_one_is_repeated() {
     let args = "workload unique-ids --node-count 1 --time-limit 1 --rate 20 --quiet 0 --bin";
     let unique = write_id_node("ids", "[$id]");
     let (stdout, _) = run(0, "ids", &format!("{args} {unique}"));
-    assert!(stdout.contains("\ngenerates "), "{stdout}");
+    assert!(stdout.contains(" generates, "), "{stdout}");
     let repeated = write_id_node("same-id", "7");
     // There are two clients, so the node gets two requests, however slow it is.
     let (stdout, _) = run(1, "same-id", &format!("{args} {repeated} --concurrency 2n"));
     let cause = stdout
         .lines()
-        .find(|line| line.starts_with("id 7: n0 gave it "));
+        .find(|line| line.starts_with("  id 7: n0 gave it "));
     assert!(
         cause.is_some_and(|cause| cause.ends_with(" times.") || cause.ends_with(" twice.")),
         "{stdout}"
     );
-    assert!(stdout.contains("FAIL: not valid\n"), "{stdout}");
+    assert!(stdout.contains("\nFAIL: "), "{stdout}");
 }
 
 #[test]
@@ -83,7 +86,7 @@ fn real_nodes_of_another_workload_restart_with_their_journals() {
     let args = "workload g-set --node-count 3 --time-limit 3 --latency 10 --quiet 4 \
                 --nemesis kill --nemesis-interval 0.4";
     let (stdout, _) = run(0, "killed-set", args);
-    assert!(stdout.contains("\n0 values lost, "), "{stdout}");
+    assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
     read("killed-set/target/runs/workload-g-set/data/n2.journal");
 }
 
@@ -92,11 +95,11 @@ fn a_test_count_repeats_the_run_with_other_seeds_until_one_fails() {
     let args = "--virtual --time-limit 2 --test-count 3";
     let (stdout, _) = run(0, "test-count", &format!("test -w echo {args}"));
     for seed in 1..=3 {
-        let head = format!("run {seed} of 3\ntest -w echo: 5 nodes, ");
+        let head = format!("run {seed} of 3\necho: 5 nodes, ");
         assert!(stdout.contains(&head), "{stdout}");
-        assert!(stdout.contains(&format!(", seed {seed}\n")), "{stdout}");
+        assert!(stdout.contains(&format!(", seed {seed})\n")), "{stdout}");
     }
-    assert_eq!(stdout.matches("PASS: valid").count(), 3, "{stdout}");
+    assert_eq!(stdout.matches("\nPASS: ").count(), 3, "{stdout}");
     // Without any value there is none that could be stable.
     let args = format!("test -w broadcast --rate 0 {args}");
     let (stdout, _) = run(1, "test-count", &args);

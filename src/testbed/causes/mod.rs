@@ -56,6 +56,7 @@ use std::collections::BTreeMap;
 
 use hubcast::workload::Name;
 
+use crate::run::caller::quote;
 use crate::workloads::transactions::Consistency;
 use diagram::Sentence;
 use recorded::Recorded;
@@ -106,7 +107,7 @@ pub struct Cause {
     pub title: String,
     pub mistake: &'static str,
     pub why: String,
-    /// The command that tells the whole story of this item.
+    /// The command that traces this item, quoted for the shell.
     pub command: String,
 }
 
@@ -247,7 +248,7 @@ fn count_mistakes(
             2.. if mistake != UNKNOWN => describe_others(&items),
             _ => String::new(),
         },
-        command: format!("{command} {}", story.item),
+        command: format!("{command} {}", quote(&story.item)),
         item: story.item,
         title: story.title,
         mistake,

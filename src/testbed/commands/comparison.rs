@@ -1,7 +1,7 @@
 //! Compares hubcast with the star in four situations: when does the full node pay off?
 //!
 //! The minimalist node `star.rs` is nearly as good in a healthy network. The full node is for all
-//! others. So the first run of a new user, `./run.sh efficient --virtual`, ends with this table.
+//! others. `./run.sh efficient --virtual --verbose` prints this table.
 
 use std::path::Path;
 
@@ -11,13 +11,13 @@ use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::world::nemesis::Tool;
 
-/// The time that a value may take in the last row. Unit: milliseconds.
-const LONG_PROMISE: u64 = 1700;
+/// The latency target in the second row. Unit: milliseconds.
+const LONG_TARGET: u64 = 1700;
 
 /// The time of the load in a run with faults, which is enough for two of them. Unit: seconds.
 const FAULTS_TIME: u64 = 5;
 
-/// Returns the table for the results of hubcast's own virtual run; `None` after any other run, or
+/// Returns the table for the results of hubcast's own verbose virtual run; `None` after any other run, or
 /// with other settings. The files of the runs go to `folder`, which is deleted at the end.
 ///
 /// # Errors
@@ -25,7 +25,7 @@ const FAULTS_TIME: u64 = 5;
 /// [`Failure`] if a run or its files fail.
 pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failure> {
     let options = &result.options;
-    if options.job != Job::Efficient || options.typed != ["--virtual"] {
+    if !options.verbose || options.job != Job::Efficient || options.typed != ["--virtual"] {
         return Ok(None);
     }
     let seed = options.seed;
@@ -43,7 +43,7 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
     })?;
     let cuts = both(with_faults(Tool::Partition, "majority"))?;
     let kills = both(with_faults(Tool::Kill, "one"))?;
-    let patient = run(efficient(&format!("--within-ms {LONG_PROMISE}")))?;
+    let patient = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
 
     std::fs::remove_dir_all(folder)?;
 
@@ -60,24 +60,21 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
     Ok(Some(
         [
             row(
-                "when the full node pays off",
+                "hubcast compared with the minimal node",
                 ["star".into(), "hubcast".into()],
             ),
-            row(
-                "messages per operation, as above",
-                [messages(&star), messages(result)],
-            ),
+            row("messages per op", [messages(&star), messages(result)]),
             // The star always waits for the same time.
             row(
-                &format!("the same, if a value may take {LONG_PROMISE} ms"),
+                &format!("messages per op, {LONG_TARGET} ms latency target"),
                 [messages(&star), messages(&patient)],
             ),
             row(
-                "time from a cut's end to all values everywhere",
+                "median recovery from a majority partition",
                 cuts.each_ref().map(recovery),
             ),
             row(
-                "lost after two kills; hubcast has journals",
+                "values lost in two kills (hubcast has journals)",
                 kills.each_ref().map(lost),
             ),
         ]
@@ -119,6 +116,7 @@ mod tests {
         let typed = vec!["--virtual".into()];
         let table = table_of(&Options {
             typed,
+            verbose: true,
             ..efficient("")
         })
         .expect("a table");
@@ -140,6 +138,7 @@ mod tests {
         assert_eq!(
             table_of(&Options {
                 typed,
+                verbose: true,
                 rate: 1.0,
                 ..efficient("")
             }),

@@ -6,15 +6,18 @@ use std::path::{Path, PathBuf};
 
 use super::folder::RunFolder;
 use super::listing::{Listed, describe_program};
-use super::{comparison, is_interactive, maelstrom, own_program, print};
+use super::{comparison, is_interactive, maelstrom, own_program, print, print_error};
 use crate::nodes::processes::{Processes, build_hint};
 use crate::nodes::{Failure, describe_path, signals};
+use crate::run::caller::quote;
 use crate::run::options::{self, Job, Options};
 use crate::run::recording::Recording;
 use crate::run::result::RunResult;
 use crate::run::{caller, lookalikes, run, run_virtual};
-use crate::show::maelstrom::last_line;
+use crate::show::maelstrom::{INVALID, last_line};
+use crate::show::report::Layout;
 use crate::show::{self, page, settings};
+use crate::terminal::Style;
 
 /// Runs a job, with `--test-count` several times, and prints the reports. Returns whether all runs
 /// passed. As in Jepsen, no run follows one that fails.
@@ -38,15 +41,16 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
             let space = if index > 0 { "\n" } else { "" };
             print(&format!("{space}run {} of {runs}\n", index + 1));
         }
-        if !run_once(&options.nth_run(index))? {
+        if !run_once(&options.nth_run(index), index + 1 == runs)? {
             return Ok(false);
         }
     }
     Ok(true)
 }
 
-fn run_once(options: &Options) -> Result<bool, Failure> {
-    print(&settings::headline(options));
+fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
+    let layout = Layout::for_stdout(options);
+    print(&settings::headline(options, layout));
     if !options.virtual_time {
         // If the program's path is wrong, this fails before a folder is created.
         find_program(options.bin.as_deref())?;
@@ -55,10 +59,19 @@ fn run_once(options: &Options) -> Result<bool, Failure> {
         true => RunFolder::new("maelstrom", "maelstrom")?,
         false => RunFolder::new(&options.folder(), options.workload.name())?,
     };
-    let result = carry_out(options, &folder, "")?;
-    print(&report(&result, &folder.path));
+    let result = match carry_out(options, &folder, "") {
+        Ok(result) => result,
+        Err(failure) => return report_abort(options, failure, &folder.path, layout),
+    };
     if let Some(table) = comparison::table(&result, &folder.path.join("comparison"))? {
-        print(&format!("\n{table}"));
+        print(&format!("{table}\n"));
+    }
+    let text = report(&result, &folder.path, layout);
+    if is_last || !result.passes() {
+        print(&shorten_paths(&text, &folder.path));
+    } else {
+        // The next run is about to move `store/latest`.
+        print(&text);
     }
     if options.job == Job::Test {
         if caller::is_maelstrom() {
@@ -70,6 +83,39 @@ fn run_once(options: &Options) -> Result<bool, Failure> {
         print(&format!("\n{}\n", last_line(&result)));
     }
     Ok(result.passes())
+}
+
+/// Reports a run that a node ended early as a failed run. Any other failure is passed on.
+fn report_abort(
+    options: &Options,
+    failure: Failure,
+    folder: &Path,
+    layout: Layout,
+) -> Result<bool, Failure> {
+    let Some(node) = failure
+        .node
+        .filter(|_| signals::signal_received().is_none())
+    else {
+        return Err(failure);
+    };
+    let summary = format!("{} aborted the run", options.node_ids()[node]);
+    print(&layout.labeled(Style::Fail, "FAIL", &summary));
+    print_error(&shorten_paths(&failure.text, folder));
+    if options.job == Job::Test {
+        print(&format!("\n{INVALID}\n"));
+    }
+    Ok(false)
+}
+
+/// Replaces the run's timestamped directory in `text` with `store/latest`, if that link leads there.
+fn shorten_paths(text: &str, folder: &Path) -> String {
+    let latest = caller::runs_folder().join("latest");
+    match (latest.canonicalize(), folder.canonicalize()) {
+        (Ok(target), Ok(own)) if target == own => {
+            text.replace(&*folder.to_string_lossy(), &latest.to_string_lossy())
+        }
+        _ => text.to_owned(),
+    }
 }
 
 /// Returns the options, with a run on the real Maelstrom if the variable `MAELSTROM` is set.
@@ -132,7 +178,7 @@ fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failure> 
             let page = page::write_failure(options, &failure.text, folder);
             match (page, failure.node) {
                 (Ok(()), Some(_)) => Failure {
-                    text: format!("{failure}\nto watch it, open {}", report_page(folder)),
+                    text: format!("{failure}\nreport: {}", report_page(folder)),
                     ..failure
                 },
                 _ => failure,
@@ -143,24 +189,20 @@ fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failure> 
     };
     recording.write_file("results.json", &format!("{}\n", result.to_json()))?;
     page::write(&result, folder)?;
-    show::maelstrom::write(&result, &report(&result, folder), folder)?;
+    show::maelstrom::write(&result, &report(&result, folder, Layout::FILE), folder)?;
     Ok(result)
 }
 
-/// The report that is printed, with the place of the run's files.
-fn report(result: &RunResult, folder: &Path) -> String {
-    match result.options.maelstrom {
-        true => format!(
-            "{}\n{}Maelstrom's own files: {}/store/latest/\n",
-            result.table(),
-            result.verdict_text(),
+/// The report, followed by where to find the run's files.
+fn report(result: &RunResult, folder: &Path, layout: Layout) -> String {
+    let text = result.report(layout);
+    if result.options.maelstrom {
+        format!(
+            "{text}Maelstrom's own files: {}/store/latest/\n",
             folder.display()
-        ),
-        false => format!(
-            "{}to watch it, open {}\n",
-            result.text(),
-            report_page(folder)
-        ),
+        )
+    } else {
+        format!("{text}report: {}\n", report_page(folder))
     }
 }
 
@@ -202,12 +244,15 @@ fn path_hint(name: &Path) -> String {
     match name.split_once(' ') {
         // `--bin "python3 node.py"` is one word.
         Some((program, args)) => match find(program) {
-            Some(path) => format!("; the arguments follow the program: --bin {path} {args}"),
+            Some(path) => format!(
+                "; the arguments follow the program: --bin {} {args}",
+                quote(&path)
+            ),
             None => String::new(),
         },
         None if name.contains('/') => String::new(),
         None => find(&name).map_or(String::new(), |path| {
-            format!("; --bin needs a path, such as {path}")
+            format!("; --bin needs a path, such as {}", quote(&path))
         }),
     }
 }

@@ -114,7 +114,7 @@ const fn maelstrom(
 }
 
 /// The line that the testbed prints after a run without any problem.
-const VALID: &[&str] = &["PASS: valid"];
+const VALID: &[&str] = &["PASS: "];
 
 /// The time since `init` after which some nodes no longer show what they have shown.
 const LATER: Duration = Duration::from_millis(700);
@@ -198,11 +198,12 @@ impl Run {
         let is_expected = verdict == self.verdict && missing.is_empty();
         let line = self.texts.first().and_then(find_line).unwrap_or_default();
         println!("{}: {line}", self.describe(case, seed));
-        let lines: Vec<&str> = report.lines().collect();
-        let causes = lines
-            .windows(2)
-            .filter(|pair| pair[1].ends_with("tells the whole story"));
-        causes.for_each(|pair| println!("    {}", pair[0]));
+        let verdict = report
+            .lines()
+            .skip_while(|line| !line.starts_with("FAIL: "));
+        for cause in verdict.filter(|line| line.starts_with("  ")) {
+            println!("  {cause}");
+        }
         if !is_expected {
             println!("WRONG, without {missing:?}:\n{report}");
         }
@@ -240,11 +241,11 @@ impl Run {
         };
         match run_nodes(&options, start) {
             Ok(result) if result.passes() => (Pass, result.text()),
-            // The report only counts the problems that its causes explain.
+            // The report omits the problems that its causes explain.
             Ok(result) => {
                 let problems = result.problems.iter();
                 let problems = problems.map(|problem| format!("problem: {problem}\n"));
-                (Fail, result.text() + &problems.collect::<String>())
+                (Fail, problems.collect::<String>() + &result.text())
             }
             Err(failure) => (Fail, failure.text),
         }

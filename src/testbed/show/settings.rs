@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use hubcast::tree;
 
-use crate::run::options::{self, Options};
+use super::report::{Layout, join_with_and};
+use crate::run::options::{self, Job, Options};
+use crate::workloads::plural;
+use crate::world::network::Distribution;
 
 /// One setting.
 pub struct Setting {
@@ -12,8 +15,6 @@ pub struct Setting {
     pub name: &'static str,
     /// The setting's value.
     pub value: String,
-    /// A phrase for the headline, with `{}` for the value; empty if only the page shows it.
-    phrase: &'static str,
 }
 
 fn seconds(time: Duration) -> String {
@@ -25,140 +26,165 @@ fn millis(time: Duration) -> String {
 }
 
 fn percent(chance: f64) -> String {
-    format!("{} %", chance * 100.0)
+    format!("{}%", chance * 100.0)
 }
 
-/// All settings of this run. Faults, losses and stalls are left out if there are none.
+/// All settings of this run, for the report page. Faults, losses and stalls are omitted if there are
+/// none.
 pub fn settings(options: &Options) -> Vec<Setting> {
     let network = &options.network;
     let mut settings = Vec::new();
-    let mut add = |is_shown: bool, name, value: String, phrase| {
-        settings.extend(is_shown.then_some(Setting {
-            name,
-            value,
-            phrase,
-        }));
+    let mut add = |is_shown: bool, name, value: String| {
+        settings.extend(is_shown.then_some(Setting { name, value }));
     };
-    let nodes = if options.nodes == 1 {
-        "{} node"
-    } else {
-        "{} nodes"
-    };
-    add(true, "nodes", options.nodes.to_string(), nodes);
+    add(true, "nodes", options.nodes.to_string());
     let latency = format!(
         "{} {}",
         millis(network.latency),
         network.latency_dist.name()
     );
-    add(true, "latency", latency, "{} latency");
-    let load = format!("{} operations a second", options.rate);
-    let load = format!("{load} for {}", seconds(options.time_limit));
-    add(true, "load", load, "{}");
-    add(network.loss > 0.0, "lost", percent(network.loss), "{} lost");
-    let duplicated = percent(network.duplicate);
+    add(true, "latency", latency);
+    add(true, "load", load(options));
+    add(network.loss > 0.0, "lost", percent(network.loss));
     add(
         network.duplicate > 0.0,
         "duplicated",
-        duplicated,
-        "{} duplicated",
+        percent(network.duplicate),
     );
-    let service = format!("{} a message", millis(network.service));
-    add(
-        !network.service.is_zero(),
-        "inbox",
-        service,
-        "{} at each inbox",
-    );
-    let stalls = format!(
-        "up to {} every {}",
-        millis(options.stall),
-        seconds(options.stall_every)
-    );
+    let service = format!("{} per message", millis(network.service));
+    add(!network.service.is_zero(), "inbox", service);
     add(
         !options.stall.is_zero(),
         "stalls of a node",
-        stalls,
-        "stalls of {} at each node",
+        stalls(options),
     );
     let faults = format!(
         "{}, about every {}",
         options.tools(" "),
         seconds(options.nemesis_interval)
     );
-    add(!options.nemesis.is_empty(), "faults", faults, "faults: {}");
-    add(
-        options.volatile,
-        "journals",
-        "none".into(),
-        "without journals",
-    );
-    add(true, "quiet at the end", seconds(options.quiet), "");
-    if options.maelstrom {
-        // Maelstrom has no seed, so no two runs are the same.
-        add(true, "clock", "real, on Maelstrom".into(), "on Maelstrom");
+    add(!options.nemesis.is_empty(), "faults", faults);
+    add(options.volatile, "journals", "none".into());
+    add(true, "quiet at the end", seconds(options.quiet));
+    // Maelstrom has no seed, so no two runs are the same.
+    add(!options.maelstrom, "seed", options.seed.to_string());
+    let clock = if options.maelstrom {
+        "real, on Maelstrom"
+    } else if options.virtual_time {
+        "virtual, nodes in memory"
     } else {
-        add(true, "seed", options.seed.to_string(), "seed {}");
-        let clock = match options.virtual_time {
-            true => "virtual, nodes in memory",
-            false => "real, one process a node",
-        };
-        add(true, "clock", clock.into(), "");
-    }
+        "real, one process per node"
+    };
+    add(true, "clock", clock.into());
     match (&options.bin, options::node_config(&options.node_args)) {
         (None, Ok(config)) => {
-            add(true, "promised within", millis(config.within), "");
+            add(true, "promised within", millis(config.within));
             let hubs = config
                 .hubs
                 .unwrap_or_else(|| tree::default_hubs(options.nodes));
-            add(true, "hubs", hubs.to_string(), "");
+            add(true, "hubs", hubs.to_string());
         }
-        (Some(bin), _) => add(true, "node", bin.display().to_string(), ""),
+        (Some(bin), _) => add(true, "node", bin.display().to_string()),
         (None, Err(_)) => {}
     }
     let arguments = options.node_args.join(" ");
-    add(
-        !arguments.is_empty(),
-        "node options",
-        arguments,
-        "node options: {}",
-    );
+    add(!arguments.is_empty(), "node options", arguments);
     settings
 }
 
-/// The first line of a run's report.
-pub fn headline(options: &Options) -> String {
-    let settings = settings(options);
-    let shown = settings.iter().filter(|setting| !setting.phrase.is_empty());
-    let phrases: Vec<String> = shown
-        .map(|setting| setting.phrase.replace("{}", &setting.value))
+fn load(options: &Options) -> String {
+    format!("{} ops/s for {}", options.rate, seconds(options.time_limit))
+}
+
+fn stalls(options: &Options) -> String {
+    format!(
+        "up to {} every {}",
+        millis(options.stall),
+        seconds(options.stall_every)
+    )
+}
+
+/// The line that introduces a run in the terminal, followed by a blank line.
+pub fn headline(options: &Options, layout: Layout) -> String {
+    let network = &options.network;
+    let mut parts = vec![format!(
+        "{}: {}",
+        options.workload.name(),
+        plural(options.nodes, "node")
+    )];
+    if let Some(name) = options.bin.as_ref().and_then(|bin| bin.file_name()) {
+        parts[0] += &format!(" running {}", name.display());
+    }
+    let mut add = |is_shown: bool, part: String| parts.extend(is_shown.then_some(part));
+    let latency = match network.latency_dist {
+        Distribution::Constant => millis(network.latency),
+        other => format!("{} {}", millis(network.latency), other.name()),
+    };
+    add(!network.latency.is_zero(), format!("{latency} latency"));
+    add(true, load(options));
+    add(
+        network.loss > 0.0,
+        format!("{} loss", percent(network.loss)),
+    );
+    add(
+        network.duplicate > 0.0,
+        format!("{} duplication", percent(network.duplicate)),
+    );
+    add(
+        !network.service.is_zero(),
+        format!("{} service time", millis(network.service)),
+    );
+    add(
+        !options.stall.is_zero(),
+        format!("stalls of {}", stalls(options)),
+    );
+    // `partition` and `crash` always have faults, and list them.
+    let faults: Vec<String> = options
+        .nemesis
+        .iter()
+        .map(|tool| format!("{}s", tool.name()))
         .collect();
-    format!("{}: {}\n\n", options.title(), phrases.join(", "))
+    add(
+        !faults.is_empty() && !matches!(options.job, Job::Partition | Job::Crash),
+        format!("with {}", join_with_and(&faults)),
+    );
+    add(options.volatile, "no journals".into());
+    add(
+        !options.node_args.is_empty(),
+        format!("node options: {}", options.node_args.join(" ")),
+    );
+    let mode = if options.maelstrom {
+        "on Maelstrom".into()
+    } else if options.virtual_time {
+        format!("simulated, seed {}", options.seed)
+    } else {
+        format!("seed {}", options.seed)
+    };
+    let last = parts.len() - 1;
+    parts[last] += &format!(" ({mode})");
+    layout.list(&parts) + "\n"
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::options::Job;
 
     fn headline_of(line: &str) -> String {
         let args: Vec<String> = line.split_whitespace().map(String::from).collect();
         let options = Options::new(Job::Efficient).with(&args).expect(line);
-        headline(&options)
+        headline(&options, Layout::for_stdout(&options))
     }
 
     #[test]
     fn the_headline_has_only_the_settings_that_are_in_use() {
         assert_eq!(
             headline_of("--seed 3 --virtual"),
-            "efficient: 25 nodes, 100 ms constant latency, 100 operations a second for 20 s, seed 3\n\n"
+            "broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 3)\n\n"
         );
-        let rough =
-            "--seed 3 --virtual --loss 0.05 --service-ms 0.5 --nemesis kill,pause -- --hubs 2";
         assert_eq!(
-            headline_of(rough),
-            "efficient: 25 nodes, 100 ms constant latency, 100 operations a second for 20 s, 5 % lost, \
-             0.5 ms a message at each inbox, faults: kill pause, about every 10 s, seed 3, \
-             node options: --hubs 2\n\n"
+            headline_of("--seed 3 --loss 0.05 --service-ms 0.5 --nemesis kill,pause -- --hubs 2"),
+            "broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s, 5% loss,\n  \
+             0.5 ms service time, with kills and pauses, node options: --hubs 2 (seed 3)\n\n"
         );
     }
 }

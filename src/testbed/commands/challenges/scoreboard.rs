@@ -9,6 +9,7 @@ use crate::nodes::{Failure, signals};
 use crate::run::caller;
 use crate::run::options::{DEFAULT_SEED, Options};
 use crate::run::result::RunResult;
+use crate::show::report::Layout;
 
 /// Runs the chosen challenges, and prints the scoreboard with `print`, row after row. `run` carries
 /// out one run. Returns whether all challenges have passed.
@@ -50,11 +51,11 @@ pub fn run(
                     continue;
                 }
                 failed.push(id);
-                // The report of a single run has a table of the limits instead.
-                for excess in result.excesses() {
-                    let _ = writeln!(reasons, "{id}: problem: {excess}");
-                }
-                for line in result.verdict_text().lines() {
+                let verdict = result.verdict_text(Layout {
+                    is_verbose: false,
+                    ..Layout::FILE
+                });
+                for line in verdict.lines().filter(|line| !line.is_empty()) {
                     let _ = writeln!(reasons, "{id}: {line}");
                 }
             }

@@ -74,7 +74,7 @@ fn the_scoreboard_has_a_row_for_each_challenge_and_the_reasons_of_all_failures()
     for part in [
         "1         echo                 1     5  FAIL            1.25    1.5 ms    7.0 ms\n",
         "3d        broadcast           25   100  PASS            1.25     90 ms    100 ms\n",
-        "\n1: problem: n0 did not answer\n1: FAIL: not valid\n",
+        "\n1: FAIL: n0 did not answer\n",
         "\nFAIL: 13 of 14 passed\n",
         "\nto repeat those that failed: ./run.sh challenges --only 1\n",
     ] {
@@ -174,7 +174,7 @@ fn a_challenge_above_a_limit_names_the_metric_and_the_limit() {
             ..result(options)?
         })
     });
-    let expected = "\n3e: problem: 25.00 messages per operation, the limit is 20\n3e: FAIL: valid";
+    let expected = "\n3e: FAIL: 25.00 messages per operation, over the limit of 20\n";
     assert!(text.contains(expected), "{text}");
     assert!(!text.contains("\n3d: "), "{text}");
 }

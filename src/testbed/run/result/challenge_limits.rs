@@ -127,18 +127,18 @@ impl RunResult {
             0 => {
                 let median = self.client_latency().map(|[median, _]| median.as_millis());
                 format!(
-                    "each waits for a reply before the next one, and half of the replies took {} ms \
-                     or more. --concurrency 4n gives each node four clients",
+                    "each client waits for a reply before its next request, and the median reply \
+                     took {} ms. Use --concurrency 4n for four clients per node",
                     median.unwrap_or_default()
                 )
             }
             count => format!(
-                "they waited for {} that did not come",
-                plural(count as usize, "answer")
+                "they waited for {} that never came",
+                plural(count as usize, "response")
             ),
         };
         (!is_script && begun > 0.0 && begun < wanted * FEW_OPERATIONS).then(|| {
-            format!("the clients began {begun:.0} operations a second, not {wanted}: {why}")
+            format!("the clients managed only {begun:.0} of the requested {wanted} ops/s: {why}")
         })
     }
 
@@ -159,7 +159,7 @@ impl RunResult {
             return Vec::new();
         }
         let Some([_, median, _, _, max]) = self.shown_latency() else {
-            return vec!["no value was stable".into()];
+            return vec!["no value became stable, so there is no latency to check".into()];
         };
         let (count, mut texts) = (self.messages_per_op.unwrap_or_default(), Vec::new());
         let limits = || deciding.iter();
@@ -167,7 +167,7 @@ impl RunResult {
         let messages = messages.fold(f64::INFINITY, f64::min);
         if count >= messages {
             texts.push(format!(
-                "{count:.2} messages per operation, the limit is {messages}"
+                "{count:.2} messages per operation, over the limit of {messages}"
             ));
         }
         let strictest = [
@@ -179,7 +179,7 @@ impl RunResult {
         for (((name, time), limit), delay) in latencies.zip(self.tolerated_delays()) {
             if delay.is_some_and(|delay| time >= limit + delay) {
                 texts.push(format!(
-                    "a {name} latency of {time} ms, the limit is {limit} ms"
+                    "{name} latency of {time} ms, over the limit of {limit} ms"
                 ));
             }
         }

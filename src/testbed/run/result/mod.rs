@@ -100,15 +100,13 @@ impl RunResult {
         }
     }
 
-    /// The problems that the [causes](RunResult::causes) do not explain, and the number of the others.
-    pub fn unexplained_problems(&self) -> (Vec<String>, usize) {
+    /// The problems that the [causes](RunResult::causes) do not explain.
+    pub fn unexplained_problems(&self) -> Vec<String> {
         if self.causes.is_empty() {
-            return (self.problems.clone(), 0);
+            return self.problems.clone();
         }
         let others = self.verdict.problems.without_items();
-        let others = violations(&self.options, &self.counts, &self.verdict, &others);
-        let explained = self.problems.len().saturating_sub(others.len());
-        (others, explained)
+        violations(&self.options, &self.counts, &self.verdict, &others)
     }
 
     /// The quantiles of the latencies that count.
@@ -199,7 +197,9 @@ impl RunResult {
         let faults = self.counts.faults.iter();
         let mut times: Vec<Duration> = faults.filter_map(|each| each.recovery).collect();
         times.sort_unstable();
-        quantile(&times, 0.5)
+        let upper = quantile(&times, 0.5)?;
+        // There are few faults, so with an even number the two middle ones can be far apart.
+        Some((times[(times.len() - 1) / 2] + upper) / 2)
     }
 
     /// The time from the last operation of the load to the last message between nodes.

@@ -1,6 +1,8 @@
 use super::*;
 use crate::nodes::stalls::Stall;
+use crate::show::report::Layout;
 use crate::workloads::StableItem;
+use crate::world::nemesis::Tool;
 use hubcast::time::Instant;
 
 /// The result of a valid run with these options and this maximum latency.
@@ -26,19 +28,16 @@ fn options(args: &str) -> Options {
 fn a_run_with_a_maximum_above_the_promise_fails_and_the_verdict_has_both_times() {
     let options = options("");
     assert!(result(400, &options).passes() && !result(401, &options).passes());
-    let text = result(401, &options).verdict_text();
-    let expected = "FAIL: valid; a value took 401 ms, and the node promised 400 ms; 3d met";
+    let text = result(401, &options).verdict_text(Layout::FILE);
+    let expected = "FAIL: a value took 401 ms, over the latency target of 400 ms\n";
     assert!(text.starts_with(expected), "{text}");
     let real = Options {
         virtual_time: false,
         ..options
     };
     assert!(result(410, &real).passes() && !result(411, &real).passes());
-    let text = result(411, &real).verdict_text();
-    assert!(
-        text.contains("promised 400 ms, 410 ms at the latest;"),
-        "{text}"
-    );
+    let text = result(411, &real).verdict_text(Layout::FILE);
+    assert!(text.contains("target of 400 ms (410 ms allowed)"), "{text}");
 }
 
 #[test]
@@ -56,12 +55,12 @@ fn a_run_that_a_checker_gave_up_is_not_decided_and_fails() {
         (result.text(), result.to_json().to_string())
     };
     let (text, json) = outputs(&[]);
-    let expected = "problem: not decided: key 3 has too many orders\nFAIL: not decided\n";
+    let expected = "\nFAIL: not decided: key 3 has too many orders\n";
     assert!(text.ends_with(expected), "{text}");
     assert!(json.contains(r#""valid":false"#), "{json}");
     assert!(json.contains(r#""decided":false"#), "{json}");
     let (text, json) = outputs(&["key 4 has no order"]);
-    assert!(text.ends_with("FAIL: not valid\n"), "{text}");
+    assert!(text.contains("\nFAIL: key 4 has no order\n"), "{text}");
     assert!(json.contains(r#""decided":true"#), "{json}");
 }
 
@@ -78,18 +77,19 @@ fn a_run_fails_if_fewer_operations_succeed_than_the_user_requires() {
         }
     };
     assert!(with_95_percent(0.9).passes() && !with_95_percent(1.0).passes());
-    let text = with_95_percent(0.97).verdict_text();
-    let expected = "95.00 % of the operations succeeded, and --availability 0.97 requires 97.00 %";
+    let text = with_95_percent(0.97).verdict_text(Layout::FILE);
+    let expected =
+        "FAIL: --availability 0.97 requires 97.00% of operations to succeed, but 95.00% did";
     assert!(text.contains(expected), "{text}");
 }
 
 #[test]
 fn the_table_shows_the_promise_also_if_the_network_makes_it_impossible() {
-    let text = result(390, &options("--within-ms 585")).table();
+    let text = result(390, &options("--within-ms 585")).metrics_table(Layout::FILE);
     let last = text.lines().next_back();
-    assert_eq!(last, Some("promised within               585 ms"));
+    assert_eq!(last, Some("latency target             585 ms"));
     let impossible = result(390, &options("--within-ms 150"));
-    let text = impossible.table();
+    let text = impossible.metrics_table(Layout::FILE);
     let row = "150 ms  impossible: the network takes 200 ms\n";
     assert!(text.ends_with(row), "{text}");
     assert!(impossible.passes(), "no node could keep this promise");
@@ -129,7 +129,7 @@ fn under_maelstroms_own_command_a_stall_explains_late_values_and_nothing_else() 
         ..Options::new(Job::Test)
     };
     let line = |stalls: &[(u64, u64)]| stalled(&options, stalls).stalls_text();
-    let expected = "the machine stalled 1 time (at 9.3 s, n4 got no processor for 20 ms): this may \
+    let expected = "the machine stalled 1 time (worst: n4, 20 ms at 9.3 s); this may \
                     have delayed 1 of 10 values";
     assert_eq!(line(&[(9300, 20)]).as_deref(), Some(expected));
     assert_eq!(line(&[(20_000, 20)]), None, "no value was on its way");
@@ -150,8 +150,8 @@ fn only_the_latencies_of_values_that_a_stall_may_have_delayed_do_not_count() {
     let touched = stalled(&[(9300, 20)]);
     assert_eq!(touched.judged, Judged::Untouched(Some([300; 5])));
     assert!(touched.passes());
-    let table = touched.table();
-    assert!(table.contains("maximum       300 ms"), "{table}");
+    let table = touched.metrics_table(Layout::FILE);
+    assert!(table.contains("maximum    300 ms"), "{table}");
     assert!(!stalled(&[]).passes());
 }
 
@@ -161,24 +161,24 @@ fn on_a_machine_that_stalls_very_often_no_latency_counts() {
     let stalled = stalled(&Options::new(Job::Efficient), &stalls);
     assert_eq!(stalled.judged, Judged::Not(20));
     assert!(stalled.passes());
-    let text = stalled.verdict_text();
+    let text = stalled.verdict_line();
     assert_eq!(
         text,
-        "PASS: valid; 3d not judged, 3e not judged: the machine stalled for 20 ms\n"
+        "PASS: no values lost; 3d and 3e inconclusive: the machine stalled for 20 ms"
     );
     let many = RunResult {
         messages_per_op: Some(31.0),
         ..stalled.clone()
     };
     assert!(!many.passes(), "the number of messages always counts");
-    let only_the_messages = ["31.00 messages per operation, the limit is 20"];
+    let only_the_messages = ["31.00 messages per operation, over the limit of 20"];
     assert_eq!(many.excesses(), only_the_messages);
     let slow = RunResult {
         stable_latency: Some([0, 460, 500, 550, 590]),
         ..stalled
     };
     assert!(!slow.passes(), "stalls of 20 ms cannot explain this median");
-    let only_the_median = ["a median latency of 460 ms, the limit is 400 ms"];
+    let only_the_median = ["median latency of 460 ms, over the limit of 400 ms"];
     assert_eq!(slow.excesses(), only_the_median);
 }
 
@@ -189,11 +189,34 @@ fn the_limits_of_the_challenges_do_not_decide_under_maelstroms_own_command() {
     let options = Options::new(Job::Test).with(&args).expect("options");
     let lenient = result(791, &options);
     assert!(lenient.passes());
-    let expected = "PASS: valid; 3d not met, 3e met (Maelstrom has no such limits)\n";
-    assert_eq!(lenient.verdict_text(), expected);
+    let expected = "PASS: meets 3e; no values lost; misses 3d (not enforced by test)\n";
+    assert_eq!(lenient.verdict_text(Layout::FILE), expected);
     let strict = Options {
         strict: true,
         ..options
     };
     assert!(!result(791, &strict).passes());
+}
+
+#[test]
+fn the_median_of_an_even_number_of_recoveries_lies_between_the_middle_two() {
+    let median = |times: &[u64]| {
+        let mut result = result(390, &options(""));
+        result.counts.faults.extend(times.iter().map(|&time| Fault {
+            tool: Tool::Partition,
+            kind: "one",
+            nodes: Vec::new(),
+            start: Instant::from_millis(0),
+            end: None,
+            recovery: Some(Duration::from_millis(time)),
+            was_interrupted: false,
+            accepted: 0,
+            spread_times: Vec::new(),
+            is_unobservable: false,
+        }));
+        result.median_recovery()
+    };
+    assert_eq!(median(&[1143, 38]), Some(Duration::from_micros(590_500)));
+    assert_eq!(median(&[1143, 38, 50]), Some(Duration::from_millis(50)));
+    assert_eq!(median(&[]), None);
 }

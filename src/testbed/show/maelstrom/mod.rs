@@ -22,7 +22,7 @@ use edn::Edn;
 /// The last line of a valid run. Fly.io's texts tell everybody to look for it.
 const VALID: &str = "Everything looks good! ヽ(‘ー`)ノ";
 /// The last line of a run that is not valid.
-const INVALID: &str = "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻";
+pub const INVALID: &str = "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻";
 /// The last line of a run that no checker could decide.
 const UNDECIDED: &str = "Errors occurred during analysis, but no anomalies found. ಠ~ಠ";
 

@@ -71,7 +71,7 @@ fn run_members(result: &RunResult) -> Vec<Member> {
         ("results", result.to_json().to_string()),
         ("passes", result.passes().to_string()),
         ("verdict", string(&result.verdict_line())),
-        ("other_problems", texts(&result.unexplained_problems().0)),
+        ("other_problems", texts(&result.unexplained_problems())),
         ("command", string(&options.command_line())),
         ("settings", settings(options)),
         ("limits", list(bounds)),

@@ -1,11 +1,40 @@
 //! The [result](crate::run::result) of a run as text and as JSON.
 
+mod details;
+mod faults;
 mod json;
+mod layout;
 mod text;
 mod verdict;
 
-/// Rounds down to so many decimals, so that 99.999 % is not shown as 100 %.
+use std::time::Duration;
+
+pub use layout::Layout;
+
+/// Rounds down to so many decimals, so that 99.999% is not shown as 100%.
 fn floor(part: f64, decimals: i32) -> f64 {
     let scale = 10_f64.powi(decimals);
     (part * scale).floor() / scale
+}
+
+/// Formats a share between 0 and 1 as a percentage.
+fn percent(part: f64) -> String {
+    if part >= 1.0 {
+        return "100%".into();
+    }
+    format!("{:.2}%", floor(part, 4) * 100.0)
+}
+
+/// Formats a time in milliseconds, with decimals only where needed.
+fn millis(time: Duration) -> String {
+    format!("{} ms", time.as_micros() as f64 / 1e3)
+}
+
+/// Joins words as in a sentence: "a, b and c".
+pub(super) fn join_with_and(words: &[impl AsRef<str>]) -> String {
+    let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
+    match words.split_last() {
+        Some((last, rest @ [_, ..])) => format!("{} and {last}", rest.join(", ")),
+        _ => words.concat(),
+    }
 }

@@ -1,0 +1,98 @@
+//! The table of a run's faults and how long the nodes took to recover from each.
+
+use super::Layout;
+use crate::run::result::{Fault, RunResult};
+use crate::run::spread;
+use crate::workloads::quantile;
+
+impl RunResult {
+    /// One row per fault. `--verbose` adds the median, and how values spread during each fault.
+    pub(super) fn faults_table(&self, layout: Layout) -> String {
+        // A single type of fault is named in the header instead of in every row.
+        let only = match self.options.nemesis[..] {
+            [only] => Some(only.name()),
+            _ => None,
+        };
+        let width = if only.is_some() { 17 } else { 26 };
+        // Short faults leave no time to measure the spread.
+        let has_spread =
+            layout.is_verbose && self.counts.faults.iter().any(|fault| fault.accepted > 0);
+        let row = |[name, from, to, recovery, reached, took]: [&str; 6]| {
+            let mut row = format!("{name:<width$}{from:>8}{to:>9}{recovery:>15}");
+            if has_spread {
+                row += &format!(" {reached:>8} {took:>12}");
+            }
+            row.trim_end().to_owned() + "\n"
+        };
+        let mut text = row([
+            only.unwrap_or("fault"),
+            "from",
+            "to",
+            "recovered in",
+            "reached",
+            "took",
+        ]);
+        for fault in &self.counts.faults {
+            let name = match only {
+                Some(_) => fault.kind.to_owned(),
+                None => format!("{} {}", fault.tool.name(), fault.kind),
+            };
+            let [from, to] = [Some(fault.start), fault.end]
+                .map(|time| time.map_or("-".into(), |time| format!("{:.1} s", time.as_secs_f64())));
+            text += &row([
+                &name,
+                &from,
+                &to,
+                &recovery(fault),
+                &reached(fault),
+                &took(fault),
+            ]);
+        }
+        if let Some(median) = self.median_recovery().filter(|_| layout.is_verbose) {
+            text += &row([
+                "median",
+                "",
+                "",
+                &format!("{} ms", median.as_millis()),
+                "",
+                "",
+            ]);
+        }
+        if has_spread {
+            text += &layout.sentence(&format!(
+                "reached: of the values sent from {} s after its start to {} s before its end, how \
+                 many reached all connected nodes during the fault",
+                spread::DETECTION_TIME.as_secs_f64(),
+                spread::MAX_SPREAD.as_secs_f64(),
+            ));
+            text += &layout.sentence("took: their median and maximum time");
+        }
+        text
+    }
+}
+
+fn recovery(fault: &Fault) -> String {
+    match fault.recovery {
+        Some(time) => format!("{} ms", time.as_millis()),
+        None if fault.was_interrupted => "interrupted".into(),
+        None if fault.is_unobservable => "not measured".into(),
+        None => "not seen".into(),
+    }
+}
+
+/// How many of the values that count reached their component during the fault.
+fn reached(fault: &Fault) -> String {
+    match fault.accepted {
+        0 => "-".into(),
+        given => format!("{}/{given}", fault.spread_times.len()),
+    }
+}
+
+/// The median and maximum time that these values took.
+fn took(fault: &Fault) -> String {
+    let part = |p| quantile(&fault.spread_times, p).map(|time| time.as_millis());
+    match (part(0.5), part(1.0)) {
+        (Some(median), Some(maximum)) => format!("{median}/{maximum} ms"),
+        _ => "-".into(),
+    }
+}

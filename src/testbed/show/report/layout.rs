@@ -1,0 +1,116 @@
+//! How a report is laid out: its width, its colours and its level of detail.
+
+use crate::causes::diagram::wrap;
+use crate::run::options::Options;
+use crate::terminal::{self, Style};
+
+/// The layout of a report.
+#[derive(Clone, Copy, Debug)]
+pub struct Layout {
+    /// Where sentences wrap. Tables, paths and commands never do. Unit: columns.
+    pub width: usize,
+    /// Whether the verdict and warnings are coloured.
+    pub is_colored: bool,
+    /// Whether reply times, link counters and other details are included.
+    pub is_verbose: bool,
+}
+
+impl Layout {
+    /// For files: every detail, no colours, and each sentence on one line.
+    pub const FILE: Layout = Layout {
+        width: usize::MAX,
+        is_colored: false,
+        is_verbose: true,
+    };
+
+    /// The layout for printing a run with these options to stdout.
+    pub fn for_stdout(options: &Options) -> Layout {
+        Layout {
+            width: terminal::width(),
+            is_colored: terminal::is_colored(),
+            is_verbose: options.verbose,
+        }
+    }
+
+    /// Returns `text` in the given style, if this layout has colours.
+    pub fn paint(self, style: Style, text: &str) -> String {
+        if self.is_colored {
+            terminal::paint(style, text)
+        } else {
+            text.to_owned()
+        }
+    }
+
+    /// Wraps `text`. The first line is indented by `first` columns, the others by `rest`. Anything
+    /// after a line break is quoted output, and is only indented.
+    pub fn paragraph(self, first: usize, rest: usize, text: &str) -> String {
+        let mut quoted = text.lines();
+        let sentence = quoted.next().unwrap_or_default();
+        let mut lines = wrap(sentence, self.width.saturating_sub(first));
+        let head = format!("{:first$}{}\n", "", lines.remove(0));
+        if !lines.is_empty() {
+            lines = wrap(&lines.join(" "), self.width.saturating_sub(rest));
+        }
+        lines.extend(quoted.map(String::from));
+        let tail = lines.iter().map(|line| format!("{:rest$}{line}\n", ""));
+        std::iter::once(head).chain(tail).collect()
+    }
+
+    /// Wraps a sentence that starts at the left margin.
+    pub fn sentence(self, text: &str) -> String {
+        self.paragraph(0, 2, text)
+    }
+
+    /// Wraps "`label`: `text`" with a hanging indent, and colours the label.
+    pub fn labeled(self, style: Style, label: &str, text: &str) -> String {
+        self.paragraph(0, label.len() + 2, &format!("{label}: {text}"))
+            .replacen(label, &self.paint(style, label), 1)
+    }
+
+    /// Joins `parts` with commas, and wraps between them unless one is too long for a line.
+    pub fn list(self, parts: &[String]) -> String {
+        let unbreakable: Vec<String> = parts
+            .iter()
+            .map(|part| {
+                if part.chars().count() + 3 > self.width {
+                    part.clone()
+                } else {
+                    part.replace(' ', "\u{a0}")
+                }
+            })
+            .collect();
+        self.sentence(&unbreakable.join(", "))
+            .replace('\u{a0}', " ")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NARROW: Layout = Layout {
+        width: 20,
+        ..Layout::FILE
+    };
+
+    #[test]
+    fn a_labeled_sentence_wraps_with_a_hanging_indent() {
+        assert_eq!(
+            NARROW.labeled(
+                Style::Fail,
+                "FAIL",
+                "three values were lost in the last partition"
+            ),
+            "FAIL: three values\n      were lost in\n      the last\n      partition\n"
+        );
+    }
+
+    #[test]
+    fn a_list_wraps_only_between_its_parts() {
+        let parts = ["976 broadcasts", "31 reads", "9 dropped"].map(String::from);
+        assert_eq!(
+            NARROW.list(&parts),
+            "976 broadcasts,\n  31 reads,\n  9 dropped\n"
+        );
+    }
+}
