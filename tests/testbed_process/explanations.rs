@@ -63,7 +63,7 @@ fn messages_in_a_wrong_text_format_are_refused_with_the_name_of_the_format() {
         (
             "lines",
             r"printf '{\n}\n'",
-            "; a message must be one line: {;",
+            "; a message must be one line\nthe line was: {\n",
         ),
         (
             "utf16",
