@@ -203,7 +203,7 @@ impl Shown {
             let missing = missing.filter(|value| !self.values[node].contains(value));
             let missing: Vec<String> = missing.map(i64::to_string).collect();
             if !missing.is_empty() {
-                lacks.push(format!("n{node} is missing {}", missing.join(" ")));
+                lacks.push(format!("n{node} lacks {}", missing.join(" ")));
             }
         }
         match (lacks.is_empty(), step) {
@@ -384,7 +384,7 @@ fn the_text_of_a_story_cannot_become_a_part_of_the_page() {
     let page = game.send("GET /", &format!("Host: {}\r\n", game.address), "");
     assert!(page.contains("0 say \\u003c/script>") && !page.contains("<script>alert"));
     let error = game.act("0", "shout <b>", sentence);
-    assert!(error.is_err_and(|text| text.contains("not 'shout'")));
+    assert!(error.is_err_and(|text| text.contains("unknown event 'shout'")));
 }
 
 /// Writes a node that sends each value once to the others. It dies of the value `deadly`. The numbers of

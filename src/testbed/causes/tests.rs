@@ -132,9 +132,8 @@ fn the_story_of_a_lost_value_names_the_message_that_was_dropped() {
   0.320 s  |--->*    |     n1 receives it from n0
   0.340 s  |    |---x|     the partition drops n1's message with it to n2
   0.900 s  |    |    @     n2 answers its last read without the value
-value 6: n1 sent it to n2 once, at 0.320 s; the partition dropped that
-message, and no node sent it again, also not after the partition had ended at
-0.500 s.
+value 6: n1 sent it to n2 once, at 0.320 s; the partition dropped that message,
+and no node sent it again, also not after the partition had ended at 0.500 s.
 ";
     assert_eq!(text, expected);
 }
