@@ -68,7 +68,7 @@ fn messages_in_a_wrong_text_format_are_refused_with_the_name_of_the_format() {
         (
             "utf16",
             r"printf '{\000}\000\n\000'",
-            "it has zero bytes, as UTF-16 does",
+            "it contains NUL bytes and may be UTF-16",
         ),
     ] {
         let script = format!("read line; {script}");

@@ -254,7 +254,8 @@ impl Host for Processes {
         match &*locked(&self.nodes[index].open_line) {
             Some(OpenLine { length: 0, .. }) => String::new(),
             Some(OpenLine { length, text }) => {
-                format!("; it wrote {length} bytes with no trailing newline: {text}")
+                let bytes = if *length == 1 { "byte" } else { "bytes" };
+                format!("; it wrote {length} {bytes} with no trailing newline: {text}")
             }
             // If the node has ended, its exit status is the better explanation.
             None if self.nodes[index].outputs.stdout.load(Ordering::Relaxed) => {
