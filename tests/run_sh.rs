@@ -188,8 +188,6 @@ fn a_run_of_another_node_builds_only_the_testbed() {
         &["test", "-w", "echo", "--bin", "node.py"][..],
         &["test", "-wecho", "--bin", "node.py"],
         &["test", "--bin", "node.py", "--node-count", "3"],
-        &["test", "-wecho", "--bin", "node.py"],
-        &["test", "--node-count", "3", "--bin", "node.py"],
         &["efficient", "--bin=node.py", "--", "--bin", "x"],
         &["challenges", "--only", "1,3a", "--bin", "a folder"],
     ] {
