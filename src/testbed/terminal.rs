@@ -64,7 +64,6 @@ pub enum Style {
     Pass,
     Fail,
     Warning,
-    Dim,
     Bold,
     /// In a trace, a message that carries items.
     Delta,
@@ -83,7 +82,6 @@ pub fn paint(style: Style, text: &str) -> String {
         Style::Pass => "1;32",
         Style::Fail => "1;31",
         Style::Warning => "1;33",
-        Style::Dim => "2",
         Style::Bold => "1",
         Style::Delta => "32",
         Style::Ack => "34",
