@@ -389,8 +389,9 @@ fn after_a_failed_run_trace_tells_the_story_of_a_lost_value() {
     let run = |args: &str| testbed(&folder, args).output().expect("the testbed starts");
     let options = "--virtual --bin flood --node-count 5 --time-limit 4 --rate 10 --quiet 1";
     let failed = text(&run(&format!("partition {options}")).stdout);
-    let (cause, _) = failed
-        .split_once(" tells the whole story")
+    let cause = failed
+        .lines()
+        .find(|line| line.starts_with("trace: "))
         .expect("a cause");
     let item = cause.rsplit(' ').next().expect("an item");
     for args in [

@@ -54,7 +54,13 @@ fn a_crash_begins_with_its_error_and_has_the_last_message_and_the_path_of_the_lo
 #[test]
 fn the_exit_status_of_a_node_after_the_run_does_not_matter() {
     let node = echo_node() + "\nexit 1";
-    expect("exits-at-the-end", &node, ECHO, 0, "PASS: valid");
+    expect(
+        "exits-at-the-end",
+        &node,
+        ECHO,
+        0,
+        "PASS: every echo matched",
+    );
 }
 
 /// Only a process can close its stdout and run on.
@@ -88,7 +94,7 @@ fn a_line_without_an_end_ends_the_run_once_it_is_too_long() {
 #[test]
 fn a_node_may_write_more_to_stderr_than_its_log_can_have() {
     let node = "head -c 33000000 /dev/zero >&2\n".to_owned() + &echo_node();
-    expect("floods-stderr", &node, ECHO, 0, "PASS: valid");
+    expect("floods-stderr", &node, ECHO, 0, "PASS: every echo matched");
 }
 
 /// Only a process writes half a line.

@@ -114,7 +114,10 @@ const CASES: &[Case] = &[
             Fail,
             "n3",
             WITH_LATENCY_LIMITS,
-            &["FAIL: valid; 3d not met, 3e not met"],
+            &[
+                "stable latency, maximum* 600 ms over* 2000 ms over",
+                "FAIL: * latency of * ms, over the limit of",
+            ],
         )],
     },
     Case {
@@ -174,7 +177,10 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             WITH_LATENCY_LIMITS,
-            &["FAIL: valid; 3d not met, 3e not met"],
+            &[
+                "stable latency, maximum* 600 ms over* 2000 ms over",
+                "FAIL: * latency of * ms, over the limit of",
+            ],
         )],
     },
 ];

@@ -49,7 +49,7 @@ const CASES: &[Case] = &[
                 Fail,
                 "n1",
                 "efficient",
-                &["of the operations succeeded, and efficient requires 100 %"],
+                &["efficient requires 100% of operations to succeed"],
             ),
             maelstrom(
                 Pass,

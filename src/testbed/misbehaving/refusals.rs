@@ -15,7 +15,12 @@ const CASES: &[Case] = &[
         mistake: Stateful(|| Box::new(RefusesSome::new(11, false))),
         runs: &[
             strict(Pass, ALL, "partition", VALID),
-            strict(Fail, ALL, "efficient", &["FAIL: valid; "]),
+            strict(
+                Fail,
+                ALL,
+                "efficient",
+                &["FAIL: efficient requires 100% of operations"],
+            ),
             maelstrom(
                 Fail,
                 "n1",

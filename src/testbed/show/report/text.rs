@@ -80,8 +80,15 @@ impl RunResult {
                 }
             }
         }
+        // Clients that the testbed crashes on purpose lower the figure, through no fault of the node.
+        let has_crashes = self
+            .counts
+            .kinds
+            .iter()
+            .any(|kind| kind.role == Role::Optional);
         if let Some(share) = self.availability
-            && (share < 1.0 || !self.options.nemesis.is_empty())
+            && !self.options.nemesis.is_empty()
+            && !has_crashes
         {
             text += &row("availability", &percent(share), "");
         }
