@@ -12,7 +12,7 @@ use crate::commands::challenges::Challenges;
 use crate::commands::picture::Picture;
 use crate::commands::play::Play;
 use crate::commands::serve::Serve;
-use crate::commands::stress::StressTest;
+use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
 use crate::run::arguments::{self, Given};
 use crate::run::lookalikes;
@@ -29,8 +29,8 @@ pub enum Command {
     Run(Box<Options>),
     /// Runs the Gossip Glomers challenges.
     Challenges(Challenges),
-    /// Runs the stress test.
-    StressTest(StressTest),
+    /// Runs the torture test.
+    Torture(Torture),
     /// Runs a story, or traces an item.
     Trace(Trace),
     /// Renders runs as an animated SVG.
@@ -85,7 +85,7 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         "workload" => parse_workload(args),
         "test" => parse_test(args),
         "challenges" => parse_challenges(args),
-        "torture" => parse_stress_test(args),
+        "torture" => parse_torture(args),
         "trace" => parse_trace(args),
         "frontier" => parse_no_options(command, args, Command::Frontier),
         "scale" => parse_no_options(command, args, Command::Scale),
@@ -200,12 +200,12 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
 }
 
 /// Parses `torture [WORKLOAD]` and its options.
-fn parse_stress_test(args: &[String]) -> Result<Command, UsageError> {
-    let mut test = StressTest::default();
+fn parse_torture(args: &[String]) -> Result<Command, UsageError> {
+    let mut test = Torture::default();
     if let [value] = &parse_options("torture", args, 1, |given| test.set(given))?[..] {
         test.set(Given { name: "-w", value })?;
     }
-    Ok(Command::StressTest(test))
+    Ok(Command::Torture(test))
 }
 
 /// Parses `picture RUN [RUN]` and its options.

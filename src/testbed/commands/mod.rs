@@ -15,7 +15,7 @@ pub mod play;
 pub mod scale;
 pub mod series;
 pub mod serve;
-pub mod stress;
+pub mod torture;
 pub mod trace;
 
 use std::io::{self, Write};

@@ -11,8 +11,8 @@ use hubcast::workload::Workload;
 use hubcast::workload::broadcast::{Broadcast, GSet};
 
 use super::Invariants;
-use crate::commands::stress::plan::Plan;
 use crate::nodes::cluster::downcast;
+use crate::torture::plan::Plan;
 
 /// A workload whose state is a growing set of integers.
 pub trait IntegerSet: Workload<Item = i64> {

@@ -10,9 +10,9 @@ use hubcast::json::Json;
 use hubcast::message::{ErrorCode, Fields};
 use hubcast::time::Instant;
 
-use crate::commands::stress::plan::Plan;
 use crate::nodes::cluster;
 use crate::run::options::{Job, Options};
+use crate::torture::plan::Plan;
 use crate::workloads::transactions::NO_DEPENDENCY;
 use crate::workloads::{Load, LocalEnd, Mark, Operation, broadcast, kafka};
 use crate::world::rng::Rng;
@@ -29,7 +29,7 @@ const MAX_REFUSALS: u32 = 2;
 const MAX_PROBLEMS: usize = 3;
 
 /// The problems of a run in which almost nothing has happened. Maelstrom cannot judge such a run,
-/// but the stress test has some.
+/// but the torture test has some.
 const TOO_SHORT: [&str; 3] = [
     broadcast::load::NOTHING_STABLE,
     kafka::load::NOTHING_POLLED,

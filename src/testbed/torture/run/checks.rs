@@ -5,8 +5,8 @@ use hubcast::link::LinkState;
 use hubcast::time::Instant;
 
 use super::Run;
-use crate::commands::stress::statistics::Counter;
 use crate::nodes::cluster;
+use crate::torture::statistics::Counter;
 use crate::world::network::Distribution;
 
 impl Run<'_> {

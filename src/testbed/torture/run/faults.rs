@@ -1,8 +1,8 @@
 //! The faults of a run: their start, their end, and the restarts of killed nodes.
 
 use super::{Event, Run};
-use crate::commands::stress::plan::{FaultEffect, Kill};
-use crate::commands::stress::statistics::Counter;
+use crate::torture::plan::{FaultEffect, Kill};
+use crate::torture::statistics::Counter;
 
 impl Run<'_> {
     /// Begins the fault with this index.

@@ -24,8 +24,8 @@ use hubcast::workload::{Item, Workload};
 
 use super::Invariants;
 use super::voters::{VoterLog, Voters, text};
-use crate::commands::stress::plan::Plan;
 use crate::nodes::cluster::downcast;
+use crate::torture::plan::Plan;
 
 /// A workload whose states are merged.
 pub trait Merging: Workload {

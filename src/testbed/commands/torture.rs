@@ -1,0 +1,158 @@
+//! The command `torture`: runs the [torture test](crate::torture) and reports the first failure.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use hubcast::config::UsageError;
+use hubcast::workload::Name;
+
+use crate::run::arguments::Given;
+use crate::run::caller;
+use crate::terminal::{self, Style};
+use crate::torture::plan::{Plan, shrink};
+use crate::torture::run::run_and_catch_panics;
+use crate::torture::statistics::Statistics;
+
+/// The settings of the torture test.
+#[derive(Clone, Debug)]
+pub struct Torture {
+    /// The number of runs.
+    pub runs: u64,
+    /// The seed of the first run. Each later run has the next seed.
+    pub seed: u64,
+    /// Whether to search for a smaller plan that also fails.
+    pub shrink: bool,
+    /// The workload of all runs. `None`: each run has a random one.
+    pub workload: Option<Name>,
+}
+
+impl Torture {
+    /// The command that repeats the run with this seed.
+    fn repeat_command(&self, seed: u64) -> String {
+        let workload = self.workload.map(|workload| workload.name());
+        let workload = workload.map_or(String::new(), |name| format!(" --workload {name}"));
+        caller::adapt_text(&format!(
+            "./run.sh torture --runs 1 --seed {seed}{workload}"
+        ))
+    }
+}
+
+impl Default for Torture {
+    fn default() -> Torture {
+        Torture {
+            runs: 1000,
+            seed: 1,
+            shrink: false,
+            workload: None,
+        }
+    }
+}
+
+impl Torture {
+    /// Sets one option.
+    pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+        match given.name {
+            "--runs" => self.runs = given.whole(1, 1_000_000_000)?,
+            "--seed" => self.seed = given.whole(0, u64::MAX)?,
+            "-w" => self.workload = Some(given.one_of(Name::ALL)?),
+            "--shrink" => self.shrink = true,
+            other => unreachable!("{other} is in the help text alone; a test sets all options"),
+        }
+        Ok(())
+    }
+}
+
+/// Runs the torture test on all processors, and prints the result. Returns whether all runs have
+/// passed.
+pub fn main(test: &Torture) -> bool {
+    let Torture {
+        runs,
+        seed,
+        workload,
+        ..
+    } = *test;
+    let started = std::time::Instant::now();
+    let next = AtomicU64::new(0);
+    let total = Mutex::new((Statistics::default(), 0u64));
+    let failures: Mutex<BTreeMap<u64, String>> = Mutex::new(BTreeMap::new());
+    let workers = std::thread::available_parallelism().map_or(1, usize::from);
+    let show_progress = terminal::is_interactive(&io::stderr());
+    std::thread::scope(|scope| {
+        for _ in 0..workers {
+            scope.spawn(|| {
+                loop {
+                    let run_number = next.fetch_add(1, Ordering::Relaxed);
+                    // After a failure no further run begins.
+                    let has_failed = failures.lock().is_ok_and(|failures| !failures.is_empty());
+                    if run_number >= runs || has_failed {
+                        return;
+                    }
+                    let run_seed = seed.wrapping_add(run_number);
+                    match run_and_catch_panics(&Plan::draw_for(workload, run_seed)) {
+                        Ok(statistics) => {
+                            let Ok(mut total) = total.lock() else { return };
+                            total.0.add(&statistics);
+                            total.1 += 1;
+                            if show_progress && total.1 % 100 == 0 {
+                                let details = format!("{}/{runs} runs", total.1);
+                                let fraction = total.1 as f64 / runs as f64;
+                                terminal::draw_progress("running", fraction, &details);
+                            }
+                        }
+                        Err(text) => {
+                            let Ok(mut failures) = failures.lock() else {
+                                return;
+                            };
+                            failures.insert(run_number, text);
+                        }
+                    }
+                }
+            });
+        }
+    });
+    if show_progress {
+        terminal::clear_progress();
+    }
+    let (Ok((total, done)), Ok(failures)) = (total.into_inner(), failures.into_inner()) else {
+        return false;
+    };
+    let text = match failures.first_key_value() {
+        Some((number, failure)) => failure_text(test, *number, failure),
+        None => {
+            let time = started.elapsed().as_secs_f64();
+            format!(
+                "{total}\n{} {done} runs in {time:.1} s on {workers} CPUs, starting at seed {seed}\n",
+                terminal::paint(Style::Pass, "PASS:")
+            )
+        }
+    };
+    let _ = io::stdout().write_all(text.as_bytes());
+    failures.is_empty()
+}
+
+/// The report of a failure: its reason, the plan, and the command that repeats run `number`.
+fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
+    let (runs, seed) = (test.runs, test.seed.wrapping_add(number));
+    let plan = Plan::draw_for(test.workload, seed);
+    let repeat = test.repeat_command(seed);
+    let mut text = format!(
+        "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {repeat}\n",
+        terminal::paint(Style::Fail, "FAIL:"),
+        number + 1
+    );
+    if !test.shrink {
+        return text + &format!("minimise:  {repeat} --shrink\n");
+    }
+    let small = shrink(&plan, |plan| run_and_catch_panics(plan).is_err());
+    let failure = run_and_catch_panics(&small).err().unwrap_or_default();
+    text += &format!("a smaller run that also fails: {failure}\n{small}");
+    if small.requests.len() <= 20 {
+        for request in &small.requests {
+            let (time, node, value) = (request.time, request.node, request.value);
+            text += &format!("  {time} s: n{node} receives a request with {value}\n");
+        }
+    }
+    text
+}

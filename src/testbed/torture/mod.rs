@@ -1,0 +1,134 @@
+//! The torture test: thousands of short runs with random faults. A seed determines each run.
+//!
+//! A run has three phases, the first and the last one as in TigerBeetle's simulator:
+//!
+//! - During the faults, the test checks *safety* after every step. No node has a value that no
+//!   client has sent, and none loses a value. No ack is ahead of the received items, and no node
+//!   sends a message that its neighbour must refuse.
+//! - After the heal some nodes may stay dead. Within a [time limit](Plan::survivors_limit) all living
+//!   nodes must have the same state, although nobody sends anything new. Then the dead nodes restart.
+//! - In the end the test checks *liveness*. Within a [time limit](Plan::recovery_limit) all
+//!   nodes must have all values, and all clients their answers. Then all links must be quiet,
+//!   without a timer or a message on its way.
+//!
+//! All this is inside the nodes, and the [`invariants`] say what must hold there. Whether the
+//! *answers* are right is decided at the end, by the checker of the workload. It judges the
+//! operations of the [clients](run) as it does in every other run of the testbed.
+//!
+//! There is liveness in connected components even during the faults. If no fault starts or ends for
+//! [long enough](Plan::component_sync_limit), connected nodes must have the same state. The hub may
+//! be in another component.
+//!
+//! | fault | what happens |
+//! |---|---|
+//! | bad network | messages are lost, duplicated and reordered |
+//! | partitions | of all kinds, and several at the same time. Some drop the messages of one direction only |
+//! | pauses | a node does nothing. The lines for it wait, as in a pipe |
+//! | stalls | a node stops for some milliseconds, before the heal and after it |
+//! | kills | often in the middle of a write. The disk keeps any pages of the data that were not synced. After the restart, the clock may be set back and the journal lost |
+//! | deaths | one or several nodes, mostly hubs and the next in line, are killed soon after the last request. They stay dead until the others have been checked |
+//! | disk errors | one operation of a disk fails. The node goes on or ends, as the real process does |
+//! | full disks | there is no room to compact a journal |
+//! | early compaction | a node compacts its journal after any turn |
+//! | old copies | voters of a replicated log restart with older copies of their journals: one, several or all. Or all nodes stop, and one comes back without its journal |
+//! | rolling restarts | when all is quiet, nodes restart one after another without their memory. Nothing may be lost |
+//!
+//! **Load:** single requests and bursts. Half of the runs test `broadcast`, with values that are
+//! dense, sparse, negative, huge or repeated. The others test the other workloads. In some of them
+//! the state of the replicated log is so large that it is sent and stored in several parts. Then
+//! voters are killed while such parts are on their way.
+//!
+//! The report counts the events ([`statistics`]).
+//!
+//! A [`Plan`] is plain data. So the test can [shrink](plan::shrink) a failing plan to a smaller one.
+
+mod invariants;
+pub mod plan;
+pub mod run;
+pub mod statistics;
+
+#[cfg(test)]
+mod tests {
+    use hubcast::workload::Name;
+
+    use super::plan::{Plan, shrink};
+    use super::run::run;
+    use super::statistics::{Counter, Statistics};
+
+    #[test]
+    fn hundreds_of_random_runs_pass_and_have_every_kind_of_fault() {
+        let mut total = Statistics::default();
+        for seed in 0..400 {
+            let plan = Plan::draw(seed);
+            match run(&plan) {
+                Ok(statistics) => total.add(&statistics),
+                Err(text) => panic!("{text}\n{plan}again: ./run.sh torture --runs 1 --seed {seed}"),
+            }
+        }
+        for fault in [
+            Counter::Lost,
+            Counter::Duplicated,
+            Counter::Reordered,
+            Counter::Partitioned,
+            Counter::Pauses,
+            Counter::Survivors,
+        ] {
+            assert!(total[fault] > 100, "{fault:?}:\n{total}");
+        }
+        assert!(total[Counter::RunsWithStalls] > 50 && total[Counter::RunsWithJvmDelays] > 50);
+    }
+
+    #[test]
+    fn a_run_without_requests_passes_with_every_workload() {
+        for (name, workload) in Name::ALL {
+            let plan = Plan {
+                requests: Vec::new(),
+                ..Plan::draw_for(Some(workload), 1)
+            };
+            assert_eq!(run(&plan).map(|_| ()), Ok(()), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_large_state_travels_in_parts_when_voters_restart() {
+        for workload in [Name::Kafka, Name::LinKv, Name::TxnListAppend] {
+            let mut plans = (0..).map(|seed| Plan::draw_for(Some(workload), seed));
+            let plan = plans.find(|plan| plan.has_large_state && plan.restarts.len() > 2);
+            let plan = plan.expect("some plans are like this");
+            let statistics = run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
+            assert!(statistics[Counter::Parts] > 2, "{statistics}{plan}");
+        }
+    }
+
+    #[test]
+    fn the_same_seed_leads_to_the_same_run() {
+        assert_eq!(Plan::draw(5), Plan::draw(5));
+        assert_eq!(run(&Plan::draw(5)), run(&Plan::draw(5)));
+    }
+
+    #[test]
+    fn a_failing_plan_shrinks_to_the_cause_of_its_failure() {
+        let plan = (0..)
+            .map(Plan::draw)
+            .find(|plan| plan.faults.len() > 2 && plan.nodes > 9);
+        let plan = plan.expect("most plans are like this");
+        let cause = plan.requests[plan.requests.len() / 2];
+        let fault = plan.faults[1].clone();
+        let fails = |plan: &Plan| {
+            plan.requests
+                .iter()
+                .any(|request| (request.time, request.value) == (cause.time, cause.value))
+                && plan.faults.iter().any(|other| other.start == fault.start)
+                && plan.nodes >= 3
+        };
+        let small = shrink(&plan, fails);
+        assert_eq!(
+            (small.requests.len(), small.faults.len(), small.nodes),
+            (1, 1, 3)
+        );
+        assert_eq!(
+            (small.network.loss, small.network.duplicate, small.reorder),
+            (0.0, 0.0, 0.0)
+        );
+    }
+}
