@@ -17,7 +17,7 @@ const MAX_FIRST_LINE: u64 = 256;
 /// What the list says of a run, or of one part of a run such as a challenge.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Listed {
-    /// `PASS` or `FAIL`; empty for a story, which has no verdict.
+    /// `PASS`, `INCONCLUSIVE` or `FAIL`; empty for a story, which has no verdict.
     pub verdict: String,
     /// The node's program; empty for a story, and in lines of older versions.
     pub program: String,

@@ -203,7 +203,6 @@ fn value_length(tokens: &[&str]) -> Option<usize> {
 mod tests {
     use super::*;
     use crate::run::options::Job;
-    use crate::run::result::Judged;
 
     /// A part of the results of a real run.
     const RESULTS: &str = r#"{:perf {:latency-graph {:valid? true}, :valid? true},
@@ -235,7 +234,7 @@ mod tests {
         assert_eq!(result.validity, Validity::Valid);
         assert_eq!(result.messages_per_op, Some(1.7200606));
         assert_eq!(result.stable_latency, Some([0, 768, 976, 1080, 1099]));
-        assert_eq!((result.availability, result.judged), (None, Judged::All));
+        assert_eq!((result.availability, result.stall_effect), (None, None));
     }
 
     #[test]

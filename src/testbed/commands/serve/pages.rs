@@ -32,6 +32,7 @@ const HEAD: &str = "<!DOCTYPE html>
 body { font: 16px/1.5 system-ui, sans-serif; margin: 2em auto; max-width: 60em; padding: 0 1em }
 td { padding: 0 1.5em 0 0 }
 .valid { color: light-dark(#087a2e, #6fdc8c) }
+.inconclusive { color: light-dark(#806600, #e6d35c) }
 .invalid { color: light-dark(#b3261e, #ff9c94) }
 </style>
 ";
@@ -104,6 +105,7 @@ fn row(store: &Path, run: &str, listed: Option<&Listed>) -> String {
     let (class, verdict) = match (listed, last_valid(&folder).as_deref()) {
         (Some(listed), _) if listed.verdict.is_empty() => ("", "story"),
         (Some(listed), _) if listed.verdict == "PASS" => ("valid", "PASS"),
+        (Some(listed), _) if listed.verdict == "INCONCLUSIVE" => ("inconclusive", "INCONCLUSIVE"),
         (Some(_), _) | (None, Some("false")) => ("invalid", "FAIL"),
         (None, Some("true")) => ("valid", "PASS"),
         (None, Some(_)) => ("", "not decided"),

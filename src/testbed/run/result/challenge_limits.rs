@@ -1,15 +1,9 @@
 //! The limits of the challenges.
 
-use super::{Judged, RunResult};
+use super::RunResult;
 use crate::causes::Cause;
 use crate::run::options::{Job, Options};
 use crate::workloads::plural;
-
-/// How many of the longest stalls can delay the median value.
-///
-/// A value goes over two links and is read once, so there are three. If the median is later than
-/// that, the node is the reason.
-const MAX_MEDIAN_STALLS: u64 = 3;
 
 /// The limits of a challenge of Gossip Glomers. All measured values must be below them.
 #[derive(Clone, Copy, Debug)]
@@ -84,12 +78,12 @@ impl RunResult {
     /// What a reader of the verdict should know even if the run passes, one sentence for each.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings: Vec<String> = self.describe_needless_messages().into_iter().collect();
-        let causes = self.causes.iter().filter(|_| self.passes());
+        let causes = self.causes.iter().filter(|_| !self.fails());
         warnings.extend(causes.map(Cause::to_string));
         warnings.extend(self.describe_slow_clients());
         warnings.extend(self.verdict.warnings.clone());
         if let [first, more @ ..] = &self.stricter_notes()[..]
-            && self.passes()
+            && !self.fails()
         {
             let more = match more.len() {
                 0 => String::new(),
@@ -140,89 +134,5 @@ impl RunResult {
         (!is_script && begun > 0.0 && begun < wanted * FEW_OPERATIONS).then(|| {
             format!("the clients managed only {begun:.0} of the requested {wanted} ops/s: {why}")
         })
-    }
-
-    /// Whether the nodes send more messages than a limit that decides allows.
-    pub fn sends_too_much(&self) -> bool {
-        let is_above = |limits: &Limits| self.messages_per_op >= Some(limits.messages_per_op);
-        deciding(&self.options).iter().any(is_above)
-    }
-
-    /// The metrics because of which the run does not meet the limits that decide, one sentence for
-    /// each, with its strictest limit.
-    pub fn excesses(&self) -> Vec<String> {
-        let deciding = deciding(&self.options);
-        if deciding
-            .iter()
-            .all(|limits| self.meets(limits) != Some(false))
-        {
-            return Vec::new();
-        }
-        let Some([_, median, _, _, max]) = self.shown_latency() else {
-            return vec!["no value became stable, so there is no latency to check".into()];
-        };
-        let (count, mut texts) = (self.messages_per_op.unwrap_or_default(), Vec::new());
-        let limits = || deciding.iter();
-        let messages = limits().map(|each| each.messages_per_op);
-        let messages = messages.fold(f64::INFINITY, f64::min);
-        if count >= messages {
-            texts.push(format!(
-                "{count:.2} messages per operation, over the limit of {messages}"
-            ));
-        }
-        let strictest = [
-            limits().map(|each| each.median).min(),
-            limits().map(|each| each.maximum).min(),
-        ];
-        let latencies = [("median", median), ("maximum", max)];
-        let latencies = latencies.into_iter().zip(strictest.into_iter().flatten());
-        for (((name, time), limit), delay) in latencies.zip(self.tolerated_delays()) {
-            if delay.is_some_and(|delay| time >= limit + delay) {
-                texts.push(format!(
-                    "{name} latency of {time} ms, over the limit of {limit} ms"
-                ));
-            }
-        }
-        texts
-    }
-
-    /// How much the median and the maximum latency may exceed a limit because the machine stalled.
-    /// Unit: milliseconds. `None`: by any time.
-    fn tolerated_delays(&self) -> [Option<u64>; 2] {
-        match self.judged {
-            Judged::Not(longest) => [Some(longest * MAX_MEDIAN_STALLS), None],
-            _ => [Some(0), Some(0)],
-        }
-    }
-
-    /// Whether the metrics are within a challenge's limits; `None` if the machine's stalls make it
-    /// impossible to know.
-    pub fn meets(&self, limits: &Limits) -> Option<bool> {
-        let is_frugal = (self.messages_per_op).is_none_or(|count| count < limits.messages_per_op);
-        let is_fast = self.shown_latency().is_some_and(|[_, median, _, _, max]| {
-            let times = [(median, limits.median), (max, limits.maximum)];
-            let mut times = times.into_iter().zip(self.tolerated_delays());
-            times.all(|((time, limit), delay)| delay.is_none_or(|delay| time < limit + delay))
-        });
-        match self.judged {
-            Judged::Not(_) if is_frugal && is_fast => None,
-            _ => Some(is_frugal && is_fast),
-        }
-    }
-
-    /// Why it is not known whether the latencies are within the limits; `None` if it is known, or if
-    /// no limit decides.
-    pub fn why_not_judged(&self) -> Option<String> {
-        let Judged::Not(longest) = self.judged else {
-            return None;
-        };
-        let mut limits = limits(&self.options).iter();
-        let time = match longest {
-            0..1000 => format!("{longest} ms"),
-            _ => format!("{:.1} s", longest as f64 / 1e3),
-        };
-        limits
-            .any(|limits| self.meets(limits).is_none())
-            .then(|| format!("the machine stalled for {time}"))
     }
 }

@@ -5,6 +5,7 @@
 
 mod challenge_limits;
 mod counts;
+mod outcome;
 mod stalls;
 #[cfg(test)]
 mod tests;
@@ -16,7 +17,8 @@ use crate::causes::{Bill, Cause};
 use crate::workloads::{Problems, Role, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts};
-pub use stalls::Judged;
+pub use outcome::{Check, Judged, Metric, Outcome};
+pub use stalls::StallEffect;
 
 /// The quantiles in [`RunResult::stable_latency`].
 pub const QUANTILES: [(&str, f64); 5] = [
@@ -57,7 +59,10 @@ pub struct RunResult {
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
     pub stable_latency: Option<[u64; 5]>,
-    /// The latencies that count for the limits and the promise.
+    /// What the machine's stalls may have done; `None` if they cannot have delayed any value.
+    pub stall_effect: Option<StallEffect>,
+    /// Superseded by `stall_effect`.
+    #[allow(dead_code)]
     pub judged: Judged,
     /// The share of successful operations; `None` if there was none, or if Maelstrom itself has
     /// checked it.
@@ -93,7 +98,8 @@ impl RunResult {
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),
             stable_latency: quantiles(&verdict.stable_latencies()),
-            judged: Judged::new(options, &counts.stalls, &verdict),
+            judged: Judged::All,
+            stall_effect: StallEffect::new(options, &counts.stalls, &verdict),
             availability: (all > 0).then(|| ok as f64 / all as f64),
             verdict,
             counts,
@@ -107,26 +113,6 @@ impl RunResult {
         }
         let others = self.verdict.problems.without_items();
         violations(&self.options, &self.counts, &self.verdict, &others)
-    }
-
-    /// The quantiles of the latencies that count.
-    pub fn judged_latency(&self) -> Option<[u64; 5]> {
-        match self.judged {
-            Judged::All => self.stable_latency,
-            Judged::Untouched(latencies) => latencies,
-            Judged::Not(_) => None,
-        }
-    }
-
-    /// Whether the latencies decide, by a limit or by the promise.
-    pub fn judges_latency(&self) -> bool {
-        self.options.promise().is_some() || !deciding(&self.options).is_empty()
-    }
-
-    /// The quantiles of the latencies in tables and problems: those that count, or all if none does.
-    pub fn shown_latency(&self) -> Option<[u64; 5]> {
-        let judged = self.judged_latency().filter(|_| self.judges_latency());
-        judged.or(self.stable_latency)
     }
 
     /// Whether the required share of operations succeeded. In `efficient` no node is cut off, so
@@ -144,22 +130,6 @@ impl RunResult {
     /// Whether the required share of operations succeeded.
     pub fn is_available(&self) -> bool {
         self.is_available_by(self.options.is_strict())
-    }
-
-    /// Whether the promise was kept; `None` if it is not checked.
-    pub fn keeps_promise(&self) -> Option<bool> {
-        let allowed = self.options.promise()?.allowed?;
-        let [.., max] = self.judged_latency()?;
-        Some(Duration::from_millis(max) <= allowed)
-    }
-
-    /// Whether the run passes. It must be valid and available, keep the promise, and be within the
-    /// limits that [decide](deciding).
-    pub fn passes(&self) -> bool {
-        self.validity == Validity::Valid
-            && self.is_available()
-            && self.keeps_promise() != Some(false)
-            && (deciding(&self.options).iter()).all(|limits| self.meets(limits) != Some(false))
     }
 
     /// The replies that clients could not use, if they are no problems.

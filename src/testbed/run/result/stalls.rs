@@ -1,61 +1,77 @@
-//! The latencies that count although the machine has stalled.
+//! How much of a run's figures the machine's stalls can explain.
 
 use std::time::Duration;
 
-use super::{RunResult, quantiles};
+use super::{Metric, quantiles};
 use crate::nodes::stalls::Stall;
 use crate::run::options::Options;
 use crate::workloads::{StableItem, Verdict};
 
 /// The minimum time after a stall in which values can still be late because of it.
 ///
-/// A value that has missed its batch goes with the next one, up to a promise later. A message that
-/// seemed lost is retransmitted after a second.
+/// A value that has missed its batch goes with the next one, up to a latency target later. A message
+/// that seemed lost is retransmitted after a second.
 const MIN_AFTERMATH: Duration = Duration::from_secs(1);
 
-/// The latencies that count for the limits and the promise.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Judged {
-    /// The latencies of all values.
-    All,
-    /// Only the latencies of values that no stall of the machine can have delayed. These are their
-    /// quantiles.
-    Untouched(Option<[u64; 5]>),
-    /// No latencies, because the machine stalled too often. This is the longest stall in
-    /// milliseconds. Only a median that stalls cannot explain still counts.
-    Not(u64),
+/// How many stalls can delay the median value: it crosses two links and is read once.
+const MAX_MEDIAN_STALLS: f64 = 3.0;
+
+/// How often an eager node is assumed to retransmit to a stalled peer. Unit: milliseconds.
+const RETRY_INTERVAL: f64 = 100.0;
+
+/// The effect that the machine's stalls may have had on a run.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct StallEffect {
+    /// The length of the longest stall.
+    pub longest: Duration,
+    /// The share of the values that a stall may have delayed, above 0 and at most 1.
+    pub share: f64,
+    /// The latency quantiles of the other values; `None` if they are too few to stand for the run.
+    pub unaffected: Option<[u64; 5]>,
 }
 
-impl Judged {
-    /// The latencies that count, without those that a stall of the machine may have changed.
-    pub fn new(options: &Options, stalls: &[Stall], verdict: &Verdict) -> Judged {
-        let values = verdict.stable.iter();
-        let untouched = values.filter(|value| !is_touched(options, stalls, value));
-        let mut left: Vec<u64> = untouched.map(StableItem::latency_ms).collect();
-        if left.len() == verdict.stable.len() {
-            return Judged::All;
+impl StallEffect {
+    /// Returns `None` if no stall can have delayed a value.
+    pub fn new(options: &Options, stalls: &[Stall], verdict: &Verdict) -> Option<StallEffect> {
+        let mut unaffected: Vec<u64> = verdict
+            .stable
+            .iter()
+            .filter(|value| !is_affected(options, stalls, value))
+            .map(StableItem::latency_ms)
+            .collect();
+        unaffected.sort_unstable();
+        let (all, affected) = (
+            verdict.stable.len(),
+            verdict.stable.len() - unaffected.len(),
+        );
+        let longest = stalls.iter().map(|stall| stall.time).max()?;
+        (affected > 0).then(|| StallEffect {
+            longest,
+            share: affected as f64 / all as f64,
+            unaffected: quantiles(&unaffected).filter(|_| affected * 2 <= all),
+        })
+    }
+
+    /// The lowest figure that the nodes might have reached on an idle machine, given the `measured`
+    /// one.
+    pub(super) fn best_case(&self, metric: Metric, measured: f64) -> f64 {
+        let longest = self.longest.as_millis() as f64;
+        match (metric, self.unaffected) {
+            (Metric::Messages, _) => {
+                measured / (1.0 + self.share * (longest / RETRY_INTERVAL).ceil())
+            }
+            (Metric::Median, Some([_, median, ..])) => median as f64,
+            (Metric::Median, None) => measured - longest * MAX_MEDIAN_STALLS,
+            (Metric::Maximum | Metric::Target, Some([.., max])) => max as f64,
+            // Even a short stall can make one value miss its batch, or wait for a retransmission.
+            (Metric::Maximum | Metric::Target, None) => 0.0,
         }
-        if left.len() * 2 < verdict.stable.len() {
-            let longest = stalls.iter().map(|stall| stall.time).max();
-            return Judged::Not(longest.unwrap_or_default().as_millis() as u64);
-        }
-        left.sort_unstable();
-        Judged::Untouched(quantiles(&left))
     }
 }
 
-impl RunResult {
-    /// The number of values that a stall may have delayed.
-    pub fn count_touched(&self) -> usize {
-        let values = self.verdict.stable.iter();
-        let is_touched = |value: &&_| is_touched(&self.options, &self.counts.stalls, value);
-        values.filter(is_touched).count()
-    }
-}
-
-/// Whether a stall may have delayed this value. The stall was while the value spread, or so shortly
+/// Whether a stall may have delayed this value: it happened while the value spread, or so shortly
 /// before that the nodes had not recovered.
-fn is_touched(options: &Options, stalls: &[Stall], value: &StableItem) -> bool {
+fn is_affected(options: &Options, stalls: &[Stall], value: &StableItem) -> bool {
     let &StableItem { known, latency, .. } = value;
     let promised = options.promise().map(|promise| promise.within);
     let aftermath = promised.unwrap_or_default().max(MIN_AFTERMATH);

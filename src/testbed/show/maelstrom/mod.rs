@@ -30,7 +30,7 @@ const UNDECIDED: &str = "Errors occurred during analysis, but no anomalies found
 pub fn last_line(result: &RunResult) -> &'static str {
     match result.validity {
         Validity::Undecided => UNDECIDED,
-        _ if result.passes() => VALID,
+        _ if result.exits_successfully() => VALID,
         _ => INVALID,
     }
 }

@@ -16,7 +16,7 @@ pub fn results(result: &RunResult, checker: &Checker) -> Edn {
     let valid = || Edn::map([(":valid?", Edn::word(true))]);
     let is_valid = match result.validity {
         Validity::Undecided => Edn::word(":unknown"),
-        _ => Edn::word(result.passes()),
+        _ => Edn::word(result.exits_successfully()),
     };
     let perf = [
         (":latency-graph", valid()),

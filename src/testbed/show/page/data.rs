@@ -69,8 +69,9 @@ fn run_members(result: &RunResult) -> Vec<Member> {
     });
     vec![
         ("results", result.to_json().to_string()),
-        ("passes", result.passes().to_string()),
+        ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
+        ("stalls", string(&result.stalls_text().unwrap_or_default())),
         ("other_problems", texts(&result.unexplained_problems())),
         ("command", string(&options.command_line())),
         ("settings", settings(options)),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::floor;
 use crate::causes::Bill;
-use crate::run::result::{Judged, QUANTILES, RunResult, Validity, compared};
+use crate::run::result::{Metric, Outcome, QUANTILES, RunResult, Validity, compared};
 use crate::workloads::quantile;
 use crate::world::nemesis::Tool;
 use hubcast::json::Json;
@@ -27,7 +27,7 @@ impl RunResult {
         let lost = self.verdict.lost.iter().map(|&value| Json::Int(value));
         let limits = compared(options)
             .iter()
-            .map(|each| (each.name, or_null(self.meets(each).map(Json::Bool))));
+            .map(|each| (each.name, is_met(self.outcome_by(each))));
         object([
             ("valid", Json::Bool(self.validity == Validity::Valid)),
             ("command", Json::String(options.job.name().into())),
@@ -63,10 +63,7 @@ impl RunResult {
             ("promise", self.promise_json()),
             ("limits", object(limits)),
             ("stalls", self.stalls_json()),
-            (
-                "latency_judged",
-                Json::Bool(!matches!(self.judged, Judged::Not(_))),
-            ),
+            ("latency_judged", Json::Bool(self.is_latency_conclusive())),
             ("problems", strings(self.problems.clone())),
             ("causes", self.causes_json()),
             ("bill", or_null(self.bill.as_ref().map(Bill::to_json))),
@@ -77,7 +74,17 @@ impl RunResult {
             ),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
             ("disorders", self.disorders_json()),
+            ("verdict", Json::String(self.outcome().label().into())),
         ])
+    }
+
+    /// Whether every latency is clearly within or clearly over its limit.
+    fn is_latency_conclusive(&self) -> bool {
+        compared(&self.options)
+            .iter()
+            .flat_map(|limits| self.check_limits(&[*limits]))
+            .chain(self.check_target())
+            .all(|check| check.metric == Metric::Messages || check.outcome != Outcome::Inconclusive)
     }
 
     /// The causes of the problems.
@@ -135,14 +142,18 @@ impl RunResult {
         Json::Array(stalls.collect())
     }
 
-    /// The promise, or `null` if the node has none. `kept` is `null` if the promise is not checked.
+    /// The promise, or `null` if the node has none. `kept` is `null` if it is unchecked or
+    /// inconclusive.
     fn promise_json(&self) -> Json<'static> {
         let promise = self.options.promise().map(|promise| {
             object([
                 ("within_ms", ms(promise.within)),
                 ("network_ms", ms(promise.network)),
                 ("allowed_ms", or_null(promise.allowed.map(ms))),
-                ("kept", or_null(self.keeps_promise().map(Json::Bool))),
+                (
+                    "kept",
+                    or_null(self.check_target().map(|check| is_met(check.outcome))),
+                ),
             ])
         });
         or_null(promise)
@@ -217,6 +228,14 @@ impl RunResult {
 
 /// How many stalls `results.json` has at most.
 const MAX_STALLS: usize = 20;
+
+/// Whether a limit is met, or `null` if that is inconclusive.
+fn is_met(outcome: Outcome) -> Json<'static> {
+    match outcome {
+        Outcome::Inconclusive => Json::Null,
+        _ => Json::Bool(outcome == Outcome::Pass),
+    }
+}
 
 fn int(count: u64) -> Json<'static> {
     Json::Int(count as i64)

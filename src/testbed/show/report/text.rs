@@ -65,7 +65,7 @@ impl RunResult {
             let cells = compare(count, |limits| limits.messages_per_op, "");
             text += &row("messages per operation", &format!("{count:.2}"), &cells);
         }
-        if let Some([_, median, _, _, max]) = self.shown_latency() {
+        if let Some([_, median, _, _, max]) = self.stable_latency {
             let cells = compare(median as f64, |limits| limits.median as f64, "ms");
             text += &row("stable latency, median", &format!("{median} ms"), &cells);
             let cells = compare(max as f64, |limits| limits.maximum as f64, "ms");
@@ -134,7 +134,7 @@ impl RunResult {
         notes.extend(self.useless_replies());
         let stricter = self.stricter_notes();
         // A passing run already has the first one among its warnings.
-        if stricter.len() > 1 || !self.passes() {
+        if stricter.len() > 1 || self.fails() {
             notes.extend(
                 stricter
                     .iter()

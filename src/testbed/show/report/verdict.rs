@@ -4,72 +4,67 @@ use hubcast::workload::Name;
 
 use super::{Layout, join_with_and, millis, percent};
 use crate::run::options::Job;
-use crate::run::result::{Judged, RunResult, Validity, deciding, limits};
+use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, deciding, limits};
 use crate::terminal::Style;
 use crate::workloads::plural;
 use crate::world::nemesis::Tool;
 
-/// The verdict on a run.
-struct Outcome {
-    /// The word that starts the line. Scripts look for it.
-    label: &'static str,
-    style: Style,
-    /// The rest of the line: what the run showed, or its main problem.
-    summary: String,
-    /// Further problems, listed below the line.
-    problems: Vec<String>,
+impl Outcome {
+    /// The style of the verdict's label.
+    pub fn style(self) -> Style {
+        match self {
+            Outcome::Pass => Style::Pass,
+            Outcome::Inconclusive => Style::Warning,
+            Outcome::Fail => Style::Fail,
+        }
+    }
 }
 
 impl RunResult {
-    fn outcome(&self) -> Outcome {
-        if self.passes() {
-            return Outcome {
-                label: "PASS",
-                style: Style::Pass,
-                summary: self.describe_success(),
-                problems: Vec::new(),
-            };
+    /// The sentence after the verdict's label, and the further problems of a failed run.
+    fn reasons(&self) -> (String, Vec<String>) {
+        match self.outcome() {
+            Outcome::Pass => (self.describe_success(), Vec::new()),
+            Outcome::Inconclusive => {
+                let mut parts = self.describe_excesses(Outcome::Inconclusive);
+                parts.push(self.describe_guarantee() + &self.describe_faults());
+                (parts.join("; "), Vec::new())
+            }
+            Outcome::Fail => {
+                let mut failures = self.failures().into_iter();
+                let first = failures.next();
+                (
+                    first.unwrap_or("the run is invalid".into()),
+                    failures.collect(),
+                )
+            }
         }
-        let mut failures = self.failures().into_iter();
-        Outcome {
-            label: "FAIL",
-            style: Style::Fail,
-            summary: failures
-                .next()
-                .unwrap_or_else(|| "the run is invalid".into()),
-            problems: failures.collect(),
-        }
-    }
-
-    /// `PASS` or `FAIL`.
-    pub fn pass_or_fail(&self) -> &'static str {
-        self.outcome().label
     }
 
     /// The verdict as a single plain line.
     pub fn verdict_line(&self) -> String {
-        let Outcome { label, summary, .. } = self.outcome();
-        format!("{label}: {summary}")
+        format!("{}: {}", self.outcome().label(), self.reasons().0)
     }
 
     /// The warnings and the verdict. A failure continues with its other problems, their causes, and
     /// the commands that trace them.
     pub fn verdict_text(&self, layout: Layout) -> String {
         let outcome = self.outcome();
+        let (summary, problems) = self.reasons();
         let stalls = self
             .stalls_text()
-            .filter(|_| layout.is_verbose || self.judged != Judged::All);
+            .filter(|_| layout.is_verbose || self.stall_effect.is_some());
         let mut text: String = stalls
             .into_iter()
             .chain(self.warnings())
             .map(|warning| layout.labeled(Style::Warning, "warning", &warning))
             .collect();
-        text += &layout.labeled(outcome.style, outcome.label, &outcome.summary);
-        for problem in &outcome.problems {
-            text += &layout.labeled(outcome.style, "problem", problem);
+        text += &layout.labeled(outcome.style(), outcome.label(), &summary);
+        for problem in &problems {
+            text += &layout.labeled(outcome.style(), "problem", problem);
         }
-        // A passing run has its causes among the warnings.
-        if !self.passes() {
+        // Other runs have their causes among the warnings.
+        if self.fails() {
             text += &self.explanations(layout);
         }
         text
@@ -130,46 +125,65 @@ impl RunResult {
                 percent(share)
             ));
         }
-        failures.extend(self.excesses());
-        if let (Some(target), Some([.., max])) = (options.promise(), self.judged_latency())
-            && self.keeps_promise() == Some(false)
-        {
-            let tolerance = match target.allowed {
-                Some(allowed) if allowed > target.within => {
-                    format!(" ({} allowed)", millis(allowed))
-                }
-                _ => String::new(),
-            };
-            let within = millis(target.within);
-            failures.push(format!(
-                "a value took {max} ms, over the latency target of {within}{tolerance}"
-            ));
+        if self.lacks_latency() {
+            failures.push("no value became stable, so there is no latency to check".into());
         }
+        failures.extend(self.describe_excesses(Outcome::Fail));
         failures
+    }
+
+    /// One sentence for each figure that is over its limit with this outcome.
+    pub fn describe_excesses(&self, outcome: Outcome) -> Vec<String> {
+        self.checks()
+            .iter()
+            .filter(|check| check.outcome == outcome)
+            .map(|check| self.describe_excess(check))
+            .collect()
+    }
+
+    fn describe_excess(&self, check: &Check) -> String {
+        let (measured, limit) = (check.measured, check.limit);
+        match check.metric {
+            Metric::Messages => {
+                format!("{measured:.2} messages per operation, over the limit of {limit}")
+            }
+            Metric::Median => {
+                format!("median latency of {measured} ms, over the limit of {limit} ms")
+            }
+            Metric::Maximum => {
+                format!("maximum latency of {measured} ms, over the limit of {limit} ms")
+            }
+            Metric::Target => {
+                let target = match self.options.promise() {
+                    Some(target) if target.allowed > Some(target.within) => {
+                        format!("{} ({limit} ms allowed)", millis(target.within))
+                    }
+                    _ => format!("{limit} ms"),
+                };
+                format!("a value took {measured} ms, over the latency target of {target}")
+            }
+        }
     }
 
     /// What a passing run has shown.
     fn describe_success(&self) -> String {
-        let limits_that = |outcome| {
+        let limits_that = |are_met| {
             let names: Vec<&str> = limits(&self.options)
                 .iter()
-                .filter(|limits| self.meets(limits) == outcome)
+                .filter(|limits| (self.outcome_by(limits) == Outcome::Pass) == are_met)
                 .map(|limits| limits.name)
                 .collect();
             (!names.is_empty()).then(|| join_with_and(&names))
         };
         let mut parts = Vec::new();
-        parts.extend(limits_that(Some(true)).map(|names| format!("meets {names}")));
+        parts.extend(limits_that(true).map(|names| format!("meets {names}")));
         parts.push(self.describe_guarantee() + &self.describe_faults());
-        if let Some(names) = limits_that(Some(false)) {
+        if let Some(names) = limits_that(false) {
             let why = match deciding(&self.options) {
                 [] => "not enforced by test",
                 _ => "not required with these settings",
             };
             parts.push(format!("misses {names} ({why})"));
-        }
-        if let (Some(names), Some(why)) = (limits_that(None), self.why_not_judged()) {
-            parts.push(format!("{names} inconclusive: {why}"));
         }
         parts.join("; ")
     }
@@ -230,18 +244,17 @@ impl RunResult {
             Some(node) => self.options.node_ids()[node].clone(),
             None => "testbed".into(),
         };
-        let item = self.verdict.item;
-        let affected = format!(
-            "{} of {} {item}s",
-            self.count_touched(),
-            self.verdict.stable.len()
-        );
-        let effect = match self.judged {
-            Judged::All if !self.judges_latency() => return None,
-            _ if !self.judges_latency() => format!("this may have delayed {affected}"),
-            Judged::All => "no result is affected".into(),
-            Judged::Untouched(_) => format!("the latencies above exclude {affected}"),
-            Judged::Not(_) => "to check latency, rerun when it is idle or use --virtual".into(),
+        let effect = match self.stall_effect {
+            None if self.checks().is_empty() => return None,
+            None => "no result is affected".into(),
+            Some(_) if self.outcome() == Outcome::Inconclusive => {
+                "this may be why a limit was exceeded, so rerun when it is idle".into()
+            }
+            Some(effect) => {
+                let (all, item) = (self.verdict.stable.len(), self.verdict.item);
+                let affected = (effect.share * all as f64).round();
+                format!("this may have delayed {affected} of {all} {item}s")
+            }
         };
         Some(format!(
             "the machine stalled {} (worst: {name}, {} ms at {:.1} s); {effect}",

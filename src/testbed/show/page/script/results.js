@@ -2,13 +2,16 @@
 
 const showResults = () => {
   $('subtitle').textContent = document.title.replace(data.program + ': ', '');
-  $('badge').textContent = data.passes ? 'PASS' : 'FAIL';
-  $('badge').classList.toggle('bad', !data.passes);
+  $('badge').textContent = data.outcome;
+  $('badge').classList.toggle('bad', data.outcome === 'FAIL');
+  $('badge').classList.toggle('inconclusive', data.outcome === 'INCONCLUSIVE');
   const verdict = data.verdict
     .split('\n')
     .at(-1)
-    .replace(/^(PASS|FAIL): /, '');
+    .replace(`${data.outcome}: `, '');
   $('verdict').textContent = capitalize(verdict) + '.';
+  if (data.outcome === 'INCONCLUSIVE')
+    $('problems').append(element('p', {className: 'note'}, `${capitalize(data.stalls)}.`));
   $('problems').append(...results.causes.map(causeNote), ...listProblems());
   $('problems').append(...mistakes.map(mistakeNote));
   if (results.bill) {

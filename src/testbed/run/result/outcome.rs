@@ -1,0 +1,180 @@
+//! The verdict on a run, and the comparisons with limits that lead to it.
+
+use super::{Limits, RunResult, Validity, deciding};
+
+/// The verdict on a run or on one of its figures, ordered from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Outcome {
+    /// Valid and within the limits, whether or not the machine stalled.
+    Pass,
+    /// Valid but over a limit, and the machine's stalls may be the reason.
+    Inconclusive,
+    /// Invalid, or over a limit by more than stalls can explain.
+    Fail,
+}
+
+impl Outcome {
+    /// The word that starts a verdict. Scripts look for it.
+    pub fn label(self) -> &'static str {
+        match self {
+            Outcome::Pass => "PASS",
+            Outcome::Inconclusive => "INCONCLUSIVE",
+            Outcome::Fail => "FAIL",
+        }
+    }
+}
+
+/// A figure that has a limit. Latencies are in milliseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Metric {
+    /// Messages between nodes per operation.
+    Messages,
+    /// The median stable latency.
+    Median,
+    /// The maximum stable latency.
+    Maximum,
+    /// The maximum stable latency, compared with hubcast's own latency target.
+    Target,
+}
+
+/// A measured figure, compared with its limit.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Check {
+    /// What was measured.
+    pub metric: Metric,
+    /// The figure over the whole run, stalls included.
+    pub measured: f64,
+    /// The figure must stay below this. It may also equal a latency target.
+    pub limit: f64,
+    /// The result of the comparison.
+    pub outcome: Outcome,
+}
+
+impl RunResult {
+    /// The verdict on the run.
+    pub fn outcome(&self) -> Outcome {
+        if self.validity != Validity::Valid || !self.is_available() || self.lacks_latency() {
+            return Outcome::Fail;
+        }
+        worst(&self.checks())
+    }
+
+    /// Whether the verdict is [`Outcome::Pass`].
+    pub fn passes(&self) -> bool {
+        self.outcome() == Outcome::Pass
+    }
+
+    /// Whether the verdict is [`Outcome::Fail`].
+    pub fn fails(&self) -> bool {
+        self.outcome() == Outcome::Fail
+    }
+
+    /// Whether a single run exits with status 0. An inconclusive latency does, so that a busy
+    /// machine breaks nobody's CI. Too many messages never do.
+    pub fn exits_successfully(&self) -> bool {
+        !self.fails() && !self.sends_too_much()
+    }
+
+    /// Whether the nodes send more messages than a limit that decides allows.
+    pub fn sends_too_much(&self) -> bool {
+        self.checks()
+            .iter()
+            .any(|check| check.metric == Metric::Messages && check.outcome != Outcome::Pass)
+    }
+
+    /// Whether a latency limit decides, but no value became stable.
+    pub fn lacks_latency(&self) -> bool {
+        self.stable_latency.is_none() && !deciding(&self.options).is_empty()
+    }
+
+    /// The comparisons that decide the verdict: each figure with its strictest limit.
+    pub fn checks(&self) -> Vec<Check> {
+        let mut checks = self.check_limits(deciding(&self.options));
+        checks.extend(self.check_target());
+        checks
+    }
+
+    /// The verdict on the figures by one challenge's limits.
+    pub fn outcome_by(&self, limits: &Limits) -> Outcome {
+        match self.stable_latency {
+            Some(_) => worst(&self.check_limits(&[*limits])),
+            None => Outcome::Fail,
+        }
+    }
+
+    /// Compares each measured figure with the strictest of these limits.
+    pub fn check_limits(&self, limits: &[Limits]) -> Vec<Check> {
+        let check = |metric, measured: Option<f64>, limit: fn(&Limits) -> f64| {
+            let strictest = limits.iter().map(limit).reduce(f64::min)?;
+            Some(self.check(metric, measured?, strictest))
+        };
+        let median = self.stable_latency.map(|[_, median, ..]| median as f64);
+        let max = self.stable_latency.map(|[.., max]| max as f64);
+        [
+            check(Metric::Messages, self.messages_per_op, |each| {
+                each.messages_per_op
+            }),
+            check(Metric::Median, median, |each| each.median as f64),
+            check(Metric::Maximum, max, |each| each.maximum as f64),
+        ]
+        .into_iter()
+        .flatten()
+        .collect()
+    }
+
+    /// Compares the maximum latency with hubcast's latency target; `None` if that is not checked.
+    pub fn check_target(&self) -> Option<Check> {
+        let allowed = self.options.promise()?.allowed?.as_micros() as f64 / 1e3;
+        let [.., max] = self.stable_latency?;
+        Some(self.check(Metric::Target, max as f64, allowed))
+    }
+
+    fn check(&self, metric: Metric, measured: f64, limit: f64) -> Check {
+        let is_within = |figure| figure < limit || (metric == Metric::Target && figure == limit);
+        let outcome = match self.stall_effect {
+            _ if is_within(measured) => Outcome::Pass,
+            Some(effect) if is_within(effect.best_case(metric, measured)) => Outcome::Inconclusive,
+            _ => Outcome::Fail,
+        };
+        Check {
+            metric,
+            measured,
+            limit,
+            outcome,
+        }
+    }
+}
+
+fn worst(checks: &[Check]) -> Outcome {
+    let outcomes = checks.iter().map(|check| check.outcome);
+    outcomes.max().unwrap_or(Outcome::Pass)
+}
+
+/// Superseded by [`super::StallEffect`].
+#[derive(Clone, Debug, PartialEq)]
+#[allow(dead_code, missing_docs)]
+pub enum Judged {
+    All,
+    Untouched(Option<[u64; 5]>),
+    Not(u64),
+}
+
+/// Superseded by [`RunResult::outcome`] and [`RunResult::checks`].
+#[allow(dead_code, missing_docs)]
+impl RunResult {
+    pub fn pass_or_fail(&self) -> &'static str {
+        self.outcome().label()
+    }
+
+    pub fn shown_latency(&self) -> Option<[u64; 5]> {
+        self.stable_latency
+    }
+
+    pub fn why_not_judged(&self) -> Option<String> {
+        None
+    }
+
+    pub fn excesses(&self) -> Vec<String> {
+        self.describe_excesses(Outcome::Fail)
+    }
+}
