@@ -126,6 +126,9 @@ pub struct Options {
     pub nemesis_kind: Option<&'static str>,
     /// The mean time from the start or end of a fault to the next one.
     pub nemesis_interval: Duration,
+    /// Whether the partitions must expose a node that cannot tolerate them, whatever the seed: they
+    /// separate nodes, and the last one lasts until the load ends.
+    pub has_decisive_partitions: bool,
     /// The maximum time for which a node gets no processor.
     pub stall: Duration,
     /// The mean time from the end of a node's stall to its next one.
@@ -212,6 +215,7 @@ impl Options {
                 Job::Crash => CRASH_INTERVAL,
                 _ => NEMESIS_INTERVAL,
             },
+            has_decisive_partitions: false,
             stall: Duration::ZERO,
             stall_every: STALL_EVERY,
             script: Vec::new(),
@@ -308,7 +312,8 @@ impl Options {
     /// Whether the random partitions are of Jepsen's kinds alone. They are where the run stands for
     /// one of Maelstrom, or judges a node that was written for it. `--nemesis-kind` has the others.
     pub fn has_jepsens_partitions(&self) -> bool {
-        let is_maelstroms = matches!(self.job, Job::Test | Job::Challenge(_));
+        let is_maelstroms =
+            self.has_decisive_partitions || matches!(self.job, Job::Test | Job::Challenge(_));
         self.nemesis_kind.is_none() && (is_maelstroms || self.has_other_processes())
     }
 
