@@ -3,6 +3,7 @@
 mod explanations;
 mod faulty_nodes;
 mod maelstrom;
+mod own_programs;
 mod reports;
 mod star_in_python;
 mod system;

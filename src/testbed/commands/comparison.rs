@@ -8,6 +8,7 @@ use std::path::Path;
 use super::series::{efficient, measure};
 use crate::nodes::Failure;
 use crate::run::options::{Job, Options};
+use crate::run::program::Program;
 use crate::run::result::RunResult;
 use crate::world::nemesis::Tool;
 
@@ -32,13 +33,13 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
     let run = |options: Options| measure(&Options { seed, ..options }, folder);
     let both = |options: Options| {
         let star = Options {
-            bin: Some("star".into()),
+            bin: Some(Program::built_in_star()),
             ..options.clone()
         };
         Ok::<_, Failure>([run(star)?, run(options)?])
     };
     let star = run(Options {
-        bin: Some("star".into()),
+        bin: Some(Program::built_in_star()),
         ..efficient("")
     })?;
     let cuts = both(with_faults(Tool::Partition, "majority"))?;

@@ -53,7 +53,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     print(&settings::headline(options, layout));
     if !options.virtual_time {
         // If the program's path is wrong, this fails before a folder is created.
-        find_program(options.bin.as_deref())?;
+        find_node(options)?;
     }
     let folder = match options.maelstrom {
         true => RunFolder::new("maelstrom", "maelstrom")?,
@@ -150,7 +150,7 @@ fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failure> 
     // If the program's path is wrong, this fails before the files of the last run are deleted.
     let program = match options.virtual_time {
         true => PathBuf::new(),
-        false => find_program(options.bin.as_deref())?,
+        false => find_node(&options)?,
     };
     let mut recording = Recording::create(folder)?;
     recording.has_values = !options.script.is_empty();
@@ -218,7 +218,7 @@ fn run_on_maelstrom(mut options: Options, folder: &Path) -> Result<RunResult, Fa
         options.data_dir = Some("data".into());
         remove_folder(&folder.join("data"))?;
     }
-    maelstrom::run(&options, &find_program(options.bin.as_deref())?, folder)
+    maelstrom::run(&options, &find_node(&options)?, folder)
 }
 
 fn remove_folder(folder: &Path) -> Result<(), Failure> {
@@ -254,6 +254,19 @@ fn path_hint(name: &Path) -> String {
         None => find(&name).map_or(String::new(), |path| {
             format!("; --bin needs a path, such as {}", quote(&path))
         }),
+    }
+}
+
+/// The file to start for a run. Where the user has no such file, `flood` and `star` are the ones
+/// beside hubcast.
+fn find_node(options: &Options) -> Result<PathBuf, Failure> {
+    let bin = options.bin.as_ref();
+    match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
+        Some(bin) => {
+            let name = bin.file_name().unwrap_or_default();
+            find_program(Some(&own_program()?.with_file_name(name)))
+        }
+        None => find_program(options.bin.as_deref()),
     }
 }
 

@@ -18,10 +18,11 @@ use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{describe_read, find_lacks};
 use crate::causes::recorded::{Files, Message, Operation, Party, Recorded};
-use crate::nodes::{Failure, describe_path, lesson};
+use crate::nodes::{Failure, describe_path};
 use crate::run::arguments::Given;
 use crate::run::caller;
 use crate::run::options::Options;
+use crate::run::program::{Kind, Program};
 use crate::run::text;
 use crate::run::trace;
 use crate::show::page::picture;
@@ -57,7 +58,7 @@ pub struct Trace {
     /// At most two words, which name a script, a run or an item.
     pub words: Vec<String>,
     /// The program that runs the script; `None`: hubcast.
-    pub bin: Option<PathBuf>,
+    pub bin: Option<Program>,
     /// The workload given with `-w`, and the events of its built-in story.
     workload: Option<(Name, Option<&'static str>)>,
 }
@@ -75,7 +76,7 @@ impl Trace {
     /// Sets one option.
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
         match given.name {
-            "--bin" => self.bin = Some(caller::find_path(Path::new(given.text()?))),
+            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
             "-w" => self.workload = Some(given.one_of(BUILT_IN.map(|each| (each.0.name(), each)))?),
             other => unreachable!("{other} is only in the help; a test sets every option"),
         }
@@ -133,7 +134,7 @@ impl Trace {
                 let command = caller::adapt_text("./run.sh trace") + &workload + &file + &bin;
                 match program {
                     None if trace::can_describe(&script) => main(&script, &command),
-                    program => run_with(&script, program.as_deref(), &command),
+                    program => run_with(&script, program.as_ref(), &command),
                 }
             }
         }
@@ -143,7 +144,7 @@ impl Trace {
 /// Runs a script with the nodes of any program, and tells the stories of its items.
 fn run_with(
     script: &TraceScript,
-    program: Option<&Path>,
+    program: Option<&Program>,
     command: &str,
 ) -> Result<(String, bool), Failure> {
     let folder = RunFolder::new("trace", "trace")?;
@@ -263,7 +264,7 @@ fn check_expectation(script: &TraceScript, run: &Recorded<'_>) -> (String, bool)
 /// If the program is one of the lesson's nodes, which have only broadcast.
 pub fn script_options(
     script: &TraceScript,
-    program: Option<&Path>,
+    program: Option<&Program>,
     folder: &Path,
 ) -> Result<Options, String> {
     if let Some(program) = program
@@ -292,7 +293,7 @@ pub fn script_options(
         // The last step must be carried out.
         time_limit: options.time_limit.max(begin) + Duration::from_millis(1),
         quiet: rest,
-        bin: program.map(Path::to_owned),
+        bin: program.cloned(),
         virtual_time: is_in_memory(program),
         node_args: hubcast_args(script, program, folder),
         ..options
@@ -300,14 +301,13 @@ pub fn script_options(
 }
 
 /// Whether the testbed has this program's nodes in memory.
-pub fn is_in_memory(program: Option<&Path>) -> bool {
-    program.is_none_or(|program| lesson::create_cluster(program, 0).is_some())
+pub fn is_in_memory(program: Option<&Program>) -> bool {
+    program.is_none_or(Program::is_built_in)
 }
 
 /// The settings of a script as arguments of hubcast. Other programs do not know them.
-fn hubcast_args(script: &TraceScript, program: Option<&Path>, folder: &Path) -> Vec<String> {
-    let name = program.map(|program| program.file_name());
-    if name.is_some_and(|name| name != Some("hubcast".as_ref())) {
+fn hubcast_args(script: &TraceScript, program: Option<&Program>, folder: &Path) -> Vec<String> {
+    if program.is_some_and(|program| program.kind != Kind::Hubcast) {
         return Vec::new();
     }
     let within = script.within.as_millis().to_string();
@@ -431,7 +431,7 @@ mod tests {
     fn a_hubcast_process_has_the_journal_of_the_story() {
         let script = "journal\n0 send n1 11".parse().expect("a script");
         let options =
-            |program| script_options(&script, Some(Path::new(program)), Path::new("runs"));
+            |program| script_options(&script, Some(&Program::resolve(program)), Path::new("runs"));
         let args = options("target/release/hubcast")
             .expect("options")
             .node_args;

@@ -17,6 +17,7 @@ pub mod engine;
 pub mod lookalikes;
 pub mod observer;
 pub mod options;
+pub mod program;
 pub mod recording;
 pub mod result;
 pub mod spread;
@@ -118,7 +119,7 @@ pub fn run_virtual(
     folder: Option<&Path>,
     show_progress: bool,
 ) -> Result<(RunResult, Recording), Failure> {
-    let program = options.bin.as_deref();
+    let program = options.bin.as_ref().filter(|bin| bin.is_built_in());
     if let Some(mut nodes) =
         program.and_then(|program| lesson::create_cluster(program, options.nodes))
     {
@@ -145,7 +146,7 @@ mod tests {
         let options = Options {
             topology,
             virtual_time: true,
-            bin: Some("flood".into()),
+            bin: Some(program::Program::resolve("flood")),
             ..Options::new(job)
         };
         let (result, _) = in_scratch_folder(|folder| {

@@ -18,6 +18,7 @@ use crate::nodes::processes::Processes;
 use crate::nodes::{Failure, cluster, locked, read_log, signals};
 use crate::run::engine::orders::{self, Answer, Order, Orders};
 use crate::run::options::Concurrency;
+use crate::run::program::Program;
 use crate::run::recording::Recording;
 use crate::run::run_live;
 
@@ -208,7 +209,7 @@ fn waits_for_answer(files: &Files) -> bool {
 
 impl Game {
     /// Runs one story after the other, each with new processes.
-    pub fn run(self, story: &str, program: &Path) -> Result<(), Failure> {
+    pub fn run(self, story: &str, program: &Program) -> Result<(), Failure> {
         signals::store_signals();
         let mut story = story.to_owned();
         loop {
@@ -250,7 +251,7 @@ impl Game {
         };
     }
 
-    fn run_once(&self, story: &str, program: &Path) -> Result<(), Failure> {
+    fn run_once(&self, story: &str, program: &Program) -> Result<(), Failure> {
         let script = parse_story(story).map_err(Failure::new)?;
         let options = script_options(&script, Some(program), &self.folder);
         let mut options = options.map_err(Failure::new)?;
@@ -259,7 +260,8 @@ impl Game {
         let mut recording = Recording::create(&self.folder)?;
         recording.has_values = true;
         let args = options.program_args();
-        let mut nodes = Processes::start(&options.node_ids(), program, args, &self.folder, false)?;
+        let path = std::path::absolute(&**program)?;
+        let mut nodes = Processes::start(&options.node_ids(), &path, args, &self.folder, false)?;
         {
             let mut shared = locked(&self.shared);
             shared.began = Some(std::time::Instant::now());

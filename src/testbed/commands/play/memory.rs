@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::string;
@@ -10,6 +10,7 @@ use crate::causes::diagram::Sentence;
 use crate::causes::recorded::Files;
 use crate::commands::trace::script_options;
 use crate::nodes::Failure;
+use crate::run::program::Program;
 use crate::run::recording::Recording;
 use crate::run::{run_virtual, trace};
 use crate::workloads::script::TraceScript;
@@ -49,7 +50,7 @@ impl MemoryRun {
     /// # Errors
     ///
     /// If the story uses what the node lacks, if the node fails, or if the files cannot be written.
-    pub fn new(script: &TraceScript, program: Option<&Path>) -> Result<MemoryRun, String> {
+    pub fn new(script: &TraceScript, program: Option<&Program>) -> Result<MemoryRun, String> {
         let named = |error: io::Error| format!("cannot record the run: {error}");
         let folder = Scratch::new().map_err(named)?;
         let failed = |failure: Failure| failure.to_string();

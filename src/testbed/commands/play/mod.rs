@@ -43,6 +43,7 @@ use crate::causes::recorded::Files;
 use crate::nodes::{Failure, locked};
 use crate::run::arguments::Given;
 use crate::run::caller;
+use crate::run::program::Program;
 use crate::workloads::script::{BadLine, TraceScript};
 use live::Live;
 use memory::MemoryRun;
@@ -59,7 +60,7 @@ const BEGIN_LIVE: &str = "nodes 5\nlatency 1000\n";
 #[derive(Clone, Debug, Default)]
 pub struct Play {
     /// The node's program; `None`: hubcast.
-    pub bin: Option<PathBuf>,
+    pub bin: Option<Program>,
     /// The file with the first story.
     pub file: Option<PathBuf>,
     /// The workload of a new game; `None`: broadcast.
@@ -76,7 +77,7 @@ impl Play {
     /// [`UsageError`] for a bad value.
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
         match given.name {
-            "--bin" => self.bin = Some(caller::find_path(Path::new(given.value))),
+            "--bin" => self.bin = Some(Program::resolve(given.value)),
             "-w" => self.workload = Some(given.value.to_owned()),
             "--story" => self.file = Some(PathBuf::from(given.value)),
             _ => self.port = given.whole(0, u64::from(u16::MAX))? as u16,
@@ -91,7 +92,7 @@ impl Play {
 ///
 /// [`Failure`] if there is no such program or story, or if the port is in use.
 pub fn main(options: &Play) -> Result<(), Failure> {
-    let has_processes = !is_in_memory(options.bin.as_deref());
+    let has_processes = !is_in_memory(options.bin.as_ref());
     let story = match &options.file {
         Some(file) => read_script(Some(file)).map_err(Failure::usage)?.text,
         None => {
@@ -102,12 +103,11 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         }
     };
     parse_story(&story)
-        .and_then(|script| script_options(&script, options.bin.as_deref(), Path::new("")))
+        .and_then(|script| script_options(&script, options.bin.as_ref(), Path::new("")))
         .map_err(Failure::usage)?;
-    let program = match has_processes {
-        true => Some(job::find_program(options.bin.as_deref())?),
-        false => options.bin.clone(),
-    };
+    if has_processes {
+        job::find_program(options.bin.as_deref())?;
+    }
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, options.port)).map_err(|error| {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
     })?;
@@ -137,10 +137,10 @@ pub fn main(options: &Play) -> Result<(), Failure> {
             thread::spawn(move || drop(site.answer_stream(&mut stream)));
         }
     };
-    match (game, program) {
+    match (game, &options.bin) {
         (Some(game), Some(program)) => {
             thread::spawn(serve);
-            game.run(&story, &program)
+            game.run(&story, program)
         }
         _ => {
             serve();
@@ -210,7 +210,7 @@ fn open_browser(address: &str) {
 /// What the server needs for its answers.
 struct Site {
     address: String,
-    program: Option<PathBuf>,
+    program: Option<Program>,
     story: String,
     /// The last run with nodes in memory.
     last_run: Mutex<MemoryRun>,
@@ -321,7 +321,7 @@ impl Site {
 
     /// Runs a story with nodes in memory.
     fn run(&self, story: &str) -> Result<MemoryRun, String> {
-        MemoryRun::new(&parse_story(story)?, self.program.as_deref())
+        MemoryRun::new(&parse_story(story)?, self.program.as_ref())
     }
 
     /// Runs a story from its beginning.

@@ -4,7 +4,6 @@ use hubcast::config::UsageError;
 
 use super::nodes::NodeOptions;
 use super::{Concurrency, HELP, Options, WORKLOAD, node_config};
-use crate::nodes::lesson;
 use crate::run::arguments;
 use crate::workloads::{self, Group};
 use crate::world::network::Distribution;
@@ -14,8 +13,8 @@ const MAX_PROCESSES: usize = 500;
 
 /// The error if `--virtual` is combined with another program or with `--maelstrom`.
 pub const NOT_IN_MEMORY: &str = "--virtual runs hubcast in memory, so it cannot be combined with --bin or \
-     --maelstrom. (The exception is broadcast with --bin target/release/flood or \
-     target/release/star.)";
+     --maelstrom; leave --virtual out to test the program of --bin. (The exception is broadcast \
+     with --bin target/release/flood or target/release/star, unless that names a file of your own.)";
 
 impl Options {
     /// Returns these options, changed by the arguments.
@@ -58,9 +57,10 @@ impl Options {
     /// Checks the options that depend on real or virtual time.
     fn check_time(&self) -> Result<(), UsageError> {
         // The lesson's own nodes run in memory, too, but only with `broadcast`.
-        let can_run_in_memory = self.bin.as_deref().is_none_or(|program| {
-            lesson::create_cluster(program, 0).is_some() && self.is_broadcast()
-        });
+        let can_run_in_memory = self
+            .bin
+            .as_ref()
+            .is_none_or(|program| program.is_built_in() && self.is_broadcast());
         if self.virtual_time && (self.maelstrom || !can_run_in_memory) {
             return refuse(NOT_IN_MEMORY);
         }

@@ -9,7 +9,6 @@ mod set;
 #[cfg(test)]
 mod tests;
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use hubcast::config::{self, Config, UsageError};
@@ -17,6 +16,7 @@ use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::nodes::processes::DATA_DIR;
+use crate::run::program::Program;
 use crate::workloads::script::Action;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
@@ -144,7 +144,7 @@ pub struct Options {
     /// The seed of all random choices.
     pub seed: u64,
     /// The node's program; `None`: hubcast, next to the testbed.
-    pub bin: Option<PathBuf>,
+    pub bin: Option<Program>,
     /// Whether the nodes are in memory, on a virtual clock.
     pub virtual_time: bool,
     /// Whether a program other than hubcast must follow the rules that are stricter than

@@ -1,7 +1,6 @@
 //! The effect of each command-line option of a run. The help text ([`HELP`](super::HELP)) explains
 //! them.
 
-use std::path::Path;
 use std::time::Duration;
 
 use hubcast::config::UsageError;
@@ -10,7 +9,7 @@ use hubcast::workload::Name;
 use super::nodes::NodeOptions;
 use super::{Concurrency, Job, Options};
 use crate::run::arguments::Given;
-use crate::run::caller;
+use crate::run::program::Program;
 use crate::workloads;
 use crate::workloads::transactions::Consistency;
 use crate::world::nemesis::Tool;
@@ -73,7 +72,7 @@ impl Options {
             "--quiet" => self.quiet = given.seconds(0.0)?,
             "--virtual" => self.virtual_time = true,
             "--seed" => self.seed = given.whole(0, u64::MAX)?,
-            "--bin" => self.bin = Some(caller::find_path(Path::new(given.text()?))),
+            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
             "--strict" => self.strict = true,
             "--accidents" => self.accidents = Some(given.one_of([("yes", true), ("no", false)])?),
             "--log-net-send" => self.log_net_send = true,

@@ -125,7 +125,7 @@ fn stalled(options: &Options, stalls: &[(u64, u64)]) -> RunResult {
 #[test]
 fn under_maelstroms_own_command_a_stall_explains_late_values_and_nothing_else() {
     let options = Options {
-        bin: Some("node".into()),
+        bin: Some(crate::run::program::Program::resolve("node")),
         ..Options::new(Job::Test)
     };
     let line = |stalls: &[(u64, u64)]| stalled(&options, stalls).stalls_text();

@@ -212,7 +212,7 @@ mod tests {
         let options = Options {
             nodes: 3,
             virtual_time: true,
-            bin: bin.map(Into::into),
+            bin: bin.map(crate::run::program::Program::resolve),
             ..Options::new(Job::Partition)
         };
         let result = RunResult::new(&options, Counts::default(), Verdict::default());

@@ -1,0 +1,114 @@
+//! What `--bin` names: one of this project's nodes, or the user's own program.
+//!
+//! The testbed can run its built-in copy of `flood` or `star` instead of the file. A name alone
+//! never justifies that, because users call their programs `flood` and `star` too.
+
+use std::fs;
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+
+use super::caller;
+
+/// Which node a program is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// A build of hubcast. It runs as a process, and understands hubcast's options.
+    Hubcast,
+    /// The lesson's `flood`, which can also run in memory.
+    Flood,
+    /// The lesson's `star`, which can also run in memory.
+    Star,
+    /// Anything else. It only ever runs as a process.
+    External,
+}
+
+/// The value of `--bin`. It dereferences to its path.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Program {
+    path: PathBuf,
+    /// Which node it is.
+    pub kind: Kind,
+}
+
+/// Text that both of the lesson's binaries contain, from the library's JSON parser.
+const LESSON_SIGNATURE: &str = "an escape instead of a control character";
+
+impl Program {
+    /// Resolves a path as the user typed it. A missing file is no error until it is started.
+    pub fn resolve(typed: impl AsRef<Path>) -> Program {
+        let typed = typed.as_ref();
+        // A user's Rust project has a target/release of its own, even before it is built.
+        let in_other_project = typed.starts_with("target") || typed.starts_with("./target");
+        let in_other_project = in_other_project
+            && fs::read_to_string("Cargo.toml").is_ok_and(|text| !text.contains("\"hubcast\""));
+        let path = match in_other_project {
+            true => typed.to_owned(),
+            false => caller::find_path(typed),
+        };
+        let is_ours = |source| match path.symlink_metadata() {
+            Ok(_) => is_our_binary(&path, source),
+            Err(_) => !in_other_project && is_our_name(&path, source),
+        };
+        let kind = match path.file_name().and_then(|name| name.to_str()) {
+            Some("flood") if is_ours(include_str!("../../flood.rs")) => Kind::Flood,
+            Some("star") if is_ours(include_str!("../../star.rs")) => Kind::Star,
+            Some("hubcast") if !path.exists() || contains(&path, "--within-ms") => Kind::Hubcast,
+            _ => Kind::External,
+        };
+        Program { path, kind }
+    }
+
+    /// The lesson's `star`, whatever files the current directory holds.
+    pub fn built_in_star() -> Program {
+        let (path, kind) = ("star".into(), Kind::Star);
+        Program { path, kind }
+    }
+
+    /// Whether the testbed has a copy of this node that runs in virtual time.
+    pub fn is_built_in(&self) -> bool {
+        matches!(self.kind, Kind::Flood | Kind::Star)
+    }
+}
+
+impl Deref for Program {
+    type Target = Path;
+
+    fn deref(&self) -> &Path {
+        &self.path
+    }
+}
+
+/// Whether a path with no file behind it is one of the documented names for a lesson node.
+fn is_our_name(path: &Path, source: &str) -> bool {
+    let directory = path.parent().and_then(Path::to_str);
+    matches!(directory, Some("" | "target/release")) || is_built_from(path, source)
+}
+
+/// Whether an existing file is the lesson node whose source the testbed contains.
+fn is_our_binary(path: &Path, source: &str) -> bool {
+    let is_installed_copy = || {
+        let testbed = std::env::current_exe().ok()?.canonicalize().ok()?;
+        let installed = fs::read(testbed.with_file_name(path.file_name()?)).ok()?;
+        Some(fs::read(path).ok()? == installed)
+    };
+    contains(path, LESSON_SIGNATURE)
+        && (is_built_from(path, source) || is_installed_copy() == Some(true))
+}
+
+/// Whether `path` is `PROJECT/target/PROFILE/NAME`, and `PROJECT/src/NAME.rs` is this source.
+fn is_built_from(path: &Path, source: &str) -> bool {
+    let read_source = || {
+        let target = path
+            .ancestors()
+            .nth(2)
+            .filter(|up| up.ends_with("target"))?;
+        let file = target.with_file_name("src").join(path.file_name()?);
+        fs::read_to_string(file.with_extension("rs")).ok()
+    };
+    read_source().is_some_and(|text| text == source)
+}
+
+/// Whether `path` is a regular file that contains `text`.
+fn contains(path: &Path, text: &str) -> bool {
+    path.is_file() && fs::read(path).is_ok_and(|file| String::from_utf8_lossy(&file).contains(text))
+}

@@ -1,0 +1,50 @@
+//! A user's program is never replaced by a built-in node, whatever its name.
+
+use std::fs;
+
+use crate::processes::{empty_folder, testbed, text, write_program};
+
+const STORY: &str = "nodes 3\n0 broadcast n1 11\nexpect all\n";
+
+#[test]
+fn a_users_file_named_like_a_built_in_node_is_the_one_that_runs() {
+    for bin in [
+        "./flood",
+        "flood",
+        "bin/star",
+        "target/release/star",
+        "./hubcast",
+    ] {
+        let folder = empty_folder("own-program");
+        let path = folder.join(bin);
+        fs::create_dir_all(path.parent().expect("a directory")).expect("a directory");
+        write_program(&path, "#!/bin/sh\necho \"mine: [$*]\" >&2; exit 1\n");
+        fs::write(folder.join("a.story"), STORY).expect("a story");
+        for (command, expected) in [
+            ("trace a.story", "mine: []"),
+            ("test -w broadcast --time-limit 1", "mine: []"),
+            ("efficient --virtual", "leave --virtual out"),
+            ("challenges 3a --virtual", "leave --virtual out"),
+        ] {
+            let args = format!("{command} --bin {bin}");
+            let output = testbed(&folder, &args).output().expect("a testbed");
+            let all = text(&output.stdout) + &text(&output.stderr);
+            assert!(!output.status.success(), "{args}: {all}");
+            assert!(all.contains(expected), "{args}: {all}");
+        }
+    }
+}
+
+#[test]
+fn a_missing_file_is_built_in_only_under_a_documented_name() {
+    let folder = empty_folder("missing-program");
+    fs::write(folder.join("a.story"), STORY).expect("a story");
+    let passes = |bin: &str| {
+        let output = testbed(&folder, &format!("trace a.story --bin {bin}")).output();
+        output.expect("a testbed").status.success()
+    };
+    assert!(passes("star") && passes("target/release/star"));
+    assert!(!passes("./star") && !passes("nowhere/star"));
+    fs::write(folder.join("Cargo.toml"), "[package]\nname = \"star\"\n").expect("a project");
+    assert!(!passes("target/release/star"));
+}
