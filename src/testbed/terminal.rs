@@ -46,6 +46,11 @@ pub fn width() -> usize {
     columns(&io::stdout())
 }
 
+/// The width of stderr in columns: the terminal's, or 80 if it is not a terminal.
+pub fn stderr_width() -> usize {
+    columns(&io::stderr())
+}
+
 /// Whether a stream is a terminal that can show colours and redraw a line.
 pub fn is_interactive(stream: &impl IsTerminal) -> bool {
     !cfg!(test)
@@ -92,7 +97,7 @@ pub fn paint(style: Style, text: &str) -> String {
 
 /// Redraws the progress line on stderr: a label, a bar filled to `fraction` (0 to 1), and details.
 pub fn draw_progress(label: &str, fraction: f64, details: &str) {
-    let line = format_progress(label, fraction, details, columns(&io::stderr()));
+    let line = format_progress(label, fraction, details, stderr_width());
     let _ = write!(io::stderr(), "\r{line}\x1b[K");
 }
 

@@ -15,6 +15,7 @@ pub mod play;
 pub mod scale;
 pub mod series;
 pub mod serve;
+mod stderr;
 pub mod torture;
 pub mod trace;
 
@@ -22,8 +23,8 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 
 use crate::nodes::Failure;
-use crate::run::caller;
 use crate::terminal::is_interactive;
+pub use stderr::print_error;
 
 /// The path of the program `hubcast`, which is in the testbed's own folder.
 ///
@@ -42,14 +43,4 @@ pub fn own_program() -> Result<PathBuf, Failure> {
 /// has ended its nodes.
 pub fn print(text: &str) {
     let _ = io::stdout().write_all(text.as_bytes());
-}
-
-/// Prints an error to stderr, after the program's name.
-pub fn print_error(text: &str) {
-    let _ = writeln!(
-        io::stderr(),
-        "{}: {}",
-        caller::program_name(),
-        caller::adapt_text(text)
-    );
 }

@@ -2,7 +2,7 @@
 //!
 //! A run on the real clock measures the nodes *and* the machine. On a busy machine, a node that is
 //! ready to run waits for a processor, and its messages are late although the node is not slow.
-//! Such a wait is a [`Stall`]. Values that a stall may have delayed are not judged.
+//! Such a wait is a [`Stall`]. A run that exceeds a limit is inconclusive if stalls can explain it.
 //!
 //! **Measurement.** A thread takes a sample every `SAMPLE_INTERVAL`. The testbed's own stalls are
 //! visible on every system, because the thread wakes up late. The nodes' stalls are visible only

@@ -1,0 +1,93 @@
+//! Messages on stderr, wrapped to the terminal's width.
+
+use std::io::{self, IsTerminal, Write};
+
+use crate::run::caller;
+use crate::show::report::Layout;
+use crate::terminal;
+
+/// Words that start a command for the user to copy, besides the testbed's own name.
+const COMMANDS: [&str; 5] = ["chmod", "cargo", "go", "--bin", "#!/usr/bin/env"];
+
+/// Stands for a space at which a line must not break. No argument or path can contain it.
+const GLUE: &str = "\0";
+
+/// Prints an error to stderr, after the program's name. Files and pipes get it unwrapped.
+pub fn print_error(text: &str) {
+    let program = caller::program_name();
+    let mut text = format!("{program}: {}\n", caller::adapt_text(text));
+    if io::stderr().is_terminal() {
+        // Paths come from these, and may contain spaces.
+        let verbatim: Vec<String> = std::env::args_os()
+            .chain(std::env::current_dir().map(Into::into))
+            .map(|text| text.to_string_lossy().into_owned())
+            .collect();
+        text = wrap(&text, terminal::stderr_width(), &program, &verbatim);
+    }
+    let _ = io::stderr().write_all(text.as_bytes());
+}
+
+/// Wraps the sentences of a message, but never inside a command, a quotation or one of the
+/// `verbatim` strings. Indented lines are quoted output, and stay as they are.
+fn wrap(text: &str, width: usize, program: &str, verbatim: &[String]) -> String {
+    let layout = Layout {
+        width,
+        ..Layout::FILE
+    };
+    text.lines()
+        .map(|line| {
+            if line.starts_with(char::is_whitespace) || line.chars().count() <= width {
+                return format!("{line}\n");
+            }
+            let line = verbatim.iter().fold(line.to_owned(), |line, part| {
+                line.replace(part, &part.replace(' ', GLUE))
+            });
+            layout.sentence(&glue(&line, program)).replace(GLUE, " ")
+        })
+        .collect()
+}
+
+/// Replaces the spaces inside quotations and commands with [`GLUE`]. A command lasts until the end
+/// of its clause.
+fn glue(line: &str, program: &str) -> String {
+    let (mut glued, mut quote, mut is_command) = (String::new(), None, false);
+    for word in line.split(' ') {
+        if quote.is_none() {
+            quote = word.chars().next().filter(|first| "'\"`".contains(*first));
+            is_command |= COMMANDS.contains(&word) || word.rsplit('/').next() == Some(program);
+        }
+        let bare = word.trim_end_matches([',', ';', ':', '.', '?', ')']);
+        quote = quote.filter(|&mark| !bare.ends_with(mark));
+        is_command &= quote.is_some() || !word.ends_with([',', ';', ':']);
+        glued += word;
+        glued += if is_command || quote.is_some() {
+            GLUE
+        } else {
+            " "
+        };
+    }
+    glued.pop();
+    glued
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sentences_wrap_but_commands_quotations_and_paths_do_not() {
+        let text = "hubcast: there is no program at my old nodes/echo or at 'a b c d e f g'; \
+                    try ./hubcast test -w echo --bin node, or give up\n";
+        assert_eq!(
+            wrap(text, 24, "hubcast", &["my old nodes/echo".into()]),
+            "hubcast: there is no\n  program at\n  my old nodes/echo or\n  at 'a b c d e f g';\n  \
+             try\n  ./hubcast test -w echo --bin node,\n  or give up\n"
+        );
+    }
+
+    #[test]
+    fn quoted_output_stays_as_it_is() {
+        let text = "n0 exited:\n  panic: assignment  to entry in nil map\n\n";
+        assert_eq!(wrap(text, 12, "hubcast", &[]), text);
+    }
+}
