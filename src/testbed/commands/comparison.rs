@@ -75,7 +75,7 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
                 cuts.each_ref().map(recovery),
             ),
             row(
-                "values lost in two kills (hubcast has journals)",
+                "values lost in two kills (no journals)",
                 kills.each_ref().map(lost),
             ),
         ]
@@ -94,8 +94,8 @@ fn with_faults(tool: Tool, kind: &'static str) -> Options {
         nemesis: vec![tool],
         nemesis_kind: Some(kind),
         time_limit: std::time::Duration::from_secs(FAULTS_TIME),
-        // Nodes in memory have their journals there, too.
-        data_dir: (tool == Tool::Kill).then(|| "data".into()),
+        // The star has no journal, so hubcast gets none either.
+        volatile: tool == Tool::Kill,
         ..Options::new(job)
     }
 }

@@ -19,8 +19,8 @@ use crate::show::report::Layout;
 use crate::show::{self, page, settings};
 use crate::terminal::Style;
 
-/// Runs a job, with `--test-count` several times, and prints the reports. Returns whether all runs
-/// passed. As in Jepsen, no run follows one that fails.
+/// Runs a job, with `--test-count` several times, and prints the reports. Returns whether to exit
+/// with status 0. As in Jepsen, no run follows one that fails.
 ///
 /// # Errors
 ///
@@ -67,7 +67,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         print(&format!("{table}\n"));
     }
     let text = report(&result, &folder.path, layout);
-    if is_last || !result.passes() {
+    if is_last || !result.exits_successfully() {
         print(&shorten_paths(&text, &folder.path));
     } else {
         // The next run is about to move `store/latest`.
@@ -82,7 +82,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         // Scripts look for Maelstrom's verdict on the last line.
         print(&format!("\n{}\n", last_line(&result)));
     }
-    Ok(result.passes())
+    Ok(result.exits_successfully())
 }
 
 /// Reports a run that a node ended early as a failed run. Any other failure is passed on.
@@ -132,7 +132,9 @@ pub fn carry_out(options: &Options, folder: &RunFolder, part: &str) -> Result<Ru
         part => folder.path.join(part),
     };
     let result = carry_out_in(options, &path);
-    let verdict = result.as_ref().map_or("FAIL", RunResult::pass_or_fail);
+    let verdict = result
+        .as_ref()
+        .map_or("FAIL", |result| result.outcome().label());
     let listed = Listed {
         verdict: verdict.into(),
         program: describe_program(options.bin.as_deref()),

@@ -155,7 +155,6 @@ fn worst(checks: &[Check]) -> Outcome {
 #[allow(dead_code, missing_docs)]
 pub enum Judged {
     All,
-    Untouched(Option<[u64; 5]>),
     Not(u64),
 }
 
@@ -172,9 +171,5 @@ impl RunResult {
 
     pub fn why_not_judged(&self) -> Option<String> {
         None
-    }
-
-    pub fn excesses(&self) -> Vec<String> {
-        self.describe_excesses(Outcome::Fail)
     }
 }

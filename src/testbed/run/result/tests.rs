@@ -135,51 +135,68 @@ fn under_maelstroms_own_command_a_stall_explains_late_values_and_nothing_else() 
     assert_eq!(line(&[(20_000, 20)]), None, "no value was on its way");
 }
 
+/// Stalls of 20 ms that may have delayed most values.
+const FREQUENT_STALLS: [(u64, u64); 4] = [(1000, 20), (3000, 20), (5000, 20), (7000, 20)];
+
 #[test]
-fn only_the_latencies_of_values_that_a_stall_may_have_delayed_do_not_count() {
+fn a_late_value_is_inconclusive_only_if_a_stall_may_have_delayed_it() {
     let stalled = |stalls: &[(u64, u64)]| stalled(&Options::new(Job::Efficient), stalls);
-    let untouched = stalled(&[(2500, 20)]);
+    assert_eq!(stalled(&[]).outcome(), Outcome::Fail);
+    assert_eq!(stalled(&[(2500, 20)]).outcome(), Outcome::Fail);
+    let delayed = stalled(&[(9300, 20)]);
+    assert!(!delayed.passes() && delayed.exits_successfully());
     assert_eq!(
-        untouched.judged,
-        Judged::Untouched(Some([300, 300, 700, 700, 700]))
+        delayed.verdict_line(),
+        "INCONCLUSIVE: maximum latency of 700 ms, over the limit of 600 ms; a value took 700 ms, \
+         over the latency target of 400 ms (410 ms allowed); no values lost"
     );
-    assert!(
-        !untouched.passes(),
-        "the stall did not delay the late value"
-    );
-    let touched = stalled(&[(9300, 20)]);
-    assert_eq!(touched.judged, Judged::Untouched(Some([300; 5])));
-    assert!(touched.passes());
-    let table = touched.metrics_table(Layout::FILE);
-    assert!(table.contains("maximum    300 ms"), "{table}");
-    assert!(!stalled(&[]).passes());
+    let table = delayed.metrics_table(Layout::FILE);
+    assert!(table.contains("maximum    700 ms"), "{table}");
+    let json = delayed.to_json().to_string();
+    for field in [
+        r#""kept":null"#,
+        r#""limits":{"3d":null,"3e":true}"#,
+        r#""latency_judged":false"#,
+        r#""verdict":"INCONCLUSIVE""#,
+    ] {
+        assert!(json.contains(field), "{field}: {json}");
+    }
 }
 
 #[test]
-fn on_a_machine_that_stalls_very_often_no_latency_counts() {
-    let stalls = [(1000, 20), (3000, 20), (5000, 20), (7000, 20)];
-    let stalled = stalled(&Options::new(Job::Efficient), &stalls);
-    assert_eq!(stalled.judged, Judged::Not(20));
-    assert!(stalled.passes());
-    let text = stalled.verdict_line();
-    assert_eq!(
-        text,
-        "PASS: no values lost; 3d and 3e inconclusive: the machine stalled for 20 ms"
-    );
-    let many = RunResult {
-        messages_per_op: Some(31.0),
-        ..stalled.clone()
+fn frequent_stalls_explain_only_so_much() {
+    let outcome = |messages, median, max| {
+        let result = RunResult {
+            messages_per_op: Some(messages),
+            stable_latency: Some([0, median, max, max, max]),
+            ..stalled(&Options::new(Job::Efficient), &FREQUENT_STALLS)
+        };
+        (result.outcome(), result.exits_successfully())
     };
-    assert!(!many.passes(), "the number of messages always counts");
-    let only_the_messages = ["31.00 messages per operation, over the limit of 20"];
-    assert_eq!(many.excesses(), only_the_messages);
-    let slow = RunResult {
-        stable_latency: Some([0, 460, 500, 550, 590]),
-        ..stalled
+    assert_eq!(outcome(2.0, 300, 400), (Outcome::Pass, true));
+    assert_eq!(outcome(2.0, 300, 411), (Outcome::Inconclusive, true));
+    assert_eq!(outcome(2.0, 459, 900), (Outcome::Inconclusive, true));
+    assert_eq!(outcome(2.0, 460, 900), (Outcome::Fail, false));
+    assert_eq!(outcome(31.0, 300, 400), (Outcome::Inconclusive, false));
+    assert_eq!(outcome(40.0, 300, 400), (Outcome::Fail, false));
+}
+
+#[test]
+fn a_node_that_batches_for_650_ms_never_passes_3d() {
+    let options = Options {
+        bin: Some(crate::run::program::Program::resolve("node")),
+        ..Options::new(Job::Challenge("3d"))
     };
-    assert!(!slow.passes(), "stalls of 20 ms cannot explain this median");
-    let only_the_median = ["median latency of 460 ms, over the limit of 400 ms"];
-    assert_eq!(slow.excesses(), only_the_median);
+    for length in [11, 119, 5300] {
+        for count in 0..10 {
+            let stalls: Vec<_> = (0..count).map(|k| (9300 - k * 1000, length)).collect();
+            let result = RunResult {
+                stable_latency: Some([0, 420, 700, 740, 752]),
+                ..stalled(&options, &stalls)
+            };
+            assert!(!result.passes(), "{stalls:?}");
+        }
+    }
 }
 
 #[test]
