@@ -1,4 +1,6 @@
-//! What the nodes of a [story](crate::workloads::script) have in the end, by their clients' last reads.
+//! Judges the end of a [story](crate::workloads::script) that has the line `expect all`.
+
+use std::collections::BTreeSet;
 
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -7,7 +9,78 @@ use super::kafka;
 use super::recorded::{Operation, Outcome, Recorded};
 use super::replay::replay;
 use super::set::read_shown;
+use crate::workloads::plural;
+use crate::workloads::script::{Action, TraceScript};
 use crate::workloads::transactions::Consistency;
+
+/// What was wrong with a story's run, and what it left untested.
+#[derive(Clone, Debug, Default)]
+pub struct Findings {
+    /// The reasons to fail, one clause each.
+    pub problems: Vec<String>,
+    /// Limits on what the run shows, such as a fault that had no effect, one clause each.
+    pub warnings: Vec<String>,
+}
+
+/// Checks `expect all`, given the findings of the workload's checker. The story passes if no
+/// problems are returned.
+pub fn judge(script: &TraceScript, run: &Recorded<'_>, checked: Findings) -> Findings {
+    let Findings {
+        mut problems,
+        mut warnings,
+    } = checked;
+    let values: BTreeSet<i64> = script.values().collect();
+    if script.is_log() && values.len() < script.values().count() {
+        problems.clear();
+        warnings.push("offsets were not checked, because the story sends a message twice".into());
+    }
+    let is_write =
+        |action: &Action| action.asked_node().is_some() && !matches!(action, Action::Read(_));
+    let writes = script
+        .actions
+        .iter()
+        .filter(|(_, action)| is_write(action))
+        .count();
+    // The requests that warm up a cluster have other values.
+    let is_from_story = |operation: &&Operation<'_>| {
+        let has_value = |field| {
+            let value = operation.request.get(field).and_then(Json::as_int);
+            value.is_some_and(|value| values.contains(&value))
+        };
+        operation.kind == "add" || has_value("value") || has_value("msg")
+    };
+    let own = run.operations.iter().filter(is_from_story);
+    let acknowledged = own.filter(|each| each.outcome == Outcome::Ok).count();
+    let lacks = find_lacks(run);
+    if writes == 0 {
+        problems =
+            vec!["the story has no broadcast, send or add, so there is nothing to check".into()];
+    } else if acknowledged == 0 {
+        // The checker's first problem has the reason.
+        problems.truncate(1);
+        problems.insert(0, "nothing was acknowledged".into());
+    } else if (0..run.nodes.len()).all(|node| is_down(run, node)) {
+        problems = vec!["no node is running at the end, so there is nothing to check".into()];
+    } else if !lacks.is_empty() {
+        // Except for a log, the checker would only say the same in more words.
+        if !script.is_log() {
+            problems.clear();
+        }
+        problems.insert(0, lacks.join(", "));
+    }
+    if (1..writes).contains(&acknowledged) {
+        warnings.push(format!(
+            "only {acknowledged} of {} {} acknowledged; the nodes may lose the rest",
+            plural(writes, "write"),
+            if acknowledged == 1 { "was" } else { "were" }
+        ));
+    }
+    Findings { problems, warnings }
+}
+
+fn is_down(run: &Recorded<'_>, node: usize) -> bool {
+    run.outages[node].iter().any(|outage| outage.end.is_none())
+}
 
 /// The running nodes that lack something that a node has confirmed, as parts of a sentence: "n4 lacks 11".
 pub fn find_lacks(run: &Recorded<'_>) -> Vec<String> {
@@ -20,14 +93,15 @@ pub fn find_lacks(run: &Recorded<'_>) -> Vec<String> {
     };
     let mut lacks = Vec::new();
     for (node, name) in run.nodes.iter().enumerate() {
-        if run.outages[node].iter().any(|outage| outage.end.is_none()) {
+        if is_down(run, node) {
             continue;
         }
-        let own = run.operations.iter().filter(|each| each.node == Some(node));
-        let mut answered = own.rev().filter(|each| each.outcome == Outcome::Ok);
+        // Only the final read counts: an earlier one does not show what the node has kept.
+        let last = run.operations.iter().rfind(|each| each.node == Some(node));
+        let answered = last.filter(|each| each.outcome == Outcome::Ok);
         let missing = match run.workload() {
             Some(Name::GCounter) => {
-                let read = answered.find_map(|each| each.answer.get("value")?.as_int());
+                let read = answered.and_then(|each| each.answer.get("value")?.as_int());
                 let is_possible = |sum: &i64| {
                     let mut ranges = sums.iter().flat_map(|sums| &sums.ranges);
                     ranges.any(|(first, last)| (*first..=*last).contains(sum))
@@ -41,15 +115,16 @@ pub fn find_lacks(run: &Recorded<'_>) -> Vec<String> {
             Some(Name::Kafka) => {
                 let shown = find_final_polls(run, node);
                 let messages = confirmed("send", "msg").into_iter();
-                Some(messages.filter(|each| !shown.contains(each)).collect())
+                let missing: Vec<i64> = messages.filter(|each| !shown.contains(each)).collect();
+                (answered.is_some() || !shown.is_empty()).then_some(missing)
             }
-            _ => answered.find_map(read_shown).map(|shown| {
+            _ => answered.and_then(read_shown).map(|shown| {
                 let values = confirmed("broadcast", "value").into_iter();
                 values.filter(|value| !shown.contains(*value)).collect()
             }),
         };
         let Some(missing) = missing else {
-            lacks.push(format!("{name} answered no read"));
+            lacks.push(format!("{name} did not answer its final read"));
             continue;
         };
         let missing: Vec<String> = missing.iter().map(i64::to_string).collect();

@@ -16,7 +16,7 @@ use super::listing::Listed;
 use super::play::saved_page;
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
-use crate::causes::ending::{describe_read, find_lacks};
+use crate::causes::ending::{Findings, describe_read, judge};
 use crate::causes::recorded::{Files, Message, Operation, Party, Recorded};
 use crate::nodes::{Failure, describe_path};
 use crate::run::arguments::Given;
@@ -156,7 +156,7 @@ fn run_with(
         // The page shows the story until a node has ended it.
         write_page(script, command, &failure.text, &folder, Vec::new())?;
     }
-    ended?;
+    let findings = trace::findings(&ended?);
     write_page(script, command, "", &folder, Vec::new())?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let run = files.parse();
@@ -183,7 +183,7 @@ fn run_with(
         count => format!(", and {} to services", plural(count, "request")),
     };
     text += &format!("The nodes sent {messages}{requests}.\n");
-    let (verdict, passed) = check_expectation(script, &run);
+    let (verdict, passed) = check_expectation(script, &run, findings);
     let page = folder.path.join("report.html");
     let text = format!("{text}{verdict}report: {}\n", page.display());
     Ok((text, passed))
@@ -233,19 +233,28 @@ fn describe_reads(script: &TraceScript, run: &Recorded<'_>) -> String {
     lines.collect()
 }
 
-/// The verdict on a script that expects all values, and whether it passes. A script without this
-/// expectation has no verdict.
-fn check_expectation(script: &TraceScript, run: &Recorded<'_>) -> (String, bool) {
+/// Returns the warnings about a story's run, followed by the verdict if it has `expect all`, and
+/// whether it passes. `checked` is what the workload's checker found.
+fn check_expectation(
+    script: &TraceScript,
+    run: &Recorded<'_>,
+    checked: Findings,
+) -> (String, bool) {
+    let labeled = |style, label: &str, text: &str| {
+        fill(&format!("{label} {text}")).replacen(label, &paint(style, label), 1)
+    };
+    let Findings { problems, warnings } = match script.expects_all {
+        true => judge(script, run, checked),
+        false => checked,
+    };
+    let warning = |text: &String| labeled(Style::Warning, "warning:", text);
+    let warnings: String = warnings.iter().map(warning).collect();
     if !script.expects_all {
-        return (String::new(), true);
+        return (warnings, true);
     }
-    let lacks = find_lacks(run);
-    if !lacks.is_empty() {
-        let text = fill(&format!("FAIL: {}", lacks.join(", ")));
-        return (
-            text.replacen("FAIL:", &paint(Style::Fail, "FAIL:"), 1),
-            false,
-        );
+    if !problems.is_empty() {
+        let verdict = labeled(Style::Fail, "FAIL:", &problems.join("; "));
+        return (warnings + &verdict, false);
     }
     let items = match script.workload {
         Name::Broadcast => "have all values",
@@ -253,7 +262,10 @@ fn check_expectation(script: &TraceScript, run: &Recorded<'_>) -> (String, bool)
         _ => "return the sum of all increments",
     };
     let pass = paint(Style::Pass, "PASS:");
-    (format!("{pass} all running nodes {items}\n"), true)
+    (
+        format!("{warnings}{pass} all running nodes {items}\n"),
+        true,
+    )
 }
 
 /// The options of a run with the steps of a script, whose files are in `folder`. Nodes that the testbed
@@ -415,7 +427,7 @@ fn main(script: &TraceScript, command: &str) -> Result<(String, bool), Failure> 
     let picture = picture::picture(script, &transcript);
     fs::write(folder.path.join("story.svg"), picture)?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
-    let (verdict, passed) = check_expectation(script, &files.parse());
+    let (verdict, passed) = check_expectation(script, &files.parse(), transcript.findings);
     write_page(script, command, "", &folder, transcript.sentences)?;
     folder.list_page("", &Listed::default())?;
     let page = folder.path.join("report.html");

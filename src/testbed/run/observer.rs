@@ -7,8 +7,9 @@
 //! knows these values, and checks the answers.)
 //!
 //! These reads are no operations of the workload. They are not counted, they are in no file, and
-//! they have no effect on the verdict. hubcast's nodes send nothing to each other because of a
-//! read.
+//! the checker does not see them. hubcast's nodes send nothing to each other because of a read.
+//! The observer stays out of stories, and out of runs whose nodes use `seq-kv`, where an extra read
+//! would refresh a stale view.
 
 use std::time::Duration;
 
@@ -84,6 +85,13 @@ impl Observer {
             }
         }
         reads
+    }
+
+    /// Reserves a `msg_id` for another read by the observer's clients. It is never 0, which some
+    /// libraries treat as missing.
+    pub fn next_msg_id(&mut self) -> i64 {
+        self.last_msg_id += 1;
+        self.last_msg_id
     }
 
     /// The time of the next reads.

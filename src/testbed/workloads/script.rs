@@ -21,7 +21,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::workloads::join_with_or;
+use crate::workloads::{Load, Operation, join_with_or};
 
 /// The workloads of scripts. The first one that has all requests of a script is its workload.
 const WORKLOADS: [Name; 5] = [
@@ -44,6 +44,9 @@ const TXN_FORM: &str = "a transaction is a list of reads ('r KEY') and writes ('
 /// This is ten minutes. A hub that probes a dead node sends four messages a second, and a longer
 /// transcript would be of no use.
 const MAX_TIME: u64 = 600_000;
+
+/// The largest cluster in a story, which is that of challenges 3d and 3e.
+pub const MAX_NODES: usize = 25;
 
 /// A step of a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -149,6 +152,18 @@ impl Action {
         })
     }
 
+    /// This request as an operation of `client`. `None` for other steps.
+    pub fn operation(
+        &self,
+        workload: Name,
+        load: &mut dyn Load,
+        client: usize,
+    ) -> Option<Operation> {
+        let (name, fields) = self.request(workload)?;
+        let kind = load.kinds().iter().position(|kind| *kind == name)?;
+        load.replay(client, kind, &fields)
+    }
+
     /// The directions between `nodes` nodes that this step cuts or heals, each as (source, destination).
     pub fn directions(&self, nodes: usize) -> Vec<(usize, usize)> {
         let all = (0..nodes).flat_map(|src| (0..nodes).map(move |dest| (src, dest)));
@@ -178,28 +193,6 @@ impl Action {
     }
 }
 
-/// The messages that the network will lose, by the steps of a script.
-#[derive(Debug, Default)]
-pub struct Losses(Vec<(usize, usize, u64)>);
-
-impl Losses {
-    /// Adds the loss of the message with this number from now on, from 1.
-    pub fn add(&mut self, src: usize, dest: usize, number: u64) {
-        self.0.push((src, dest, number));
-    }
-
-    /// Counts a message that is sent now. Returns whether the network loses it.
-    pub fn count_message(&mut self, src: usize, dest: usize) -> bool {
-        let is_own = |loss: &(usize, usize, u64)| (loss.0, loss.1) == (src, dest);
-        let lost = (self.0.iter()).position(|loss| is_own(loss) && loss.2 == 1);
-        lost.map(|index| self.0.remove(index));
-        for loss in self.0.iter_mut().filter(|loss| is_own(loss)) {
-            loss.2 = (loss.2 - 1).max(1);
-        }
-        lost.is_some()
-    }
-}
-
 /// A script for `./run.sh trace`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceScript {
@@ -207,6 +200,8 @@ pub struct TraceScript {
     pub workload: Name,
     /// The number of nodes.
     pub nodes: usize,
+    /// The seed for random choices, such as stale reads from `seq-kv`; `None` for the default.
+    pub seed: Option<u64>,
     /// The latency between two nodes.
     pub latency: Duration,
     /// The nodes' promise.
@@ -245,6 +240,7 @@ impl FromStr for TraceScript {
         let mut script = TraceScript {
             workload: Name::Broadcast,
             nodes: 5,
+            seed: None,
             latency: Duration::from_millis(100),
             within: Duration::from_millis(400),
             has_journals: false,
@@ -311,6 +307,14 @@ impl TraceScript {
         items.collect()
     }
 
+    /// The values that the story broadcasts or sends, in order.
+    pub fn values(&self) -> impl Iterator<Item = i64> {
+        self.actions.iter().filter_map(|(_, action)| match action {
+            Action::Broadcast(_, value) | Action::Send(_, value) => Some(*value),
+            _ => None,
+        })
+    }
+
     /// Reads one line of the script.
     fn read_line(&mut self, text: &str, state: &mut State) -> Result<(), String> {
         let text = text.split('#').next().unwrap_or_default().trim();
@@ -361,11 +365,15 @@ impl TraceScript {
         words: &mut Words<'_>,
         state: &mut State,
     ) -> Result<(), String> {
-        if !["workload", "nodes", "latency", "within", "journal", "warm"].contains(&name) {
+        if ![
+            "workload", "nodes", "latency", "within", "seed", "journal", "warm",
+        ]
+        .contains(&name)
+        {
             return Err(format!(
                 "'{name}' is neither a time in ms nor a setting (workload, nodes, latency, \
-                 within, journal or warm). An event begins with its time, such as: 0 broadcast n1 \
-                 11"
+                 within, seed, journal or warm). An event begins with its time, such as: \
+                 0 broadcast n1 11"
             ));
         }
         if !self.actions.is_empty() {
@@ -374,7 +382,8 @@ impl TraceScript {
         let ms = Duration::from_millis;
         match name {
             "workload" => state.workloads = vec![words.workload()?],
-            "nodes" => self.nodes = words.number("nodes", 2, 9)? as usize,
+            "nodes" => self.nodes = words.number("nodes", 2, MAX_NODES as u64)? as usize,
+            "seed" => self.seed = Some(words.number("seed", 0, u64::MAX)?),
             "latency" => self.latency = ms(words.number("latency (in ms)", 0, 2_000)?),
             "within" => self.within = ms(words.number("within (in ms)", 0, 10_000)?),
             "journal" => self.has_journals = true,
@@ -668,13 +677,6 @@ mod tests {
         assert_eq!(directions(1), [(0, 1), (0, 2), (1, 0), (2, 0)]);
         assert_eq!(directions(2), directions(0));
         assert_eq!(directions(3), directions(1));
-        let mut losses = Losses::default();
-        losses.add(0, 1, 2);
-        losses.add(0, 1, 1);
-        losses.add(0, 1, 4);
-        let lost: Vec<bool> = (0..5).map(|_| losses.count_message(0, 1)).collect();
-        assert_eq!(lost, [true, true, false, true, false]);
-        assert!(!losses.count_message(1, 0));
     }
 
     #[test]
@@ -729,7 +731,7 @@ mod tests {
             ("0 kill n1\n1 kill n1", "n1 is already down"),
             ("0 end\n1 heal", "no event may follow 'end'"),
             ("0 say # nothing", "'say' needs a caption"),
-            ("nodes 1", "nodes must be an integer from 2 to 9, not '1'"),
+            ("nodes 1", "nodes must be an integer from 2 to 25, not '1'"),
             (
                 "latency",
                 "latency (in ms) must be an integer from 0 to 2000, not ''",

@@ -21,6 +21,7 @@ use crate::run::options::Concurrency;
 use crate::run::program::Program;
 use crate::run::recording::Recording;
 use crate::run::run_live;
+use crate::workloads::script::MAX_NODES;
 
 /// A game has no end of its own.
 const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
@@ -191,7 +192,7 @@ impl Live {
         let log = |node| {
             (read_log(&self.folder, &cluster::name(node)).into_iter()).map(move |line| (node, line))
         };
-        let lines = (0..9).flat_map(log);
+        let lines = (0..MAX_NODES).flat_map(log);
         let new = lines.filter(|(_, (at, _))| at.as_micros() > since);
         let new =
             new.map(|(node, (at, text))| format!("[{},{node},{}]", at.as_micros(), string(&text)));

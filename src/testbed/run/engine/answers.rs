@@ -39,6 +39,10 @@ impl Engine<'_> {
             self.note_unmatched_reply(client, text);
             return Ok(());
         };
+        if client == clients + src && self.is_story() {
+            self.open_polls.remove(&src);
+            return self.record_snapshot(now, src, body);
+        }
         if client == clients + src {
             self.handle_observation(now, src, in_reply_to, body);
             return Ok(());
@@ -257,10 +261,10 @@ impl Engine<'_> {
         operation: Operation,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        // The last polls of a story that was described commit no offset: that would change its end.
-        if !self.is_described
-            && refusal(body, self.load.answer_fields(operation.kind)).is_none()
+        // A poll in a story advances its client's offsets, but does not commit them.
+        if refusal(body, self.load.answer_fields(operation.kind)).is_none()
             && let Some(request) = self.load.next_request(&operation, body)
+            && !self.is_story()
         {
             let client = operation.client;
             let further = Request::Further(request, operation, body.to_static());
@@ -313,7 +317,11 @@ impl Engine<'_> {
             write_fields(operation.recorded_fields(), line);
             self.load.write_answer(body, line);
         })?;
-        self.ask_for_shared_values()
+        // Built-in nodes are recorded after every message anyway.
+        match self.is_story() && !self.options.virtual_time {
+            true => self.record_snapshot(now, self.node_of(client), body),
+            false => Ok(()),
+        }
     }
 
     /// Handles a reply that Maelstrom refuses. The operation may have happened, but its client does

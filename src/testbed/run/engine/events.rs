@@ -24,6 +24,8 @@ pub enum Event {
     BeginOfStory,
     /// A step of the script is due.
     Script(Action),
+    /// `play` polls the nodes.
+    Poll,
     /// The observer reads from the nodes after the end of this fault.
     ObserveRecovery { fault: usize },
     /// The observer reads from the nodes during this fault.
@@ -82,7 +84,10 @@ impl Engine<'_> {
     fn handle_event(&mut self, due: Instant, event: Event) -> Result<(), Failure> {
         let now = self.host.now();
         match event {
-            Event::Deliver(packet) => self.deliver(now, packet)?,
+            Event::Deliver(packet) => {
+                self.effects.handle_arrival(packet.src, packet.dest);
+                self.deliver(now, packet)?;
+            }
             Event::LeaveInbox(packet) => self.leave_inbox(now, packet)?,
             Event::WakeInbox(server) => self.wake_inbox(now, server)?,
             Event::NextOperation => {
@@ -104,10 +109,15 @@ impl Engine<'_> {
             Event::BeginOfStory => self.recording.record_begin(now)?,
             Event::Script(action) => {
                 self.host.handle_step(&action);
-                self.perform(now, action)?;
+                let at = (due - self.load_start).saturating_sub(self.options.warm_up);
+                self.perform(now, at, action)?;
             }
-            // The description has what each node has.
-            Event::ObserveRecovery { .. } | Event::ObserveSpread { .. } if self.is_described => {}
+            Event::Poll => self.poll(now)?,
+            Event::ObserveRecovery { fault } | Event::ObserveSpread { fault }
+                if !self.may_observe() =>
+            {
+                self.stop_observing(fault);
+            }
             Event::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
             Event::ObserveSpread { fault } => self.observe_spread(now, fault)?,
             Event::Init { node, incarnation } => self.send_second_init(now, node, incarnation)?,

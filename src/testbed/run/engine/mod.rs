@@ -14,6 +14,7 @@
 
 mod answers;
 mod clients;
+mod effects;
 mod events;
 mod explanations;
 mod faults;
@@ -26,6 +27,7 @@ pub mod orders;
 mod phases;
 mod progress;
 mod script;
+mod snapshots;
 mod turns;
 
 use std::collections::BTreeMap;
@@ -37,7 +39,6 @@ use crate::run::options::{Job, Options};
 use crate::run::recording::Recording;
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::run::spread::Spread;
-use crate::workloads::script::Losses;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{Load, Mark};
 use crate::world::nemesis::Nemesis;
@@ -45,6 +46,7 @@ use crate::world::network::Network;
 use crate::world::rng::Rng;
 use crate::world::services::{self, Services};
 use clients::{Client, Request};
+use effects::Effects;
 use events::Event;
 use faults::{NodeSlot, State};
 use hubcast::time::Instant;
@@ -99,7 +101,9 @@ pub struct Engine<'a> {
     nemesis: Nemesis,
     /// The directions in which the present partition drops messages.
     cut: Vec<(usize, usize)>,
-    losses: Losses,
+    effects: Effects,
+    /// When each node was sent the poll that it has yet to answer.
+    open_polls: BTreeMap<usize, Instant>,
     slots: Vec<NodeSlot>,
     start_rng: Rng,
     /// The last fault, while the nodes recover from it.
@@ -194,7 +198,8 @@ impl<'a> Engine<'a> {
                 }
             },
             cut: Vec::new(),
-            losses: Losses::default(),
+            effects: Effects::default(),
+            open_polls: BTreeMap::new(),
             slots: (0..options.nodes).map(|_| NodeSlot::new()).collect(),
             start_rng: Rng::new(options.seed, "starts"),
             recovering: None,
@@ -253,6 +258,7 @@ impl<'a> Engine<'a> {
         self.recording.flush()?;
         let mut verdict = self.load.verdict();
         self.explain_old_answers(&mut verdict);
+        verdict.warnings.extend(self.effects.warnings());
         let options = self.options;
         if options.job == Job::Test
             && options.consistency.is_none()
@@ -311,6 +317,11 @@ impl<'a> Engine<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Whether the run follows a story. Its clients send only its requests and the final reads.
+    fn is_story(&self) -> bool {
+        self.recording.has_values
     }
 
     /// The node to which a client sends its requests.

@@ -4,9 +4,8 @@ use super::clients::write_fields;
 use super::events::{Event, Packet};
 use super::inbox::Arrival;
 use super::lines::malformed;
-use super::{Engine, Phase, State};
+use super::{Engine, Phase};
 use crate::nodes::{Failure, cluster};
-use crate::workloads::script::Action;
 use crate::world::services;
 use hubcast::json;
 use hubcast::json::Json;
@@ -126,64 +125,7 @@ impl Engine<'_> {
         self.log_recv(self.host.now(), &numbered);
         self.slots[node].last_line.clone_from(&numbered);
         self.host.send(node, &numbered)?;
-        match self.recording.has_values && !self.uses_services() {
-            true => self.ask_for_values(node),
-            false => Ok(()),
-        }
-    }
-
-    /// Whether a node has asked a service. It may do so for each read, so that a read behind each answer
-    /// would never end.
-    fn uses_services(&self) -> bool {
-        let services = &self.message_counts[self.node_ids.len()..];
-        services.iter().any(|count| *count > 0)
-    }
-
-    /// Reads the values of all nodes if they have them from a service: no message tells of a change there.
-    pub(super) fn ask_for_shared_values(&mut self) -> Result<(), Failure> {
-        match self.recording.has_values && self.uses_services() {
-            true => self.ask_all_for_values(),
-            false => Ok(()),
-        }
-    }
-
-    /// Reads the values of all running nodes, for the recordings that need this.
-    pub(super) fn ask_all_for_values(&mut self) -> Result<(), Failure> {
-        let up = (0..self.node_ids.len()).filter(|node| self.slots[*node].state == State::Up);
-        let up: Vec<usize> = up.collect();
-        up.into_iter()
-            .try_for_each(|node| self.ask_for_values(node))
-    }
-
-    /// Records the values of the nodes that their host knows.
-    pub(super) fn record_known_values(&mut self) -> Result<(), Failure> {
-        if self.is_described && self.phase == Phase::Load {
-            for node in 0..self.node_ids.len() {
-                let values = self.host.held_values(node).unwrap_or_default();
-                self.recording
-                    .record_values(self.host.now(), node, values)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads the values of a node behind each line that it gets, for the recordings that need this.
-    fn ask_for_values(&mut self, node: usize) -> Result<(), Failure> {
-        let is_story = matches!(self.phase, Phase::Load | Phase::Quiet | Phase::Final);
-        let read = Action::Read(node).request(self.options.workload);
-        let must_ask = self.recording.has_values && is_story && !self.is_described;
-        let Some((kind, fields)) = read.filter(|_| must_ask) else {
-            return Ok(());
-        };
-        let observer = format!("c{}", self.clients.len() + node);
-        let line = cluster::line(&observer, &self.node_ids[node], |body| {
-            body.word("type", kind);
-            body.int("msg_id", 0);
-            for (name, value) in fields.as_object().unwrap_or_default() {
-                value.encode(body.any_field(name));
-            }
-        });
-        self.host.send(node, &line)
+        self.read_built_in(node)
     }
 
     /// Sends a message from one server to another.
@@ -198,7 +140,7 @@ impl Engine<'_> {
         let id = self.message_ids;
         self.recording.record_send(now, id, &line)?;
         let mut copies = self.network.send();
-        if self.losses.count_message(src, dest) {
+        if self.effects.loses(src, dest) {
             copies = [None; 2];
         }
         self.counts.server.duplicated += u64::from(copies[1].is_some());

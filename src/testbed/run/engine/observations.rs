@@ -10,6 +10,20 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
+    /// Whether the observer may poll the nodes. It may not in a story, nor once a node has used
+    /// `seq-kv`: polling would refresh a stale view, and so hide it from the checker.
+    pub(super) fn may_observe(&self) -> bool {
+        !self.is_story() && self.message_counts[self.node_index["seq-kv"]] == 0
+    }
+
+    /// Gives up measuring the spread during this fault, and the recovery from it.
+    pub(super) fn stop_observing(&mut self, fault: usize) {
+        self.observer.stop();
+        self.spread = None;
+        self.counts.faults[fault].is_unobservable = true;
+        self.recovering.take_if(|recovering| *recovering == fault);
+    }
+
     /// Reads from the nodes that have not shown all required values since the end of this fault.
     pub(super) fn observe_recovery(&mut self, now: Instant, fault: usize) -> Result<(), Failure> {
         // After another fault, its own events continue.
@@ -72,16 +86,6 @@ impl Engine<'_> {
         in_reply_to: i64,
         body: &Json<'_>,
     ) {
-        if self.recording.has_values
-            && let Some(mut values) = self.load.shown_values(body)
-        {
-            // A set has no order, and a log has one.
-            if self.options.is_broadcast() {
-                values.sort_unstable();
-            }
-            // A recording that cannot be written ends the run with the next message.
-            let _ = self.recording.record_values(now, node, values);
-        }
         if let Some(spread) = &mut self.spread {
             self.observer.handle_answer(node, in_reply_to, None);
             spread.handle_read(now, node, self.load.shown_values(body).unwrap_or_default());

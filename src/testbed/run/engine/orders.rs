@@ -49,10 +49,10 @@ impl Engine<'_> {
                 self.load_start = now;
                 self.recording.record_begin(now)?;
             }
-            let time = now - self.load_start;
-            let mut answered = Ok(time.saturating_sub(self.options.warm_up));
+            let at = (now - self.load_start).saturating_sub(self.options.warm_up);
+            let mut answered = Ok(at);
             match order {
-                Order::Step(action) => self.perform(now, action)?,
+                Order::Step(action) => self.perform(now, at, action)?,
                 Order::Lose(id) if !self.lose(now, id)? => {
                     answered = Err("the message has already arrived".into());
                 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::clients::{Client, Request};
 use super::events::Event;
-use super::{Engine, Phase};
+use super::{Engine, NodeSlot, Phase, State};
 use crate::nodes::Failure;
 use crate::workloads::script::Action;
 use hubcast::time::Instant;
@@ -27,9 +27,9 @@ impl Engine<'_> {
             }
             Phase::Init | Phase::Topology => {
                 self.begin_load();
-                self.ask_all_for_values()
+                self.begin_snapshots()
             }
-            Phase::Final if !self.is_described => self.begin_extra_requests(),
+            Phase::Final if !self.is_described && !self.is_story() => self.begin_extra_requests(),
             // Only hubcast has the request for its links' counters.
             Phase::Extra if self.options.bin.is_none() => self.begin_stats(),
             Phase::Final | Phase::Extra | Phase::Stats => {
@@ -84,7 +84,7 @@ impl Engine<'_> {
         self.phase = Phase::Final;
         self.recording.record_end(self.host.now())?;
         (self.clients.iter_mut()).for_each(|client| client.waiting = None);
-        match self.recording.has_values {
+        match self.is_story() {
             true => self.read_from_nodes(),
             false => Ok(()),
         }
@@ -109,7 +109,11 @@ impl Engine<'_> {
         self.observer.stop();
         if self.has_final_phase() {
             for client in 0..self.options.clients() {
-                self.begin_final_request(client)?;
+                // A story reads each running node once. A second read could refresh a stale view.
+                let is_running = |slot: &NodeSlot| slot.state != State::Down;
+                if !self.is_story() || self.slots.get(client).is_some_and(is_running) {
+                    self.begin_final_request(client)?;
+                }
             }
         }
         Ok(())

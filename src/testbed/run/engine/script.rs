@@ -1,5 +1,7 @@
 //! Performs the steps of a [script](crate::workloads::script), which replace the random load and faults.
 
+use std::time::Duration;
+
 use super::clients::Request;
 use super::{Engine, State};
 use crate::nodes::Failure;
@@ -8,9 +10,15 @@ use crate::world::nemesis::{FaultStart, Kind, Tool, Victims};
 use hubcast::time::Instant;
 
 impl Engine<'_> {
-    /// Performs a step. The texts and the end of a script are for its transcript.
-    pub(super) fn perform(&mut self, now: Instant, action: Action) -> Result<(), Failure> {
+    /// Performs the step scheduled `at` this time in the story. `say` and `end` do nothing here.
+    pub(super) fn perform(
+        &mut self,
+        now: Instant,
+        at: Duration,
+        action: Action,
+    ) -> Result<(), Failure> {
         let nodes = self.node_ids.len();
+        self.effects.add(at, &action, nodes);
         if let Some(node) = action.asked_node() {
             let own = (node..self.clients.len()).step_by(nodes);
             let mut free = own.filter(|client| self.clients[*client].waiting.is_none());
@@ -20,10 +28,6 @@ impl Engine<'_> {
             };
         }
         match action {
-            Action::Lose(from, to, number) => {
-                self.losses.add(from, to, number);
-                Ok(())
-            }
             Action::Cut(..) => self.change_cuts(now, Kind::OneWay, &action),
             Action::Isolate(_)
             | Action::CutLink(..)
@@ -43,12 +47,7 @@ impl Engine<'_> {
 
     /// A client sends the request of a step.
     pub(super) fn send_step(&mut self, client: usize, action: &Action) -> Result<(), Failure> {
-        let request = action.request(self.options.workload);
-        let operation = request.and_then(|(name, fields)| {
-            let kind = self.load.kinds().iter().position(|kind| *kind == name)?;
-            self.load.replay(client, kind, &fields)
-        });
-        match operation {
+        match action.operation(self.options.workload, &mut *self.load, client) {
             Some(operation) => self.send_request(client, Request::Operation(operation)),
             None => Ok(()),
         }

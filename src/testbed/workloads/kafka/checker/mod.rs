@@ -136,6 +136,11 @@ impl Log {
         last.sent.retain(|key, _| keys.contains_key(key));
     }
 
+    /// A client deliberately polls `key` from the beginning again.
+    pub fn handle_rewind(&mut self, client: usize, key: i64) {
+        self.clients.entry(client).or_default().polled.remove(&key);
+    }
+
     /// A new client has replaced this one.
     pub fn handle_replacement(&mut self, client: usize) {
         self.clients.remove(&client);

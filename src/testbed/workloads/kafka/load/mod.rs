@@ -266,17 +266,21 @@ impl Load for Kafka {
         send_request(key, message)
     }
 
-    fn replay(&mut self, _client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
+    fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
         let int = |text: &Json<'_>| text.as_str()?.parse().ok();
         match kind {
             SEND => Some(send_request(
                 request.get("key").and_then(int)?,
                 request.get("msg")?.as_int()?,
             )),
-            POLL => Some(request_with_offsets(
-                POLL,
-                &read_offsets(request.get("offsets")?)?,
-            )),
+            POLL => {
+                let offsets = read_offsets(request.get("offsets")?)?;
+                // Every `read` in a story starts at offset 0.
+                for (&key, _) in offsets.iter().filter(|(_, offset)| **offset == 0) {
+                    self.checker.handle_rewind(client, key);
+                }
+                Some(request_with_offsets(POLL, &offsets))
+            }
             ASSIGN => Some(list_request(
                 request.get("keys")?.as_array()?.iter().filter_map(int),
             )),

@@ -1,0 +1,100 @@
+//! Records which values each node holds, for the table on a story's page.
+//!
+//! A read can change what a node does: it may refresh the node's view of `seq-kv`, or make it ask
+//! its peers. So how much is recorded depends on the node:
+//!
+//! - Reading a built-in node has no side effects, so it is read after every message it receives.
+//! - In `play`, an external node is polled on a timer.
+//! - Otherwise only the story's own reads and the final reads are recorded.
+
+use std::time::Duration;
+
+use super::events::Event;
+use super::{CLIENT_TIMEOUT, Engine, Phase, State};
+use crate::nodes::{Failure, cluster};
+use crate::workloads::script::Action;
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+/// How often `play` polls an external node.
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+impl Engine<'_> {
+    /// Takes the first snapshot of each node, and starts the polling in `play`.
+    pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
+        if self.orders.is_some() {
+            self.schedule(self.host.now(), Event::Poll);
+        }
+        (0..self.node_ids.len()).try_for_each(|node| self.read_built_in(node))
+    }
+
+    /// Reads a node's values if it is a built-in node in a story.
+    pub(super) fn read_built_in(&mut self, node: usize) -> Result<(), Failure> {
+        let has_begun = matches!(self.phase, Phase::Load | Phase::Quiet | Phase::Final);
+        match self.is_story() && self.options.virtual_time && has_begun && !self.is_described {
+            true => self.request_snapshot(node),
+            false => Ok(()),
+        }
+    }
+
+    /// Polls each running node, unless it may still answer the previous poll.
+    pub(super) fn poll(&mut self, now: Instant) -> Result<(), Failure> {
+        self.schedule(now + POLL_INTERVAL, Event::Poll);
+        for node in 0..self.node_ids.len() {
+            let sent = self.open_polls.get(&node);
+            let is_due = sent.is_none_or(|&sent| {
+                now >= sent + CLIENT_TIMEOUT || !self.slots[node].was_up_since(sent)
+            });
+            if is_due && self.slots[node].state == State::Up {
+                self.open_polls.insert(node, now);
+                self.request_snapshot(node)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn request_snapshot(&mut self, node: usize) -> Result<(), Failure> {
+        let Some((kind, fields)) = Action::Read(node).request(self.options.workload) else {
+            return Ok(());
+        };
+        let msg_id = self.observer.next_msg_id();
+        let observer = format!("c{}", self.clients.len() + node);
+        let line = cluster::line(&observer, &self.node_ids[node], |body| {
+            body.word("type", kind);
+            body.int("msg_id", msg_id);
+            for (name, value) in fields.as_object().unwrap_or_default() {
+                value.encode(body.any_field(name));
+            }
+        });
+        self.host.send(node, &line)
+    }
+
+    /// Records the values in a node's reply to a read.
+    pub(super) fn record_snapshot(
+        &mut self,
+        now: Instant,
+        node: usize,
+        body: &Json<'_>,
+    ) -> Result<(), Failure> {
+        let Some(mut values) = self.load.shown_values(body) else {
+            return Ok(());
+        };
+        // A log is ordered, but a set is not.
+        if self.options.is_broadcast() {
+            values.sort_unstable();
+        }
+        Ok(self.recording.record_values(now, node, values)?)
+    }
+
+    /// Records the values of nodes whose host can look inside them.
+    pub(super) fn record_known_values(&mut self) -> Result<(), Failure> {
+        if self.is_described && self.phase == Phase::Load {
+            for node in 0..self.node_ids.len() {
+                let values = self.host.held_values(node).unwrap_or_default();
+                self.recording
+                    .record_values(self.host.now(), node, values)?;
+            }
+        }
+        Ok(())
+    }
+}
