@@ -8,6 +8,7 @@
 //! ```
 
 mod outages;
+mod partitions;
 mod promises;
 mod reference;
 mod restarts;

@@ -153,12 +153,17 @@ pub fn headline(options: &Options, layout: Layout) -> String {
         !options.node_args.is_empty(),
         format!("node options: {}", options.node_args.join(" ")),
     );
+    let reason = if options.chooses_seed() {
+        ", chosen to separate nodes"
+    } else {
+        ""
+    };
     let mode = if options.maelstrom {
         "on Maelstrom".into()
     } else if options.virtual_time {
-        format!("simulated, seed {}", options.seed)
+        format!("simulated, seed {}{reason}", options.seed)
     } else {
-        format!("seed {}", options.seed)
+        format!("seed {}{reason}", options.seed)
     };
     let last = parts.len() - 1;
     parts[last] += &format!(" ({mode})");

@@ -14,7 +14,7 @@ use super::{Engine, INIT_TIMEOUT};
 use crate::nodes::{Failure, cluster};
 use crate::run::result::Fault;
 use crate::run::spread::{self, Spread};
-use crate::world::nemesis::{FaultStart, FaultStep, Tool};
+use crate::world::nemesis::{FaultStart, FaultStep, Tool, separates_nodes};
 use hubcast::json::{Json, encode_str};
 use hubcast::time::Instant;
 
@@ -114,6 +114,8 @@ impl Engine<'_> {
             FaultStart::Partition(_, directions) => {
                 self.recording.record_cut(now, kind, &directions)?;
                 self.network.cut(&directions);
+                self.counts.separations +=
+                    usize::from(separates_nodes(self.options.nodes, &directions));
                 self.cut = directions;
                 Vec::new()
             }

@@ -189,14 +189,7 @@ impl<'a> Engine<'a> {
             phase: Phase::Init,
             load_start: Instant::ZERO,
             network: Network::new(servers, options.network, options.seed),
-            nemesis: {
-                let (tools, kind) = (&options.nemesis, options.nemesis_kind);
-                let nemesis = Nemesis::new(tools, kind, options.nemesis_interval, options.seed);
-                match options.has_jepsens_partitions() {
-                    true => nemesis.with_jepsens_partitions(),
-                    false => nemesis,
-                }
-            },
+            nemesis: options.create_nemesis(options.seed),
             cut: Vec::new(),
             effects: Effects::default(),
             open_polls: BTreeMap::new(),

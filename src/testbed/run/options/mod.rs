@@ -2,6 +2,7 @@
 
 mod checks;
 mod concurrency;
+mod faults;
 mod limits;
 mod names;
 mod nodes;
@@ -143,6 +144,8 @@ pub struct Options {
     pub quiet: Duration,
     /// The seed of all random choices.
     pub seed: u64,
+    /// Whether the command line has `--seed`.
+    pub has_seed: bool,
     /// The node's program; `None`: hubcast, next to the testbed.
     pub bin: Option<Program>,
     /// Whether the nodes are in memory, on a virtual clock.
@@ -222,6 +225,7 @@ impl Options {
             warm_up: Duration::ZERO,
             quiet: Duration::from_secs(10),
             seed: DEFAULT_SEED,
+            has_seed: false,
             bin: None,
             virtual_time: false,
             strict: false,
@@ -241,13 +245,11 @@ impl Options {
     }
 
     /// The options of one of the runs of `--test-count`. `index` starts at 0. Each run has its own
-    /// seed, so no two runs are the same.
+    /// seed, so no two runs are the same. `test` may [skip seeds](Options::chooses_seed).
     pub fn nth_run(&self, index: u64) -> Options {
-        // Maelstrom has no seed.
-        let step = if self.maelstrom { 0 } else { index };
         Options {
             test_count: 1,
-            seed: self.seed.wrapping_add(step),
+            seed: self.seeds().nth(index as usize).unwrap_or(self.seed),
             ..self.clone()
         }
     }
@@ -307,14 +309,6 @@ impl Options {
     /// delayed messages, and old states of `seq-kv`.
     pub fn has_accidents(&self) -> bool {
         self.accidents.unwrap_or(self.has_other_processes())
-    }
-
-    /// Whether the random partitions are of Jepsen's kinds alone. They are where the run stands for
-    /// one of Maelstrom, or judges a node that was written for it. `--nemesis-kind` has the others.
-    pub fn has_jepsens_partitions(&self) -> bool {
-        let is_maelstroms =
-            self.has_decisive_partitions || matches!(self.job, Job::Test | Job::Challenge(_));
-        self.nemesis_kind.is_none() && (is_maelstroms || self.has_other_processes())
     }
 
     /// Whether the nodes are processes of another program than hubcast.

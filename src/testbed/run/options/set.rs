@@ -71,7 +71,10 @@ impl Options {
             "--consistency-models" => self.consistency = Some(Consistency::parse(given.value)?),
             "--quiet" => self.quiet = given.seconds(0.0)?,
             "--virtual" => self.virtual_time = true,
-            "--seed" => self.seed = given.whole(0, u64::MAX)?,
+            "--seed" => {
+                self.seed = given.whole(0, u64::MAX)?;
+                self.has_seed = true;
+            }
             "--bin" => self.bin = Some(Program::resolve(given.text()?)),
             "--strict" => self.strict = true,
             "--accidents" => self.accidents = Some(given.one_of([("yes", true), ("no", false)])?),

@@ -1,9 +1,10 @@
 //! The limits of the challenges.
 
-use super::RunResult;
+use super::{RunResult, Validity};
 use crate::causes::Cause;
 use crate::run::options::{Job, Options};
 use crate::workloads::plural;
+use crate::world::nemesis::Tool;
 
 /// The limits of a challenge of Gossip Glomers. All measured values must be below them.
 #[derive(Clone, Copy, Debug)]
@@ -91,7 +92,38 @@ impl RunResult {
             };
             warnings.push(format!("with --strict this run fails: {first}{more}"));
         }
+        warnings.extend(self.describe_failed_requests());
+        warnings.extend(self.describe_harmless_partitions());
         warnings
+    }
+
+    /// Describes a valid run in which most requests failed. A checker has little to object to in
+    /// such a run.
+    fn describe_failed_requests(&self) -> Option<String> {
+        let share = self.availability?;
+        let is_valid = self.validity == Validity::Valid && self.is_available();
+        (is_valid && share < 0.5).then(|| {
+            format!(
+                "most requests failed or timed out (only {}% succeeded), so this run proves little",
+                (share * 100.0).floor()
+            )
+        })
+    }
+
+    /// Describes a run that asked for partitions, but in which none separated any nodes.
+    fn describe_harmless_partitions(&self) -> Option<String> {
+        let options = &self.options;
+        // The real Maelstrom's faults are not counted.
+        let has_partitions = options.nemesis.contains(&Tool::Partition) && !options.maelstrom;
+        let advice = match (options.nodes, options.nemesis_kind) {
+            (1, _) => "that takes at least two nodes",
+            (_, Some(_)) => "try another --nemesis-kind",
+            _ if options.job == Job::Test && options.has_seed => "omit --seed to get one that does",
+            _ => "try another --seed or a longer --time-limit",
+        };
+        (has_partitions && self.counts.separations == 0).then(|| {
+            format!("no partition separated any nodes from the rest of the cluster; {advice}")
+        })
     }
 
     /// Describes how many messages the nodes send, if these are far more than any protocol needs.

@@ -130,6 +130,8 @@ pub struct Counts {
     pub links: BTreeMap<String, i64>,
     /// The faults, in the order of time.
     pub faults: Vec<Fault>,
+    /// How many of the partitions [separated nodes](crate::world::nemesis::separates_nodes).
+    pub separations: usize,
     /// The times in which the machine gave the run no processor.
     pub stalls: Vec<Stall>,
     /// When the last operation of the load began.

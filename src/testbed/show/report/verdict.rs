@@ -216,17 +216,17 @@ impl RunResult {
         .into()
     }
 
-    /// " despite 6 partitions and 2 kills", or nothing if there were no faults.
+    /// " despite 6 partitions and 2 kills", or nothing if there were no faults. A partition that
+    /// separated no nodes does not count.
     fn describe_faults(&self) -> String {
         let counts: Vec<String> = Tool::ALL
             .into_iter()
             .filter_map(|tool| {
-                let count = self
-                    .counts
-                    .faults
-                    .iter()
-                    .filter(|fault| fault.tool == tool)
-                    .count();
+                let faults = self.counts.faults.iter();
+                let count = match tool {
+                    Tool::Partition => self.counts.separations,
+                    _ => faults.filter(|fault| fault.tool == tool).count(),
+                };
                 (count > 0).then(|| plural(count, tool.name()))
             })
             .collect();

@@ -1,5 +1,7 @@
 //! The kinds of partitions, and of sets of nodes that are killed or paused.
 
+use std::collections::HashSet;
+
 use crate::world::rng::Rng;
 
 /// A kind of partition. The nemesis chooses from the first six at random. The others happen only if
@@ -110,6 +112,22 @@ impl Kind {
             }
         }
     }
+}
+
+/// Whether cutting these directions (source, destination) leaves some node unable to reach another,
+/// even through other nodes. A `majorities-ring` cuts links, but separates no nodes.
+pub fn separates_nodes(nodes: usize, cut: &[(usize, usize)]) -> bool {
+    let cut: HashSet<_> = cut.iter().copied().collect();
+    let first_reaches_all = |is_cut: &dyn Fn(usize, usize) -> bool| {
+        let mut unreached: Vec<usize> = (1..nodes).collect();
+        let mut frontier = vec![0];
+        while let Some(node) = frontier.pop() {
+            frontier.extend(unreached.extract_if(.., |other| !is_cut(node, *other)));
+        }
+        unreached.is_empty()
+    };
+    !first_reaches_all(&|src, dest| cut.contains(&(src, dest)))
+        || !first_reaches_all(&|dest, src| cut.contains(&(src, dest)))
 }
 
 /// Both directions between the first `count` of `order` and the others.

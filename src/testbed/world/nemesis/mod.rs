@@ -12,16 +12,21 @@
 //! one-way partition is what a half-broken cable or a wrong firewall rule causes. Somebody's node gets
 //! only Jepsen's kinds, because Maelstrom would not judge it by the others.
 //!
+//! **Challenges.** A random schedule may never separate any nodes, so challenges use a
+//! [decisive](Nemesis::with_decisive_partitions) one.
+//!
 //! **Several tools.** The tools take turns. One fault in four overlaps with a fault of another
 //! tool. (In Jepsen each tool has its own independent sequence. Then there is nearly always a
 //! fault, and no recovery can be seen.)
 
 mod kinds;
 
+use std::collections::VecDeque;
+use std::ops::Range;
 use std::time::Duration;
 
 use crate::world::rng::Rng;
-pub use kinds::{Kind, Victims};
+pub use kinds::{Kind, Victims, separates_nodes};
 
 /// A type of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -150,6 +155,8 @@ pub struct Nemesis {
     pauses: ShuffledValues<Victims>,
     /// The present faults, the oldest first.
     active: Vec<Tool>,
+    /// Pauses that are used before any random ones.
+    planned_pauses: VecDeque<Duration>,
 }
 
 impl Nemesis {
@@ -174,6 +181,7 @@ impl Nemesis {
             kills: ShuffledValues::new(victims),
             pauses: ShuffledValues::new(victims),
             active: Vec::new(),
+            planned_pauses: VecDeque::new(),
         }
     }
 
@@ -183,9 +191,64 @@ impl Nemesis {
         self
     }
 
+    /// Returns the same nemesis with two partitions that each separate some of the `nodes` nodes
+    /// from the others, during a load of this length. Partitions must be the only tool.
+    ///
+    /// The first splits the cluster in half, so that both sides take requests. It lasts for 30 to
+    /// 35% of the load, which in a challenge is longer than a client's 5 s timeout. The second
+    /// covers the last 3 to 4 s, so no later request can trigger the repair. A retry delay that
+    /// keeps doubling recovers from the first before the second begins, and from the second well
+    /// before the final reads.
+    ///
+    /// For loads of up to 30 s, Maelstrom could produce the same schedule: the kinds are Jepsen's,
+    /// and no pause within the load exceeds 20 s.
+    pub fn with_decisive_partitions(mut self, nodes: usize, load: Duration) -> Nemesis {
+        let first = load.mul_f64(0.3 + 0.05 * self.rng.fraction());
+        let last = Duration::from_secs_f64(3.0 + self.rng.fraction()).min(load / 5);
+        // The end of the load heals the last partition.
+        self.planned_pauses = [first, load - first - last, load].into();
+        // A minority third of fewer than four nodes is empty.
+        let last_kind = if nodes >= 4 && self.rng.chance(0.5) {
+            Kind::MinorityThird
+        } else {
+            Kind::One
+        };
+        self.partitions.upcoming = vec![last_kind, Kind::Majority];
+        self
+    }
+
+    /// Plays the schedule for a load of this length. Yields the time span of each partition that
+    /// [separates nodes](separates_nodes), measured from the start of the load.
+    pub fn separations(
+        mut self,
+        nodes: usize,
+        load: Duration,
+    ) -> impl Iterator<Item = Range<Duration>> {
+        let (mut now, mut start) = (Duration::ZERO, None);
+        std::iter::from_fn(move || {
+            while now < load {
+                // Same order of draws as in a run.
+                let due = now;
+                now += self.draw_pause();
+                match self.next_step(nodes) {
+                    FaultStep::Begin(FaultStart::Partition(_, cut)) => {
+                        start = separates_nodes(nodes, &cut).then_some(due);
+                    }
+                    FaultStep::End(Tool::Partition) if start.is_some() => {
+                        return start.take().map(|start| start..due);
+                    }
+                    _ => {}
+                }
+            }
+            start.take().map(|start| start..load)
+        })
+    }
+
     /// Draws the time until the next step.
     pub fn draw_pause(&mut self) -> Duration {
-        self.interval.mul_f64(0.5 + self.rng.fraction())
+        self.planned_pauses
+            .pop_front()
+            .unwrap_or_else(|| self.interval.mul_f64(0.5 + self.rng.fraction()))
     }
 
     /// Draws the next step in a cluster of `nodes` nodes.
@@ -245,6 +308,53 @@ mod tests {
                 .count()
         };
         (0..nodes).map(senders).collect()
+    }
+
+    #[test]
+    fn rings_and_empty_minorities_separate_no_nodes() {
+        for nodes in 1..=25 {
+            for kind in Kind::ALL {
+                let expected = match kind {
+                    Kind::MajoritiesRing => false,
+                    Kind::MinorityThird | Kind::FirstThree => nodes >= 4,
+                    _ => nodes >= 2,
+                };
+                let cut = kind.directions(nodes, &mut Rng::new(7, "test"));
+                assert_eq!(
+                    separates_nodes(nodes, &cut),
+                    expected,
+                    "{kind:?}, {nodes} nodes"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn decisive_partitions_separate_nodes_at_both_ends_of_the_load() {
+        let secs = Duration::from_secs;
+        for (nodes, load) in [(2, 20), (3, 20), (3, 30), (4, 20), (5, 20), (25, 20)] {
+            for seed in 0..200 {
+                let load = secs(load);
+                let spans: Vec<_> = Nemesis::new(&[Tool::Partition], None, secs(10), seed)
+                    .with_decisive_partitions(nodes, load)
+                    .separations(nodes, load)
+                    .collect();
+                let context = format!("{nodes} nodes, seed {seed}: {spans:?}");
+                let [first, last] = &spans[..] else {
+                    panic!("{context}")
+                };
+                assert!(first.start.is_zero() && first.end >= secs(6), "{context}");
+                assert!(
+                    (first.end..=secs(20)).contains(&(last.start - first.end)),
+                    "{context}"
+                );
+                assert!(
+                    (secs(3)..=secs(4)).contains(&(load - last.start)),
+                    "{context}"
+                );
+                assert_eq!(last.end, load, "{context}");
+            }
+        }
     }
 
     #[test]

@@ -1,0 +1,76 @@
+//! The schedule of faults that a run's options ask for, and the seed that makes it count.
+
+use super::{Job, Options};
+use crate::world::nemesis::{Kind, Nemesis, Tool, separates_nodes};
+use crate::world::rng::Rng;
+
+/// How many seeds `test` tries before it settles for one that may separate no nodes.
+const MAX_SEED_TRIES: u64 = 1000;
+
+impl Options {
+    /// Creates the nemesis that this run would have with `seed`.
+    pub fn create_nemesis(&self, seed: u64) -> Nemesis {
+        let nemesis = Nemesis::new(
+            &self.nemesis,
+            self.nemesis_kind,
+            self.nemesis_interval,
+            seed,
+        );
+        if self.has_decisive_partitions {
+            nemesis.with_decisive_partitions(self.nodes, self.time_limit)
+        } else if self.has_jepsens_partitions() {
+            nemesis.with_jepsens_partitions()
+        } else {
+            nemesis
+        }
+    }
+
+    /// Whether the random partitions are of Jepsen's kinds alone. They are where the run stands for
+    /// one of Maelstrom, or tests a node that was written for it. `--nemesis-kind` has the others.
+    pub fn has_jepsens_partitions(&self) -> bool {
+        let is_maelstroms = matches!(self.job, Job::Test | Job::Challenge(_));
+        self.nemesis_kind.is_none() && (is_maelstroms || self.has_other_processes())
+    }
+
+    /// Whether the seed is chosen so that a partition separates nodes: in `test` without `--seed`,
+    /// if any partition can.
+    pub fn chooses_seed(&self) -> bool {
+        let can_separate = |kind: Kind| {
+            let cut = kind.directions(self.nodes, &mut Rng::new(self.seed, "nemesis"));
+            separates_nodes(self.nodes, &cut)
+        };
+        self.job == Job::Test
+            && !self.has_seed
+            && !self.maelstrom
+            && self.nemesis.contains(&Tool::Partition)
+            && Kind::ALL
+                .into_iter()
+                .filter(|kind| self.nemesis_kind.is_none_or(|name| name == kind.name()))
+                .any(can_separate)
+    }
+
+    /// The seeds of the runs of `--test-count`, without end.
+    pub(super) fn seeds(&self) -> impl Iterator<Item = u64> {
+        let chooses_seed = self.chooses_seed();
+        let choose = move |from: u64| {
+            (0..MAX_SEED_TRIES)
+                .map(|step| from.wrapping_add(step))
+                .find(|&seed| !chooses_seed || self.separates_nodes_with(seed))
+                .unwrap_or(from)
+        };
+        // Maelstrom has no seed.
+        let step = u64::from(!self.maelstrom);
+        std::iter::successors(Some(choose(self.seed)), move |seed| {
+            Some(choose(seed.wrapping_add(step)))
+        })
+    }
+
+    /// Whether this seed separates nodes for long enough to matter. A partition that begins just
+    /// before the load ends does not.
+    fn separates_nodes_with(&self, seed: u64) -> bool {
+        let enough = self.nemesis_interval.min(self.time_limit) / 2;
+        self.create_nemesis(seed)
+            .separations(self.nodes, self.time_limit)
+            .any(|span| span.end - span.start >= enough)
+    }
+}

@@ -1,0 +1,178 @@
+//! The partitions of the challenges and of `test` expose a node that never retries.
+
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use crate::nodes::cluster::line;
+use crate::nodes::sans_io::{Cluster, Node};
+use crate::run::engine::Engine;
+use crate::run::options::{Job, Options};
+use crate::run::recording::{Recording, in_scratch_folder};
+use crate::run::result::{RunResult, Validity};
+use crate::run::run_virtual;
+
+/// A broadcast node that sends each value to every other node once, and never retries.
+#[derive(Default)]
+struct SendOnce {
+    node_ids: Vec<String>,
+    values: BTreeSet<i64>,
+}
+
+impl Node for SendOnce {
+    fn handle_line(&mut self, _now: Instant, input: &[u8], out: &mut Vec<u8>) {
+        let message = Json::parse(input).expect("a message");
+        let [src, me] =
+            ["src", "dest"].map(|key| message.get(key).and_then(Json::as_str).expect(key));
+        let body = message.get("body").expect("a body");
+        let kind = body.get("type").and_then(Json::as_str).expect("a type");
+        let mut send = |line: Vec<u8>| {
+            out.extend(line.trim_ascii_end());
+            out.push(b'\n');
+        };
+        if let Some(Json::Array(ids)) = body.get("node_ids") {
+            self.node_ids = ids
+                .iter()
+                .filter_map(Json::as_str)
+                .map(String::from)
+                .collect();
+        }
+        if let Some(value) = body.get("message").and_then(Json::as_int) {
+            self.values.insert(value);
+            if kind == "copy" {
+                return;
+            }
+            for peer in self.node_ids.iter().filter(|id| *id != me) {
+                send(line(me, peer, |copy| {
+                    copy.word("type", "copy");
+                    copy.int("message", value);
+                }));
+            }
+        }
+        let id = body.get("msg_id").and_then(Json::as_int).expect("an id");
+        send(line(me, src, |reply| {
+            reply.text("type", &format!("{kind}_ok"));
+            reply.int("in_reply_to", id);
+            if kind == "read" {
+                reply.list("messages", &self.values, |value, out| {
+                    out.extend(value.to_string().bytes())
+                });
+            }
+        }));
+    }
+}
+
+fn parse(job: Job, args: &str) -> Options {
+    let args: Vec<String> = args.split_whitespace().map(String::from).collect();
+    Options::new(job).with(&args).expect("valid options")
+}
+
+fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> RunResult {
+    in_scratch_folder(|folder| run(Recording::create(folder).expect("a directory")).0)
+}
+
+fn run_built_in(options: &Options) -> RunResult {
+    run_with(|recording| run_virtual(options, recording, None, false).expect("a run"))
+}
+
+/// Runs [`SendOnce`] in place of the program in `options`.
+fn run_send_once(options: &Options) -> RunResult {
+    run_with(|recording| {
+        let mut nodes = Cluster::new(options.nodes, || Box::new(SendOnce::default()));
+        let engine = Engine::new(options, options.create_load(), &mut nodes, recording, false);
+        engine.run().expect("a run")
+    })
+}
+
+fn check_challenges(seeds: RangeInclusive<u64>) {
+    // 3d and 3e share their run under partitions.
+    let challenges = [
+        ("3c", "--node-count 5 --rate 10 --latency 0"),
+        ("3d and 3e", "--node-count 25 --rate 100 --latency 100"),
+    ];
+    for seed in seeds {
+        for (id, args) in challenges {
+            let options = |bin: &str| Options {
+                has_decisive_partitions: true,
+                ..parse(
+                    Job::Workload,
+                    &format!("{args} --nemesis partition --virtual --seed {seed} {bin}"),
+                )
+            };
+            let broken = run_send_once(&options("--bin star"));
+            assert!(
+                !broken.passes() && !broken.verdict.lost.is_empty(),
+                "{id}, seed {seed}"
+            );
+            for bin in ["--bin star", ""] {
+                let sound = run_built_in(&options(bin));
+                assert!(
+                    sound.passes(),
+                    "{id}, seed {seed} {bin}: {}",
+                    sound.verdict_line()
+                );
+                assert_eq!(sound.counts.separations, 2, "{id}, seed {seed}");
+            }
+        }
+    }
+}
+
+#[test]
+fn challenges_fail_only_the_node_that_never_retries() {
+    check_challenges(1..=2);
+}
+
+#[test]
+#[ignore = "600 runs, half of them with 25 nodes"]
+fn challenges_fail_only_the_node_that_never_retries_with_100_seeds() {
+    check_challenges(1..=100);
+}
+
+const TEST: &str = "--virtual --bin star --time-limit 20 --rate 10 --nemesis partition";
+
+#[test]
+fn test_chooses_distinct_seeds_that_separate_nodes() {
+    for nodes in [2, 3, 5] {
+        let options = parse(Job::Test, &format!("{TEST} --node-count {nodes}"));
+        let runs: Vec<Options> = (0..8).map(|index| options.nth_run(index)).collect();
+        assert!(runs.is_sorted_by(|a, b| a.seed < b.seed));
+        for run in runs {
+            let validity = run_send_once(&run).validity;
+            assert_eq!(validity, Validity::NotValid, "{}", run.command_line());
+        }
+    }
+}
+
+#[test]
+fn an_explicit_seed_is_kept_even_if_it_separates_no_nodes() {
+    let result = run_send_once(&parse(Job::Test, &format!("{TEST} --seed 1")).nth_run(0));
+    assert_eq!((result.options.seed, result.counts.separations), (1, 0));
+    assert!(result.passes() && has_warning(&result, "no partition separated any nodes"));
+    assert!(!result.verdict_line().contains("despite"));
+}
+
+#[test]
+fn a_run_that_separates_nodes_counts_its_partitions_and_has_no_warning() {
+    let result = run_built_in(&parse(Job::Test, TEST).nth_run(0));
+    assert!(!has_warning(&result, "no partition"));
+    assert!(
+        result.verdict_line().ends_with("despite 1 partition"),
+        "{}",
+        result.verdict_line()
+    );
+}
+
+#[test]
+fn a_valid_run_warns_if_most_requests_failed() {
+    let mut result = run_built_in(&parse(Job::Test, TEST));
+    for (share, is_expected) in [(1.0, false), (0.5, false), (0.49, true)] {
+        result.availability = Some(share);
+        assert_eq!(has_warning(&result, "most requests failed"), is_expected);
+    }
+}
+
+fn has_warning(result: &RunResult, start: &str) -> bool {
+    result.warnings().iter().any(|text| text.starts_with(start))
+}
