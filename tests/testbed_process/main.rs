@@ -8,6 +8,7 @@ mod reports;
 mod star_in_python;
 mod system;
 mod usage;
+mod vacuous;
 mod workloads;
 
 #[path = "../processes/mod.rs"]

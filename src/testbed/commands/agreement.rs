@@ -65,8 +65,15 @@ fn compare(program: &Path, folder: &Path) -> Result<(String, bool), Failure> {
         )?;
         let (result, _) = run(&options, &mut nodes, recording, false)?;
         nodes.stop();
-        let real = metrics(&result);
-        let simulated = metrics(&measure(&options, folder)?);
+        let in_memory = measure(&options, folder)?;
+        // Two broken runs could agree, too.
+        if let Some(problem) = result.problems.iter().chain(&in_memory.problems).next() {
+            return Ok((
+                format!("{text}\nFAIL: a run is invalid: {problem}\n"),
+                false,
+            ));
+        }
+        let (real, simulated) = (metrics(&result), metrics(&in_memory));
         for (time, (messages, [median, _, max])) in [("real", real), ("virtual", simulated)] {
             let _ = writeln!(
                 text,

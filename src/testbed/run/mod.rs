@@ -14,6 +14,7 @@
 pub mod arguments;
 pub mod caller;
 pub mod engine;
+mod evidence;
 pub mod lookalikes;
 pub mod observer;
 pub mod options;
@@ -57,6 +58,7 @@ pub fn run(
     let load = options.create_load();
     let engine = Engine::new(options, load, nodes, recording, show_progress);
     let (mut result, recording) = engine.run()?;
+    evidence::require(&mut result);
     explain(&mut result, recording.folder());
     Ok((result, recording))
 }

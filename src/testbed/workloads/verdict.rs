@@ -58,6 +58,8 @@ pub struct Verdict {
     /// The answers of `seq-kv` that may have caused problems because they showed an old state: for
     /// each one the node that sent the request, and the request's `msg_id`.
     pub old_answers: Vec<(String, i64)>,
+    /// The nodes that answered a final read; `None` if the workload has no such reads.
+    pub final_readers: Option<Vec<String>>,
     /// Everything else that is wrong.
     pub problems: Problems,
     /// The questions that the checker left open because it reached a limit, one sentence for each.

@@ -158,6 +158,12 @@ impl Set {
     pub fn verdict(&self) -> Verdict {
         let mut verdict = Verdict {
             item: "value",
+            final_readers: Some(
+                self.final_reads
+                    .iter()
+                    .map(|(_, node, _)| node.clone())
+                    .collect(),
+            ),
             ..Verdict::default()
         };
         let mut problems = Problems::default();

@@ -163,6 +163,12 @@ impl Counter {
         }
         problems.append(&self.problems);
         Verdict {
+            final_readers: Some(
+                self.final_reads
+                    .iter()
+                    .map(|(_, node, _)| node.clone())
+                    .collect(),
+            ),
             sums: Some(PossibleSums {
                 final_reads: self.final_reads.iter().map(|(.., sum)| *sum).collect(),
                 acknowledged: self.sum,

@@ -26,6 +26,9 @@ pub use models::Consistency;
 pub const NO_DEPENDENCY: &str = "no transaction depends on another, so Maelstrom cannot check \
                                  them (empty-transaction-graph)";
 
+/// The warning if the checker had no value to reason about.
+pub const NOTHING_READ: &str = "no read was checked: no transaction read a written value";
+
 /// The open question if the search for cycles has reached a limit.
 pub const TOO_MANY: &str = "the transactions have too many dependencies for a complete cycle \
                             search";

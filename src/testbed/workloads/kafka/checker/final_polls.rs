@@ -27,6 +27,11 @@ impl FinalPolls {
         }
     }
 
+    /// The nodes that answered a final poll.
+    pub fn nodes(&self) -> Vec<String> {
+        self.0.keys().cloned().collect()
+    }
+
     /// Reports the messages that the final polls of a node lack.
     pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, shown) in &self.0 {

@@ -232,6 +232,7 @@ impl Log {
     pub fn verdict(&self) -> Verdict {
         let mut verdict = Verdict {
             item: "message",
+            final_readers: Some(self.final_polls.nodes()),
             ..Verdict::default()
         };
         let mut problems = Problems::default();

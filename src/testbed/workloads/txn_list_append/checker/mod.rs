@@ -208,6 +208,10 @@ impl Lists {
         let is_complete = analysis.check_dependencies();
         analysis.check_final_reads();
         Verdict {
+            warnings: match self.versions.iter().next() {
+                Some(_) => Vec::new(),
+                None => vec![crate::workloads::transactions::NOTHING_READ.into()],
+            },
             undecided: match is_complete {
                 true => Vec::new(),
                 false => vec![crate::workloads::transactions::TOO_MANY.into()],

@@ -243,6 +243,12 @@ impl Registers {
         analysis.problems.append(&analysis.final_problems);
         let mut verdict = analysis.verdict;
         verdict.problems = analysis.problems;
+        let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
+        if !steps.any(|step| matches!(step, Step::Read(_, Some(_)))) {
+            verdict
+                .warnings
+                .push(crate::workloads::transactions::NOTHING_READ.into());
+        }
         verdict
     }
 }

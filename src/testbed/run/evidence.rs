@@ -1,0 +1,125 @@
+//! Whether a valid run has shown anything.
+//!
+//! A checker only finds contradictions, so it accepts a node that answers almost nothing. `test`
+//! and `workload` keep that verdict, as Maelstrom does, and warn. Challenges, `efficient`,
+//! `partition`, `crash` and any run with `--strict` fail.
+
+use hubcast::workload::Name;
+
+use super::options::{Job, Options};
+use super::result::{RunResult, Validity, deciding};
+use crate::workloads::{Role, entry};
+use crate::world::nemesis::Tool;
+
+/// The share of broadcasts that may vanish before messages per operation look too good.
+const MAX_DROPPED: f64 = 0.01;
+
+/// Fails a valid run that proves too little, or adds warnings where Maelstrom's verdict stands.
+pub fn require(result: &mut RunResult) {
+    let options = &result.options;
+    // A story states its own expectations.
+    if result.validity != Validity::Valid || !options.script.is_empty() {
+        return;
+    }
+    let mut gaps = result.counts.unread_nodes.clone();
+    gaps.extend(missing_final_reads(result));
+    gaps.extend(too_few_successes(result));
+    gaps.extend(dropped_broadcasts(result));
+    gaps.extend(missing_replication(result));
+    gaps.extend(missing_kills(result));
+    if matches!(options.job, Job::Test | Job::Workload) && !options.strict {
+        result.verdict.warnings.extend(gaps);
+        return;
+    }
+    gaps.append(&mut result.verdict.warnings);
+    if !gaps.is_empty() {
+        result.validity = Validity::NotValid;
+        result.problems = gaps;
+    }
+}
+
+/// The nodes whose final state was never checked.
+fn missing_final_reads(result: &RunResult) -> Option<String> {
+    let answered = result.verdict.final_readers.as_ref()?;
+    let mut silent = result.options.node_ids();
+    silent.truncate(result.options.clients());
+    silent.retain(|node| !answered.contains(node));
+    let nodes = match &silent[..] {
+        [] => return None,
+        [node] => node.clone(),
+        [node, others @ ..] => format!("{node} and {} more", others.len()),
+    };
+    Some(format!(
+        "no final read succeeded on {nodes}, so lost data would go unnoticed"
+    ))
+}
+
+/// The share of each kind of request that must succeed for the checks to mean something.
+fn required_share(options: &Options) -> f64 {
+    match options.job {
+        // A failed cas, or a read of a missing key, is an answer that the checker uses.
+        _ if options.workload == Name::LinKv => 0.0,
+        // Only successful reads can show that a value is late.
+        _ if !deciding(options).is_empty() => 0.9,
+        _ if !options.nemesis.is_empty() => 0.1,
+        Job::Challenge(_) if options.workload == Name::Echo => 1.0,
+        Job::Challenge(_) => 0.5,
+        _ => 0.1,
+    }
+}
+
+/// The kinds of requests that were never sent, or that hardly ever succeeded.
+fn too_few_successes(result: &RunResult) -> Vec<String> {
+    let kinds = &result.counts.kinds;
+    if let Some(first) = kinds.first().filter(|kind| kind.begun == 0) {
+        return vec![format!(
+            "no {} was sent, so nothing was checked; raise --rate or --time-limit",
+            first.name
+        )];
+    }
+    let share = required_share(&result.options);
+    kinds
+        .iter()
+        .filter(|kind| kind.role == Role::Required)
+        .filter(|kind| (kind.outcomes.ok as f64) < share * kind.outcomes.all() as f64)
+        .map(|kind| {
+            format!(
+                "only {} of {} {} requests succeeded, too few to check the node: {}",
+                kind.outcomes.ok,
+                kind.outcomes.all(),
+                kind.name,
+                kind.cause()
+            )
+        })
+        .collect()
+}
+
+/// Broadcasts that count as operations but cost no messages.
+fn dropped_broadcasts(result: &RunResult) -> Option<String> {
+    let (dropped, sent) = (
+        result.verdict.never_read,
+        result.counts.kinds.first()?.begun,
+    );
+    let has_limits = !deciding(&result.options).is_empty();
+    (has_limits && dropped as f64 > MAX_DROPPED * sent as f64).then(|| {
+        format!(
+            "{dropped} of {sent} broadcasts were never delivered, which lowers the message count"
+        )
+    })
+}
+
+/// Nodes that should share their data, but never talk. Weak consistency models allow that.
+fn missing_replication(result: &RunResult) -> Option<String> {
+    let options = &result.options;
+    let must_talk = options.nodes > 1 && entry(options.workload).needs_messages;
+    (must_talk && result.counts.server.total == 0)
+        .then(|| "the nodes sent no messages, so nothing was replicated".into())
+}
+
+/// A run that was meant to kill nodes, but ended first.
+fn missing_kills(result: &RunResult) -> Option<String> {
+    let mut faults = result.counts.faults.iter();
+    let has_killed = faults.any(|fault| fault.tool == Tool::Kill && !fault.nodes.is_empty());
+    (result.options.nemesis.contains(&Tool::Kill) && !has_killed)
+        .then(|| "no node was killed; raise --time-limit or lower --nemesis-interval".into())
+}
