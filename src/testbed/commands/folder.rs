@@ -225,7 +225,7 @@ impl RunFolder {
 
 /// Makes sure that no other run of the command writes to the same folder, until the returned file
 /// is dropped.
-fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
+pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
     fs::create_dir_all(runs).map_err(with_path(runs))?;
     // The lock is not in the command's folder, because each run deletes that.
     let path = runs.join(format!("{command}.lock"));

@@ -1,4 +1,8 @@
 //! The command `torture`: runs the [torture test](crate::torture) and reports the first failure.
+//! With `--bin`, it tortures the user's [node] instead.
+
+mod node;
+mod plays;
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -8,8 +12,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
+use crate::nodes::Failure;
 use crate::run::arguments::Given;
 use crate::run::caller;
+use crate::run::program::Program;
 use crate::terminal::{self, Style};
 use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
@@ -26,6 +32,10 @@ pub struct Torture {
     pub shrink: bool,
     /// The workload of all runs. `None`: each run has a random one.
     pub workload: Option<Name>,
+    /// The program to play stories against; `None`: hubcast's own nodes get random runs.
+    bin: Option<Program>,
+    /// An option that was given, and that only applies to random runs.
+    random_option: Option<String>,
 }
 
 impl Torture {
@@ -46,6 +56,8 @@ impl Default for Torture {
             seed: 1,
             shrink: false,
             workload: None,
+            bin: None,
+            random_option: None,
         }
     }
 }
@@ -53,7 +65,11 @@ impl Default for Torture {
 impl Torture {
     /// Sets one option.
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
+        if !["-w", "--bin"].contains(&given.name) {
+            self.random_option = Some(given.name.into());
+        }
         match given.name {
+            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
             "--runs" => self.runs = given.whole(1, 1_000_000_000)?,
             "--seed" => self.seed = given.whole(0, u64::MAX)?,
             "-w" => self.workload = Some(given.one_of(Name::ALL)?),
@@ -64,9 +80,24 @@ impl Torture {
     }
 }
 
+/// Runs the command. Returns whether the nodes held up.
+///
+/// # Errors
+///
+/// [`Failure`] if the options contradict each other, or the user's program cannot be tested.
+pub fn main(test: &Torture) -> Result<bool, Failure> {
+    match (&test.bin, &test.random_option) {
+        (None, _) => Ok(run_random_plans(test)),
+        (Some(program), None) => node::main(program, test.workload),
+        (Some(_), Some(option)) => Err(Failure::usage(format!(
+            "torture --bin plays fixed stories, so it takes no {option}"
+        ))),
+    }
+}
+
 /// Runs the torture test on all processors, and prints the result. Returns whether all runs have
 /// passed.
-pub fn main(test: &Torture) -> bool {
+fn run_random_plans(test: &Torture) -> bool {
     let Torture {
         runs,
         seed,

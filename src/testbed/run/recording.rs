@@ -35,6 +35,8 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::nodes::with_path;
 use hubcast::json::{self, Object};
@@ -97,6 +99,8 @@ pub struct Recording {
     history: LineFile,
     /// Whether the recording also has the values of each node, whenever they change.
     pub has_values: bool,
+    /// Set when the story begins, so that another thread can tell that the nodes are set up.
+    pub has_begun: Arc<AtomicBool>,
     /// The last values of each node.
     values: BTreeMap<usize, Vec<i64>>,
 }
@@ -119,6 +123,7 @@ impl Recording {
             messages: LineFile::create(&folder.join("messages.jsonl")).map_err(&named)?,
             history: LineFile::create(&folder.join("history.jsonl")).map_err(&named)?,
             has_values: false,
+            has_begun: Arc::default(),
             values: BTreeMap::new(),
         })
     }
@@ -205,6 +210,7 @@ impl Recording {
 
     /// Records that the story begins: all nodes are ready.
     pub fn record_begin(&mut self, now: Instant) -> io::Result<()> {
+        self.has_begun.store(true, Ordering::Relaxed);
         match self.has_values {
             true => self.write_event(now, "begin", |_| ()),
             false => Ok(()),

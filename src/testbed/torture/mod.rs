@@ -41,11 +41,14 @@
 //! The report counts the events ([`statistics`]).
 //!
 //! A [`Plan`] is plain data. So the test can [shrink](plan::shrink) a failing plan to a smaller one.
+//!
+//! All this needs hubcast's internals. Other programs are tortured with [`stories`] instead.
 
 mod invariants;
 pub mod plan;
 pub mod run;
 pub mod statistics;
+pub mod stories;
 
 #[cfg(test)]
 mod tests {

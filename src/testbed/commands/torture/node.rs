@@ -1,0 +1,220 @@
+//! `torture --bin`: tries to break a user's node with the built-in [stories].
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use hubcast::workload::Name;
+
+use super::plays::{Finding, Player};
+use crate::causes::diagram::fill;
+use crate::commands::{folder, job, print, trace};
+use crate::nodes::{Failure, signals, with_path};
+use crate::run::caller::{self, quote};
+use crate::run::program::Program;
+use crate::show::report::Layout;
+use crate::terminal::{self, Style, paint};
+use crate::torture::stories::{self, SILENCE, Story};
+
+/// The silence before the final reads of a replay, if the first play's reads were incomplete. The
+/// nodes are not polled meanwhile, because that would refresh their view of `seq-kv`.
+const LONG_SILENCE: Duration = Duration::from_secs(60);
+
+/// How often a failed story is replayed.
+const REPLAYS: usize = 3;
+
+/// How many `torture` commands can test one workload in the same directory at once.
+const MAX_COMMANDS: usize = 32;
+
+/// What the replays of a failed story showed. The worst verdict comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Verdict {
+    /// It failed again, in this many replays.
+    Broken(usize),
+    /// It did not fail again, and time does not explain why.
+    Unconfirmed,
+    /// The final reads were right after a longer silence.
+    Late,
+}
+
+/// Tortures `program`, and prints the report. Returns whether it held up; a late node does.
+///
+/// # Errors
+///
+/// [`Failure`] if the workload has no stories, the program cannot be started, a file cannot be
+/// written, or a signal arrives.
+pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> {
+    let stories = workload.map_or(Vec::new(), stories::for_workload);
+    let (Some(workload), Some(first)) = (workload, stories.first()) else {
+        return Err(Failure::usage(
+            "torture --bin needs -w broadcast, g-counter, pn-counter or kafka",
+        ));
+    };
+    let options = trace::script_options(&first.script, Some(program), Path::new(""));
+    if !options.map_err(Failure::usage)?.virtual_time {
+        job::find_program(Some(program))?;
+    }
+    let (folder, _lock) = claim_folder(workload)?;
+    let player = Player {
+        program,
+        folder: folder.join("plays"),
+    };
+    let _ = fs::remove_dir_all(&player.folder);
+    signals::store_signals();
+    let bin = quote(&program.to_string_lossy());
+    let count = stories.chunk_by(|a, b| a.name == b.name).count();
+    let name = workload.name();
+    print(&fill(&format!(
+        "Playing {count} {name} stories against {bin}"
+    )));
+    match torture(&player, &stories) {
+        Ok(Some((verdict, story, finding))) => {
+            let file = folder.join(format!("{}.story", story.name));
+            fs::write(&file, &story.script.text).map_err(with_path(&file))?;
+            print(&describe_story(story, &finding, &file, &bin));
+            print(&describe_verdict(verdict, story, &finding));
+            Ok(verdict == Verdict::Late)
+        }
+        Ok(None) => {
+            let text = format!("{count} stories did not break {bin}");
+            print(&labeled(Style::Pass, "PASS", &text));
+            Ok(true)
+        }
+        Err(failure) if failure.node.is_some() => {
+            print(&format!("\n{}", Finding::abort(&failure).details));
+            let text = "a node failed during setup, twice in a row";
+            print(&labeled(Style::Fail, "FAIL", text));
+            Ok(false)
+        }
+        Err(failure) => Err(failure),
+    }
+}
+
+/// Plays all stories, then replays those that failed, simplest first, until one fails again. Returns
+/// the story with the worst verdict, if any failed.
+fn torture<'a>(
+    player: &Player<'_>,
+    stories: &'a [Story],
+) -> Result<Option<(Verdict, &'a Story, Finding)>, Failure> {
+    let mut findings = player.play_all("running", stories)?.into_iter();
+    let mut failed = Vec::new();
+    print("\n");
+    for seeds in stories.chunk_by(|a, b| a.name == b.name) {
+        let found: Vec<_> = seeds
+            .iter()
+            .zip(findings.by_ref())
+            .filter_map(|(story, finding)| Some((story, finding?)))
+            .collect();
+        let result = match (found.len(), seeds.len()) {
+            (0, _) => paint(Style::Pass, "ok"),
+            (_, 1) => paint(Style::Fail, "failed"),
+            (count, all) => format!(
+                "{} with {count} of {all} seeds",
+                paint(Style::Fail, "failed")
+            ),
+        };
+        print(&format!(
+            "  {:<9}{:<18}{result}\n",
+            seeds[0].name,
+            seeds[0].class()
+        ));
+        failed.extend(found.into_iter().next());
+    }
+    let mut results = Vec::new();
+    for (story, finding) in failed {
+        let silence = if finding.may_be_late {
+            LONG_SILENCE
+        } else {
+            SILENCE
+        };
+        print(&format!(
+            "{}Replaying '{}' {REPLAYS} times, with {} s of silence before the final reads\n",
+            if results.is_empty() { "\n" } else { "" },
+            story.name,
+            silence.as_secs()
+        ));
+        let replays = player.play_all("replay", &vec![story.with_silence(silence); REPLAYS])?;
+        let failures = replays.iter().flatten().count();
+        let verdict = match failures {
+            0 if finding.may_be_late => Verdict::Late,
+            0 => Verdict::Unconfirmed,
+            _ => Verdict::Broken(failures),
+        };
+        results.push((verdict, story, finding));
+        if failures > 0 {
+            break;
+        }
+    }
+    Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
+}
+
+/// The story, what happened in it, and the commands that play its saved `file` again.
+fn describe_story(story: &Story, finding: &Finding, file: &Path, bin: &str) -> String {
+    let lines = story.script.text.lines();
+    let listing: String = lines.map(|line| format!("  {line}\n")).collect();
+    let details = match finding.details.trim_end() {
+        "" => String::new(),
+        details => format!("{details}\n\n"),
+    };
+    let file = quote(&file.to_string_lossy());
+    let hubcast = caller::adapt_text("./run.sh");
+    format!(
+        "\n{listing}\n{details}To run this story again, or step through it in your browser:\n  \
+         {hubcast} trace {file} --bin {bin}\n  \
+         {hubcast} play --story {file} --bin {bin}\n"
+    )
+}
+
+fn describe_verdict(verdict: Verdict, story: &Story, finding: &Finding) -> String {
+    let what = format!(
+        "in '{}' ({}), {}",
+        story.name,
+        story.class(),
+        finding.summary
+    );
+    let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
+    match verdict {
+        Verdict::Broken(count) => {
+            let mut text = format!("{what}. It failed again in {count} of {REPLAYS} replays.");
+            if story.script.latency >= Duration::from_millis(100) {
+                text += " This story has 100 ms of latency, which among the challenges only 3d and \
+                         3e have.";
+            }
+            labeled(Style::Fail, "FAIL", &text)
+        }
+        Verdict::Unconfirmed => {
+            let text = format!(
+                "{what}, but all {REPLAYS} replays passed. Suspect a race, or a timeout that is too \
+                 short for a busy machine."
+            );
+            labeled(Style::Warning, "INCONCLUSIVE", &text)
+        }
+        Verdict::Late => {
+            let text = format!(
+                "{what} after {short} s of silence, which is all that a challenge allows. After \
+                 {long} s, all {REPLAYS} replays passed, so the node looks slow rather than broken."
+            );
+            labeled(Style::Warning, "LATE", &text)
+        }
+    }
+}
+
+/// The verdict line, after a blank one.
+fn labeled(style: Style, label: &str, text: &str) -> String {
+    let layout = Layout {
+        width: terminal::width(),
+        is_colored: terminal::is_colored(),
+        is_verbose: false,
+    };
+    format!("\n{}", layout.labeled(style, label, text))
+}
+
+/// Locks a directory that no other `torture` is using: `torture/<workload>`, or else one with a
+/// number. It is not in the store's list of runs, so it never evicts one.
+fn claim_folder(workload: Name) -> Result<(PathBuf, File), Failure> {
+    let parent = caller::runs_folder().join("torture");
+    let claim = |name: &str| Ok((parent.join(name), folder::lock(&parent, name)?));
+    (2..=MAX_COMMANDS).fold(claim(workload.name()), |claimed, number| {
+        claimed.or_else(|_: Failure| claim(&format!("{}-{number}", workload.name())))
+    })
+}

@@ -1,0 +1,190 @@
+//! Plays stories against a user's node, side by side.
+
+use std::collections::VecDeque;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, ScopedJoinHandle};
+use std::time::{Duration, Instant};
+
+use crate::causes::diagram::fill;
+use crate::causes::recorded::Files;
+use crate::causes::{self, ending};
+use crate::commands::{job, trace};
+use crate::nodes::processes::Processes;
+use crate::nodes::{Failure, signals};
+use crate::run::program::Program;
+use crate::run::recording::Recording;
+use crate::run::result::RunResult;
+use crate::run::trace::findings;
+use crate::run::{run, run_virtual};
+use crate::terminal;
+use crate::torture::stories::Story;
+
+/// The most nodes that run at once. Each needs four open files, and macOS allows 256.
+const MAX_NODES: usize = 45;
+
+/// How often a story is started before a node that fails during setup is given up on. A busy
+/// machine can delay the reply to `init`, which says nothing about the node.
+const MAX_STARTS: usize = 2;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// How a node failed a story.
+#[derive(Debug)]
+pub struct Finding {
+    /// What went wrong, in one sentence.
+    pub summary: String,
+    /// The trace of a value that went wrong, or the details of a crash. May be empty.
+    pub details: String,
+    /// Whether a final read was incomplete, which more time might fix.
+    pub may_be_late: bool,
+}
+
+/// Plays stories with one program, each in a new subdirectory of `folder`.
+pub struct Player<'a> {
+    pub program: &'a Program,
+    pub folder: PathBuf,
+}
+
+/// A play in progress.
+struct Running<'scope> {
+    index: usize,
+    /// Set once the nodes have replied to `init` and `topology`.
+    has_begun: Arc<AtomicBool>,
+    thread: ScopedJoinHandle<'scope, Result<Option<Finding>, Failure>>,
+}
+
+impl Player<'_> {
+    /// Plays all `stories`, and returns what each one found. `label` names the round in the progress
+    /// line and in the directories.
+    ///
+    /// Nodes mostly sleep, but not while they start. So a story only starts once the nodes of the
+    /// previous one are set up.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if a node cannot be set up, a file cannot be written, or a signal arrives.
+    pub fn play_all(
+        &self,
+        label: &str,
+        stories: &[Story],
+    ) -> Result<Vec<Option<Finding>>, Failure> {
+        let mut waiting: Vec<usize> = (0..stories.len()).collect();
+        waiting.sort_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
+        let mut waiting = VecDeque::from(waiting);
+        let mut findings: Vec<Option<Finding>> = stories.iter().map(|_| None).collect();
+        let longest = stories.iter().map(Story::duration).max();
+        let show_progress = terminal::is_interactive(&io::stderr());
+        let started = Instant::now();
+        let ended = thread::scope(|scope| {
+            let mut running: Vec<Running<'_>> = Vec::new();
+            while !(waiting.is_empty() && running.is_empty()) {
+                let is_ready = running
+                    .iter()
+                    .all(|play| play.has_begun.load(Ordering::Relaxed));
+                let nodes = |index: usize| stories[index].script.nodes;
+                let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
+                for play in running.extract_if(.., |play| play.thread.is_finished()) {
+                    findings[play.index] = play.thread.join().expect("a play does not panic")?;
+                }
+                if let Some(number) = signals::signal_received() {
+                    return Err(Failure::new(format!("interrupted by signal {number}")));
+                }
+                if let Some(&index) = waiting.front()
+                    && is_ready
+                    && busy + nodes(index) <= MAX_NODES
+                {
+                    waiting.pop_front();
+                    let story = &stories[index];
+                    let folder = format!("{label}-{}-{}", index + 1, story.name);
+                    let has_begun = Arc::<AtomicBool>::default();
+                    let flag = Arc::clone(&has_begun);
+                    let play = move || self.play(story, &self.folder.join(folder), &flag);
+                    let thread = scope.spawn(play);
+                    running.push(Running {
+                        index,
+                        has_begun,
+                        thread,
+                    });
+                }
+                if show_progress {
+                    let done = stories.len() - waiting.len() - running.len();
+                    let fraction = started
+                        .elapsed()
+                        .div_duration_f64(longest.unwrap_or_default());
+                    let details = format!("{done}/{} plays", stories.len());
+                    terminal::draw_progress(label, fraction.min(0.99), &details);
+                }
+                thread::sleep(POLL_INTERVAL);
+            }
+            Ok(())
+        });
+        if show_progress {
+            terminal::clear_progress();
+        }
+        ended.map(|()| findings)
+    }
+
+    /// Plays one story, and sets `has_begun` once its nodes are set up.
+    fn play(
+        &self,
+        story: &Story,
+        folder: &Path,
+        has_begun: &Arc<AtomicBool>,
+    ) -> Result<Option<Finding>, Failure> {
+        let options = trace::script_options(&story.script, Some(self.program), folder)
+            .map_err(Failure::usage)?;
+        let mut starts = 0;
+        loop {
+            starts += 1;
+            let mut recording = Recording::create(folder)?;
+            recording.has_values = true;
+            recording.has_begun = Arc::clone(has_begun);
+            let ended = if options.virtual_time {
+                run_virtual(&options, recording, None, false)
+            } else {
+                let program = job::find_program(Some(self.program))?;
+                let (ids, args) = (options.node_ids(), options.program_args());
+                let mut nodes = Processes::start(&ids, &program, args, folder, false)?;
+                run(&options, &mut nodes, recording, false).inspect(|_| nodes.stop())
+            };
+            match ended {
+                Ok((result, _)) => return check(story, &result, folder),
+                Err(failure) if failure.node.is_none() => return Err(failure),
+                Err(failure) if has_begun.load(Ordering::Relaxed) => {
+                    return Ok(Some(Finding::abort(&failure)));
+                }
+                Err(failure) if starts == MAX_STARTS => return Err(failure),
+                Err(_) => {}
+            }
+        }
+    }
+}
+
+impl Finding {
+    /// A node has ended the story early, for example by crashing.
+    pub fn abort(failure: &Failure) -> Finding {
+        Finding {
+            summary: format!("n{} aborted the story", failure.node.unwrap_or_default()),
+            details: failure.text.lines().map(fill).collect(),
+            may_be_late: false,
+        }
+    }
+}
+
+/// Checks the recording of a story as `expect all` does.
+fn check(story: &Story, result: &RunResult, folder: &Path) -> Result<Option<Finding>, Failure> {
+    let files = Files::read(folder).map_err(Failure::new)?;
+    let run = files.parse();
+    let problems = ending::judge(&story.script, &run, findings(result)).problems;
+    if problems.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(Finding {
+        summary: problems.join("; "),
+        details: causes::tell(&run, None).map_or(String::new(), |trace| trace.text(&run)),
+        may_be_late: !ending::find_lacks(&run).is_empty(),
+    }))
+}

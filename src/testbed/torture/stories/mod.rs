@@ -1,0 +1,124 @@
+//! The built-in stories that `torture --bin` plays against a user's node.
+//!
+//! They only use faults that a challenge can produce: no kills, no duplicates, and no latency
+//! above 100 ms. Kafka's challenges have no partitions, so its stories have no faults at all.
+
+use std::time::Duration;
+
+use hubcast::time::Instant;
+use hubcast::workload::Name;
+
+use crate::workloads::script::{Action, TraceScript};
+
+/// The silence before the final reads of every built-in story. It is the same as Maelstrom's.
+pub const SILENCE: Duration = Duration::from_secs(10);
+
+/// Whether `seq-kv` returns a stale value is random, so a counter's stories get several seeds.
+const COUNTER_SEEDS: [u64; 3] = [1, 2, 3];
+
+macro_rules! files {
+    ($folder:literal: $($name:literal),+) => {
+        &[$(($name, include_str!(concat!($folder, "/", $name, ".story")))),+]
+    };
+}
+
+/// A built-in story.
+#[derive(Clone, Debug)]
+pub struct Story {
+    /// The file's name, without `.story`. Variants with different seeds share it.
+    pub name: &'static str,
+    /// The parsed file.
+    pub script: TraceScript,
+}
+
+/// The stories for a workload, simplest first. Empty if it has none.
+pub fn for_workload(workload: Name) -> Vec<Story> {
+    let files: &[(&str, &str)] = match workload {
+        Name::Broadcast => files!("broadcast": "one", "twice", "each", "stream", "away", "unheard"),
+        Name::GCounter | Name::PnCounter => {
+            files!("counter": "one", "twice", "each", "stream", "away", "unheard")
+        }
+        Name::Kafka => files!("kafka": "one", "twice", "each", "stream"),
+        _ => &[],
+    };
+    let mut stories = Vec::new();
+    for &(name, text) in files {
+        let text = match workload {
+            Name::PnCounter => text
+                .replace("g-counter", "pn-counter")
+                .replace("add n1 ", "add n1 -"),
+            Name::GCounter => text.to_owned(),
+            _ => {
+                stories.push(Story::parse(name, text));
+                continue;
+            }
+        };
+        stories.extend(COUNTER_SEEDS.map(|seed| {
+            let setting = format!("\nseed {seed}\nnodes ");
+            Story::parse(name, &text.replace("\nnodes ", &setting))
+        }));
+    }
+    stories
+}
+
+impl Story {
+    fn parse(name: &'static str, text: &str) -> Story {
+        let script = text.parse().expect("a test parses every built-in story");
+        Story { name, script }
+    }
+
+    /// The time from the first event to the final reads.
+    pub fn duration(&self) -> Duration {
+        let last = self.script.actions.last();
+        last.map_or(Duration::ZERO, |(at, _)| *at - Instant::ZERO)
+    }
+
+    /// This story with `silence` before its final reads instead of [`SILENCE`].
+    pub fn with_silence(&self, silence: Duration) -> Story {
+        let [old, new] = [self.duration(), self.duration() - SILENCE + silence]
+            .map(|time| format!("\n{} end\n", time.as_millis()));
+        Story::parse(self.name, &self.script.text.replace(&old, &new))
+    }
+
+    /// What the network does to the nodes, in a few words.
+    pub fn class(&self) -> &'static str {
+        let mut actions = self.script.actions.iter();
+        let fault = actions.find_map(|(_, action)| match action {
+            Action::Isolate(_) => Some("partition"),
+            Action::Cut(..) => Some("dropped messages"),
+            _ => None,
+        });
+        fault.unwrap_or("no fault")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_story_expects_all_after_a_silence_that_can_be_extended() {
+        for (workload, count) in [
+            (Name::Broadcast, 6),
+            (Name::GCounter, 18),
+            (Name::PnCounter, 18),
+            (Name::Kafka, 4),
+        ] {
+            let stories = for_workload(workload);
+            assert_eq!(stories.len(), count);
+            for (index, story) in stories.iter().enumerate() {
+                assert_eq!(story.script.workload, workload);
+                assert!(story.script.expects_all);
+                assert!(stories[..index].iter().all(|it| it.script != story.script));
+                assert!(story.script.text.lines().all(|line| line.len() <= 78));
+                let patient = story.with_silence(6 * SILENCE);
+                for (story, silence) in [(story, SILENCE), (&patient, 6 * SILENCE)] {
+                    let [.., (last, _), (end, Action::End)] = &story.script.actions[..] else {
+                        panic!("{story:?}");
+                    };
+                    assert_eq!(*end - *last, silence, "{story:?}");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! `torture --bin`, with real processes on the real clock.
+
+mod processes;
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use processes::{empty_folder, shell_node, testbed, text, write_script};
+
+/// Runs the testbed in `folder`, checks its exit status, and returns stdout followed by stderr.
+fn run(status: i32, folder: &Path, args: &str) -> String {
+    let output = testbed(folder, args).output().unwrap();
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    assert_eq!(output.status.code(), Some(status), "{printed}");
+    printed
+}
+
+/// The last paragraph, on one line.
+fn verdict(output: &str) -> String {
+    let last = output.rsplit("\n\n").next().unwrap();
+    last.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_node_that_never_retries_is_broken_by_a_story_that_trace_can_replay() {
+    let folder = empty_folder("flood");
+    let output = run(1, &folder, "torture -w broadcast --bin flood");
+    let verdict = verdict(&output);
+    assert!(
+        verdict.starts_with("FAIL: in 'away' (partition), "),
+        "{output}"
+    );
+    assert!(verdict.ends_with("in 3 of 3 replays."), "{output}");
+    assert!(
+        output.contains("  stream   no fault          ok\n"),
+        "{output}"
+    );
+    assert!(
+        output
+            .lines()
+            .all(|line| line.chars().count() <= 80 || line.contains(" --bin "))
+    );
+    let trace = "trace target/runs/torture/broadcast/away.story --bin flood";
+    assert!(output.contains(trace), "{output}");
+    assert!(run(1, &folder, trace).contains("\nFAIL: "));
+}
+
+#[test]
+fn a_sound_node_passes() {
+    let folder = empty_folder("sound");
+    let output = run(0, &folder, "torture -w broadcast --bin star");
+    assert_eq!(verdict(&output), "PASS: 6 stories did not break star");
+}
+
+#[test]
+fn a_node_that_is_only_slow_is_late() {
+    let folder = empty_folder("late");
+    // The nodes share a file, and only reveal its contents once they have run for 30 s.
+    let node = shell_node(
+        r#"*'"send"'*)
+            msg=${line##*\"msg\":}; msg=${msg%%[,\}]*}; echo "[$msg,$msg]" >> log
+            body="\"type\":\"send_ok\",\"offset\":$msg" ;;
+        *'"poll"'*)
+            from=$(echo "$line" | sed -n 's/.*"0":\([0-9]*\).*/\1/p')
+            case $PWD in *-one) [ $(($(date +%s) - born)) -ge 30 ] || from=99 ;; esac
+            log=$(sort log | awk -F'[],]' "\$2 >= ${from:-0}" | paste -sd, -)
+            body="\"type\":\"poll_ok\",\"msgs\":{\"0\":[$log]}" ;;
+        *'"commit_offsets"'*) body='"type":"commit_offsets_ok"' ;;
+        *) body='"type":"list_committed_offsets_ok","offsets":{}' ;;"#,
+    );
+    write_script(&folder.join("node"), &format!("born=$(date +%s)\n{node}"));
+    let output = run(0, &folder, "torture -w kafka --bin ./node");
+    assert!(
+        verdict(&output).starts_with("LATE: in 'one' (no fault), "),
+        "{output}"
+    );
+}
+
+#[test]
+fn a_crash_breaks_the_simplest_story_and_the_commands_are_quoted() {
+    let folder = empty_folder("crash");
+    write_script(
+        &folder.join("my node"),
+        &shell_node("*) echo oops >&2; exit 3 ;;"),
+    );
+    let mut command = testbed(&folder, "torture -w kafka --bin");
+    let output = command.arg("./my node").output().unwrap();
+    let stdout = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "{stdout}");
+    assert!(
+        verdict(&stdout).starts_with("FAIL: in 'one' (no fault), n1 aborted"),
+        "{stdout}"
+    );
+    assert!(stdout.contains("oops"), "{stdout}");
+    assert!(stdout.contains("one.story --bin './my node'\n"), "{stdout}");
+}
+
+#[test]
+fn a_node_that_rejects_everything_is_broken() {
+    let folder = empty_folder("rejects");
+    let node = shell_node(r#"*) body='"type":"error","code":11' ;;"#);
+    write_script(&folder.join("node"), &node);
+    let output = run(1, &folder, "torture -w kafka --bin ./node");
+    let expected = "FAIL: in 'one' (no fault), nothing was acknowledged";
+    assert!(verdict(&output).starts_with(expected), "{output}");
+}
+
+#[test]
+fn a_node_that_cannot_start_fails_and_evicts_no_run() {
+    let folder = empty_folder("no-start");
+    write_script(&folder.join("node"), "exit 1");
+    let hubcast = |args: &str| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
+        command
+            .args(args.split(' '))
+            .current_dir(&folder)
+            .output()
+            .unwrap()
+    };
+    hubcast("test -w echo --virtual --time-limit 1");
+    let store = || {
+        let list = fs::read_to_string(folder.join("store/runs.js")).unwrap();
+        (list, fs::read_link(folder.join("store/latest")).unwrap())
+    };
+    let before = store();
+    let output = hubcast("torture -w g-counter --bin ./node");
+    assert_eq!(output.status.code(), Some(1));
+    let expected = "FAIL: a node failed during setup, twice in a row";
+    assert_eq!(verdict(&text(&output.stdout)), expected);
+    assert_eq!(store(), before);
+}
+
+#[test]
+fn options_that_do_not_fit_are_rejected() {
+    let folder = empty_folder("usage");
+    for (args, reason) in [
+        ("--bin star", "needs -w broadcast"),
+        ("-w echo --bin star", "needs -w broadcast"),
+        ("-w kafka --bin star", "only supports broadcast"),
+        ("-w broadcast --bin star --runs 5", "takes no --runs"),
+        ("-w broadcast --bin ./missing", "no node program"),
+    ] {
+        let output = run(2, &folder, &format!("torture {args}"));
+        assert!(output.contains(reason), "{args}: {output}");
+    }
+}
+
+#[test]
+fn ctrl_c_leaves_no_process() {
+    let folder = empty_folder("signal");
+    let pids = folder.join("pids");
+    let node = shell_node(r#"*) sleep 100 ;;"#);
+    write_script(
+        &folder.join("node"),
+        &format!("echo $$ >> '{}'\n{node}", pids.display()),
+    );
+    let mut command = testbed(&folder, "torture -w kafka --bin ./node");
+    let child = command
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let nodes = || fs::read_to_string(&pids).unwrap_or_default();
+    let started = Instant::now();
+    while nodes().lines().count() < 8 {
+        assert!(started.elapsed() < Duration::from_secs(60));
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    let kill = |signal: &str, pid: &str| {
+        let output = Command::new("kill").args([signal, pid]).output();
+        output.unwrap().status.success()
+    };
+    assert!(kill("-INT", &child.id().to_string()));
+    let output = child.wait_with_output().unwrap();
+    assert_eq!(output.status.code(), Some(1));
+    assert!(text(&output.stderr).contains("interrupted by signal 2"));
+    for pid in nodes().lines() {
+        assert!(!kill("-0", pid), "node {pid} is still running");
+    }
+}
