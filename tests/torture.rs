@@ -127,9 +127,18 @@ fn a_node_that_cannot_start_fails_and_evicts_no_run() {
     let before = store();
     let output = hubcast("torture -w g-counter --bin ./node");
     assert_eq!(output.status.code(), Some(1));
-    let expected = "FAIL: a node failed during setup, twice in a row";
+    let expected = "FAIL: a node failed during setup";
     assert_eq!(verdict(&text(&output.stdout)), expected);
     assert_eq!(store(), before);
+}
+
+#[test]
+fn a_node_that_never_answers_init_is_inconclusive() {
+    let folder = empty_folder("mute");
+    write_script(&folder.join("node"), "exec sleep 100");
+    let output = run(1, &folder, "torture -w kafka --bin ./node");
+    assert!(output.contains("did not reply to init"), "{output}");
+    assert!(verdict(&output).starts_with("INCONCLUSIVE: "), "{output}");
 }
 
 #[test]

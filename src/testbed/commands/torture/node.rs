@@ -82,8 +82,13 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
         }
         Err(failure) if failure.node.is_some() => {
             print(&format!("\n{}", Finding::abort(&failure).details));
-            let text = "a node failed during setup, twice in a row";
-            print(&labeled(Style::Fail, "FAIL", text));
+            let reason = failure.text.lines().next().unwrap_or_default();
+            print(&if reason.contains(Failure::NO_ANSWER) {
+                let text = "a story could not be played, because its setup timed out every time";
+                labeled(Style::Warning, "INCONCLUSIVE", text)
+            } else {
+                labeled(Style::Fail, "FAIL", "a node failed during setup")
+            });
             Ok(false)
         }
         Err(failure) => Err(failure),

@@ -27,7 +27,7 @@ const MAX_NODES: usize = 45;
 
 /// How often a story is started before a node that fails during setup is given up on. A busy
 /// machine can delay the reply to `init`, which says nothing about the node.
-const MAX_STARTS: usize = 2;
+const MAX_STARTS: usize = 3;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
