@@ -1,0 +1,172 @@
+//! A story passes only if the node ran, received just the story's requests, and was checked.
+
+use std::path::{Path, PathBuf};
+
+mod processes;
+use processes::{empty_folder, shell_node, testbed, text, write_script};
+
+/// The exit status of `trace`, its output as one line, and its working directory.
+struct Traced {
+    status: Option<i32>,
+    output: String,
+    folder: PathBuf,
+}
+
+impl Traced {
+    #[track_caller]
+    fn assert(&self, status: i32, words: &str) {
+        assert!(self.output.contains(words), "{}", self.output);
+        assert_eq!(self.status, Some(status), "{}", self.output);
+    }
+
+    /// The types of the requests that a shell node received after `init`.
+    fn requests(&self, node: &str) -> Vec<String> {
+        let log = std::fs::read_to_string(self.folder.join(node)).expect("the node's log");
+        let kind = |line: &str| Some(line.split_once(r#""type":""#)?.1.split('"').next()?.into());
+        log.lines().filter_map(kind).collect()
+    }
+}
+
+/// Traces a story on hubcast, or on a shell node with these `case` branches.
+fn trace(name: &str, story: &str, cases: Option<&str>) -> Traced {
+    let folder = empty_folder(name);
+    std::fs::write(folder.join("my.story"), story).expect("a story");
+    let mut command = testbed(&folder, "trace my.story");
+    if let Some(cases) = cases {
+        write_node(&folder, cases);
+        command.args(["--bin", "./node"]);
+    }
+    let output = command.output().expect("the testbed starts");
+    let printed = text(&output.stdout) + &text(&output.stderr);
+    Traced {
+        status: output.status.code(),
+        output: printed.split_whitespace().collect::<Vec<_>>().join(" "),
+        folder,
+    }
+}
+
+/// Writes a node that logs each request to a file named after it.
+fn write_node(folder: &Path, cases: &str) {
+    let cases = format!(
+        r#"*) printf '%s\n' "$line" >>"{}/$node"
+        case $line in
+        *'"topology"'*) body='"type":"topology_ok"' ;;
+        {cases}
+        esac ;;"#,
+        folder.display()
+    );
+    write_script(&folder.join("node"), &shell_node(&cases));
+}
+
+const ACCEPTS: &str = r#"*'"broadcast"'*) body='"type":"broadcast_ok"' ;;"#;
+const SHOWS_11: &str = r#"*) body='"type":"read_ok","messages":[11]' ;;"#;
+const REFUSES: &str = r#"*) body='"type":"error","code":11' ;;"#;
+
+#[test]
+fn a_node_gets_only_the_storys_requests_and_one_final_read() {
+    let story = "nodes 2\nexpect all\n0 cut n1\n0 broadcast n0 11\n0 broadcast n0 11\n\
+                 1200 heal\n1500 end";
+    let traced = trace("requests", story, Some(&[ACCEPTS, SHOWS_11].concat()));
+    traced.assert(0, "warning: '0 cut n1' had no effect");
+    let expected = ["topology", "broadcast", "broadcast", "read"];
+    assert_eq!(traced.requests("n0"), expected);
+    assert_eq!(traced.requests("n1"), ["topology", "read"]);
+}
+
+#[test]
+fn a_node_that_refuses_everything_fails() {
+    let story = "nodes 2\nexpect all\n0 broadcast n0 11\n100 end";
+    trace("refuses", story, Some(REFUSES)).assert(1, "FAIL: nothing was acknowledged");
+}
+
+#[test]
+fn an_earlier_read_does_not_stand_in_for_the_final_one() {
+    let story = "nodes 2\nexpect all\n0 broadcast n0 11\n0 read n1\n500 end";
+    let once = r#"*) body='"type":"read_ok","messages":[11]'
+        [ -n "$seen" ] && body='"type":"error","code":11'; seen=1 ;;"#;
+    let traced = trace("final", story, Some(&[ACCEPTS, once].concat()));
+    traced.assert(1, "FAIL: n1 did not answer its final read");
+}
+
+#[test]
+fn the_checker_rejects_a_shared_offset_but_not_a_second_read() {
+    let cases = r#"*'"send"'*) body='"type":"send_ok","offset":0' ;;
+        *) body='"type":"poll_ok","msgs":{"0":[[0,11],[1,12]]}' ;;"#;
+    let story = "nodes 2\nexpect all\n0 send n0 11\n0 send n1 12\n100 end";
+    let traced = trace("offset", story, Some(cases));
+    traced.assert(1, "offset 0 of key 0 was assigned twice");
+
+    let story = "nodes 2\nexpect all\n0 send n0 11\n500 read n0\n1000 read n0\n1500 end";
+    let traced = trace("reads", story, Some(&cases.replace(",[1,12]", "")));
+    traced.assert(0, "PASS");
+    assert_eq!(traced.requests("n0"), ["send", "poll", "poll", "poll"]);
+}
+
+#[test]
+fn a_story_with_nothing_to_check_fails() {
+    for (story, reason) in [
+        ("0 read n1", "the story has no broadcast, send or add"),
+        (
+            "warm\n0 kill n1\n1 broadcast n1 2",
+            "nothing was acknowledged",
+        ),
+        (
+            "warm\n0 kill n1\n1 broadcast n1 2\n2 read n0",
+            "nothing was acknowledged",
+        ),
+        (
+            "0 broadcast n1 11\n900 kill n0\n900 kill n1",
+            "no node is running at the end",
+        ),
+    ] {
+        let story = format!("nodes 2\nexpect all\n{story}");
+        trace("vacuous", &story, None).assert(1, &format!("FAIL: {reason}"));
+    }
+}
+
+#[test]
+fn what_a_story_left_untested_is_reported() {
+    for (story, warning) in [
+        (
+            "0 lose n1 n2\n0 broadcast n1 11",
+            "'0 lose n1 n2' had no effect",
+        ),
+        (
+            "0 broadcast n1 11\n5 cut n1 n2 both",
+            "'5 cut n1 n2 both' had no effect",
+        ),
+        (
+            "0 kill n4\n0 broadcast n4 11\n0 broadcast n1 12",
+            "only 1 of 2 writes was acknowledged",
+        ),
+        ("0 send n1 11\n0 send n2 11", "offsets were not checked"),
+    ] {
+        let story = format!("expect all\n{story}");
+        trace("warnings", &story, None).assert(0, &format!("warning: {warning}"));
+    }
+}
+
+#[test]
+fn hubcast_passes_without_warnings_when_the_faults_take_effect() {
+    for story in [
+        "0 lose n1 n0\n0 broadcast n1 11",
+        "nodes 25\nseed 7\nwarm\n0 cut n24\n0 broadcast n24 11\n900 heal",
+        "warm\n0 send n1 1\n0 send n2 12",
+        "warm\n0 send n1 1\n900 read n2\n1000 read n2\n2000 kill n4",
+        "0 add n1 1\n0 add n1 -3\n2000 kill n4",
+        "0 broadcast n1 11\n2000 kill n4\n2000 read n0",
+    ] {
+        let traced = trace("sound", &format!("expect all\n{story}"), None);
+        traced.assert(0, "PASS");
+        assert!(!traced.output.contains("warning"), "{}", traced.output);
+    }
+}
+
+#[test]
+fn the_seed_is_that_of_the_run() {
+    let traced = trace("seed", "seed 77\n0 add n1 1", None);
+    let page = traced.output.rsplit("report: ").next().expect("a page");
+    let results = traced.folder.join(page).with_file_name("results.json");
+    let results = std::fs::read_to_string(results).expect("the results");
+    assert!(results.contains(r#""seed":77"#), "{results}");
+}
