@@ -101,3 +101,101 @@ impl Engine<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::VecDeque;
+
+    use super::*;
+    use crate::nodes::Host;
+    use crate::run::options::{Job, Options};
+    use crate::run::recording::{Recording, in_scratch_folder};
+    use crate::world::nemesis::Tool;
+
+    /// Broadcast nodes that keep nothing, and read from a service when they start.
+    struct Forgetful {
+        service: &'static str,
+        now: Instant,
+        output: VecDeque<(usize, Vec<u8>)>,
+        reads: u64,
+    }
+
+    impl Host for Forgetful {
+        fn now(&self) -> Instant {
+            self.now
+        }
+
+        fn send(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
+            let message = Json::parse(line).expect("a message");
+            let body = message.get("body").expect("a body");
+            let Some(msg_id) = body.get("msg_id").and_then(Json::as_int) else {
+                return Ok(());
+            };
+            let src = message.get("src").and_then(Json::as_str).expect("a sender");
+            let kind = body.get("type").and_then(Json::as_str).expect("a type");
+            let name = cluster::name(node);
+            let reply = cluster::line(&name, src, |reply| {
+                reply.text("type", &format!("{kind}_ok"));
+                reply.int("in_reply_to", msg_id);
+                if kind == "read" {
+                    reply.value("messages", &Json::Array(Vec::new()));
+                }
+            });
+            self.output.push_back((node, reply));
+            self.reads += u64::from(kind == "read");
+            if kind == "init" {
+                let request = cluster::line(&name, self.service, |request| {
+                    request.word("type", "read");
+                    request.int("key", 0);
+                });
+                self.output.push_back((node, request));
+            }
+            Ok(())
+        }
+
+        fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure> {
+            if self.output.is_empty() {
+                self.now = until;
+            }
+            Ok(self.output.pop_front())
+        }
+
+        fn kill(&mut self, _: usize) -> Result<(), Failure> {
+            Ok(())
+        }
+
+        fn start(&mut self, _: usize) -> Result<(), Failure> {
+            Ok(())
+        }
+    }
+
+    /// How many reads the observer sends in a run with partitions.
+    fn observer_reads(service: &'static str) -> u64 {
+        let options = Options {
+            nodes: 3,
+            rate: 5.0,
+            nemesis: vec![Tool::Partition],
+            ..Options::new(Job::Workload)
+        };
+        let mut nodes = Forgetful {
+            service,
+            now: Instant::ZERO,
+            output: VecDeque::new(),
+            reads: 0,
+        };
+        let (result, _) = in_scratch_folder(|folder| {
+            let recording = Recording::create(folder).expect("a recording");
+            let load = options.create_load();
+            let engine = Engine::new(&options, load, &mut nodes, recording, false);
+            engine.run().expect("a run")
+        });
+        let reads = result.counts.kinds.iter().find(|kind| kind.name == "read");
+        nodes.reads - reads.expect("reads").outcomes.all()
+    }
+
+    #[test]
+    fn the_observer_never_polls_nodes_that_use_seq_kv() {
+        assert_eq!(observer_reads("seq-kv"), 0);
+        assert!(observer_reads("lin-kv") > 0);
+    }
+}
