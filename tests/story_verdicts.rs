@@ -170,3 +170,13 @@ fn the_seed_is_that_of_the_run() {
     let results = std::fs::read_to_string(results).expect("the results");
     assert!(results.contains(r#""seed":77"#), "{results}");
 }
+
+#[test]
+fn a_story_with_25_nodes_fits_in_80_columns() {
+    let folder = empty_folder("wide");
+    std::fs::write(folder.join("my.story"), "nodes 25\n0 broadcast n24 11").expect("a story");
+    let output = testbed(&folder, "trace my.story").output();
+    let printed = text(&output.expect("the testbed starts").stdout);
+    assert!(printed.contains("all nodes have 11"), "{printed}");
+    assert!(printed.lines().all(|line| line.len() <= 80), "{printed}");
+}
