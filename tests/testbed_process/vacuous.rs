@@ -31,7 +31,7 @@ fn assert_unproven(flaw: &str, workload: &str, reason: &str) {
 fn a_node_whose_final_read_fails_is_not_checked() {
     assert_unproven(
         "n1-never-reads",
-        "broadcast",
+        "broadcast --node-count 2",
         "no final read succeeded on n1",
     );
 }
