@@ -23,7 +23,8 @@
 //! duplicated message has two `recv`.
 //!
 //! The recording of a game, `play`, also has a line `begin` when all nodes are ready, and a line
-//! `values` whenever the values of a node have changed.
+//! `values` whenever the values of a node have changed. After a line `unpolled`, these come only
+//! from the story's own reads and the final reads.
 //!
 //! Messages from and to clients take no time, and have only the line `send`. For a long answer,
 //! such as broadcast's `read_ok`, this line has the number of values instead of the values.
@@ -215,6 +216,11 @@ impl Recording {
             true => self.write_event(now, "begin", |_| ()),
             false => Ok(()),
         }
+    }
+
+    /// Records that nobody will poll the nodes for their values.
+    pub fn record_unpolled(&mut self, now: Instant) -> io::Result<()> {
+        self.write_event(now, "unpolled", |_| ())
     }
 
     /// Records that the story has ended. The requests after that are for its verdict.

@@ -24,6 +24,8 @@ impl Engine<'_> {
     pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
         if self.orders.is_some() {
             self.schedule(self.host.now(), Event::Poll);
+        } else if self.is_story() && !self.options.virtual_time {
+            self.recording.record_unpolled(self.host.now())?;
         }
         (0..self.node_ids.len()).try_for_each(|node| self.read_built_in(node))
     }
