@@ -147,7 +147,7 @@ fn test_chooses_distinct_seeds_that_separate_nodes() {
 
 #[test]
 fn an_explicit_seed_is_kept_even_if_it_separates_no_nodes() {
-    let result = run_send_once(&parse(Job::Test, &format!("{TEST} --seed 1")).nth_run(0));
+    let result = run_built_in(&parse(Job::Test, &format!("{TEST} --seed 1")).nth_run(0));
     assert_eq!((result.options.seed, result.counts.separations), (1, 0));
     assert!(result.passes() && has_warning(&result, "no partition separated any nodes"));
     assert!(!result.verdict_line().contains("despite"));
