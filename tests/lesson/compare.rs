@@ -37,11 +37,20 @@ fn continuation(line: &str) -> Option<&str> {
     Some(rest.trim_start_matches([' ', '|']))
 }
 
-/// Splits an output into sentences. Those in a diagram and those about a value are wrapped, at a
-/// place that depends on the figures in them.
+/// The hanging indent of a note such as `3c: FAIL: 7 values were lost`; `None` for other lines.
+fn note_indent(line: &str) -> Option<usize> {
+    let (id, rest) = line.split_once(": ")?;
+    let (label, text) = rest.split_once(": ")?;
+    let is_note =
+        id.starts_with(|c: char| c.is_ascii_digit()) && !id.contains(' ') && !label.contains(' ');
+    is_note.then_some(line.len() - text.len())
+}
+
+/// Splits an output into sentences. Those in a diagram, those about a value and the notes below a
+/// table of challenges are wrapped, at a place that depends on the figures in them.
 pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = Vec::new();
-    // The indentation of the sentence about a value that the next line may continue.
+    // The indentation with which the next line would continue the current sentence.
     let mut open_indent = None;
     for (index, line) in (first_index..).zip(lines) {
         let line = line.trim_end().to_owned();
@@ -55,7 +64,7 @@ pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Ve
             last.lines.push(line);
             continue;
         }
-        open_indent = is_about_value.then_some(indent);
+        open_indent = is_about_value.then_some(indent).or(note_indent(&line));
         if !line.is_empty() {
             let lines = vec![line];
             sentences.push(Sentence { index, lines });
@@ -220,4 +229,17 @@ fn two_runs_on_a_real_clock_may_differ_in_times_only() {
         "PASS 3.34 248 ms",
         Tolerance::Figures
     ));
+}
+
+#[test]
+fn a_wrapped_note_is_one_sentence() {
+    let lines = [
+        "4: FAIL: n1 read 10, but the",
+        "         sum is 1412",
+        "4: problem: more",
+    ];
+    let lengths = split(0, lines.into_iter())
+        .into_iter()
+        .map(|note| note.lines.len());
+    assert!(lengths.eq([2, 1]));
 }

@@ -44,7 +44,7 @@ fn challenges_on_maelstrom_show_its_metrics_and_get_their_own_options() {
     let name = "maelstrom-challenges";
     let mut command = testbed_with_maelstrom(name, "challenges --maelstrom", MAELSTROM);
     let stdout = text(&command.output().unwrap().stdout);
-    let row = "3c        broadcast            5    10  PASS            1.72    268 ms    371 ms\n";
+    let row = "PASS          3c fault-tolerant broadcast       1.72     268 ms     371 ms\n";
     assert!(stdout.contains(row), "{stdout}");
     let arguments = read(&format!("{name}/target/runs/challenges/3c/arguments"));
     for part in [

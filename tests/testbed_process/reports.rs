@@ -260,9 +260,12 @@ fn challenges_shows_a_row_for_each_challenge_and_writes_its_files() {
     for id in [
         "1", "2", "3a", "3b", "3c", "3d", "3e", "4", "5a", "5b", "5c", "6a", "6b", "6c",
     ] {
-        assert!(stdout.contains(&format!("\n{id:<10}")), "{id}: {stdout}");
+        assert!(
+            stdout.contains(&format!("\nPASS          {id} ")),
+            "{id}: {stdout}"
+        );
     }
-    let efficient = "\n3e        broadcast           25   100  PASS ";
+    let efficient = "\nPASS          3e-partition (validity only) ";
     assert!(stdout.contains(efficient), "{stdout}");
     let read = |name: &str| read(&format!("challenges/target/runs/challenges/{name}"));
     let results = read("3d/results.json");

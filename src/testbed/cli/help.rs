@@ -122,7 +122,14 @@ mod tests {
         assert!(!page("partition").contains("--volatile"));
         assert_eq!(
             option_names(&page("challenges")),
-            ["--only", "--bin", "--virtual", "--seed", "--maelstrom"]
+            [
+                "--only",
+                "--jobs",
+                "--bin",
+                "--virtual",
+                "--seed",
+                "--maelstrom"
+            ]
         );
     }
 

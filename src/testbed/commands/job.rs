@@ -108,7 +108,7 @@ fn report_abort(
 }
 
 /// Replaces the run's timestamped directory in `text` with `store/latest`, if that link leads there.
-fn shorten_paths(text: &str, folder: &Path) -> String {
+pub fn shorten_paths(text: &str, folder: &Path) -> String {
     let latest = caller::runs_folder().join("latest");
     match (latest.canonicalize(), folder.canonicalize()) {
         (Ok(target), Ok(own)) if target == own => {
@@ -144,7 +144,8 @@ pub fn carry_out(options: &Options, folder: &RunFolder, part: &str) -> Result<Ru
     linked.map(|()| result)
 }
 
-fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failure> {
+/// Carries out a run with its files in `folder`, without listing it among the other runs.
+pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failure> {
     let mut options = options.clone();
     if options.maelstrom {
         return run_on_maelstrom(options, folder);
@@ -261,7 +262,7 @@ fn path_hint(name: &Path) -> String {
 
 /// The file to start for a run. Where the user has no such file, `flood` and `star` are the ones
 /// beside hubcast.
-fn find_node(options: &Options) -> Result<PathBuf, Failure> {
+pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
     let bin = options.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
         Some(bin) => {

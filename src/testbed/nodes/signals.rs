@@ -62,6 +62,14 @@ pub fn store_signals() {
     }
 }
 
+/// Sends SIGTERM to this process. After [`store_signals`], that lets a run stop its nodes first.
+pub fn terminate_self() {
+    if let Ok(id) = c_int::try_from(std::process::id()) {
+        // SAFETY: kill(2) does not access this process's memory, and the ID is its own.
+        unsafe { kill(id, 15) };
+    }
+}
+
 /// How many bytes wait in this pipe until the other process reads them. `None` if the system does not
 /// tell: on macOS and the BSDs only the reader can ask.
 pub fn pipe_length(pipe: &File) -> Option<usize> {

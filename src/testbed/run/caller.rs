@@ -11,7 +11,10 @@
 //! testbed in the folder of the sources, and passes on the other one as `RUN_SH_FROM`.
 
 use std::ffi::OsString;
+use std::io;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::OnceLock;
 
 /// The program name in the texts of the testbed's sources. [`adapt_text`] replaces it.
@@ -48,6 +51,21 @@ pub fn set_caller(name: Option<OsString>) {
         program,
         sources: here.filter(|_| has_moved),
     });
+}
+
+/// A command that starts the testbed again exactly as the user did.
+///
+/// # Errors
+///
+/// If the testbed cannot find its own executable.
+pub fn own_command() -> io::Result<Command> {
+    let mut command = Command::new(std::env::current_exe()?);
+    let mut args = std::env::args_os();
+    command.arg0(args.next().unwrap_or_default()).args(args);
+    if let Some(sources) = &caller().sources {
+        command.current_dir(sources);
+    }
+    Ok(command)
 }
 
 /// The program's name without its folder. Errors begin with it.

@@ -8,73 +8,106 @@ use super::Challenges;
 use crate::nodes::Failure;
 use crate::run::options::{Job, Options};
 
-/// A challenge.
+/// One run of a challenge.
 #[derive(Clone, Copy, Debug)]
 pub struct Challenge {
-    /// The number of the challenge in the series.
+    /// The challenge's number in the series, with a suffix for its second run. It also names the
+    /// run's directory.
     pub id: &'static str,
+    /// What the scoreboard shows after the ID.
+    pub title: &'static str,
     /// The workload and the options of the run.
     args: &'static str,
 }
 
-const fn challenge(id: &'static str, args: &'static str) -> Challenge {
-    Challenge { id, args }
+const fn challenge(id: &'static str, title: &'static str, args: &'static str) -> Challenge {
+    Challenge { id, title, args }
 }
 
-/// The challenges, in the order of the series. 3d and 3e also have limits for latency and messages.
-/// hubcast's default promise meets those of both.
-pub const CHALLENGES: [Challenge; 14] = [
+/// The runs, in the order of the series. 3d and 3e have limits for latency and messages, and a second
+/// run under partitions to which those limits do not apply.
+pub const CHALLENGES: [Challenge; 16] = [
     challenge(
         "1",
+        "echo",
         "-w echo --node-count 1 --time-limit 10 --rate 5 --latency 0",
     ),
     challenge(
         "2",
+        "unique IDs",
         "-w unique-ids --node-count 3 --time-limit 30 --rate 1000 --latency 0 --availability total \
          --nemesis partition",
     ),
-    challenge("3a", "-w broadcast --node-count 1 --rate 10 --latency 0"),
-    challenge("3b", "-w broadcast --node-count 5 --rate 10 --latency 0"),
+    challenge(
+        "3a",
+        "single-node broadcast",
+        "-w broadcast --node-count 1 --rate 10 --latency 0",
+    ),
+    challenge(
+        "3b",
+        "multi-node broadcast",
+        "-w broadcast --node-count 5 --rate 10 --latency 0",
+    ),
     challenge(
         "3c",
+        "fault-tolerant broadcast",
         "-w broadcast --node-count 5 --rate 10 --latency 0 --nemesis partition",
     ),
     challenge(
         "3d",
+        "efficient broadcast I",
         "-w broadcast --node-count 25 --rate 100 --latency 100",
+    ),
+    challenge(
+        "3d-partition",
+        "(validity only)",
+        "-w broadcast --node-count 25 --rate 100 --latency 100 --nemesis partition",
     ),
     challenge(
         "3e",
+        "efficient broadcast II",
         "-w broadcast --node-count 25 --rate 100 --latency 100",
     ),
     challenge(
+        "3e-partition",
+        "(validity only)",
+        "-w broadcast --node-count 25 --rate 100 --latency 100 --nemesis partition",
+    ),
+    challenge(
         "4",
+        "grow-only counter",
         "-w g-counter --node-count 3 --rate 100 --latency 0 --nemesis partition",
     ),
     challenge(
         "5a",
+        "single-node log",
         "-w kafka --node-count 1 --concurrency 2n --rate 1000 --latency 0",
     ),
     challenge(
         "5b",
+        "multi-node log",
         "-w kafka --node-count 2 --concurrency 2n --rate 1000 --latency 0",
     ),
     challenge(
         "5c",
+        "efficient log",
         "-w kafka --node-count 2 --concurrency 2n --rate 1000 --latency 0",
     ),
     challenge(
         "6a",
+        "single-node transactions",
         "-w txn-rw-register --node-count 1 --concurrency 2n --rate 1000 --latency 0 \
          --consistency-models read-uncommitted --availability total",
     ),
     challenge(
         "6b",
+        "read uncommitted",
         "-w txn-rw-register --node-count 2 --concurrency 2n --rate 1000 --latency 0 \
          --consistency-models read-uncommitted --availability total --nemesis partition",
     ),
     challenge(
         "6c",
+        "read committed",
         "-w txn-rw-register --node-count 2 --concurrency 2n --rate 1000 --latency 0 \
          --consistency-models read-committed --availability total --nemesis partition",
     ),
@@ -85,7 +118,7 @@ impl Challenge {
     pub fn options(&self, challenges: &Challenges) -> Result<Options, Failure> {
         let own_args = challenges.run_options();
         let mut own_args: Vec<String> = own_args.split_whitespace().map(String::from).collect();
-        if let Some(program) = challenges.program_for(self.id) {
+        if let Some(program) = challenges.program_for(self.number()) {
             own_args.extend(["--bin".into(), program.display().to_string()]);
         }
         let mut args: Vec<String> = self.args.split_whitespace().map(String::from).collect();
@@ -95,23 +128,39 @@ impl Challenge {
         Ok(Options {
             job: Job::Challenge(self.id),
             seed: challenges.seed,
+            has_decisive_partitions: !options.nemesis.is_empty(),
             // `--only` has the others.
             typed: own_args,
             ..options
         })
     }
 
-    /// The workload, the number of nodes, and the number of operations a second, as text.
-    pub fn setup(&self) -> [&'static str; 3] {
-        ["-w", "--node-count", "--rate"].map(|option| {
-            let mut args = self.args.split_whitespace();
-            args.find(|arg| *arg == option);
-            args.next().unwrap_or_default()
-        })
+    /// The number of the challenge that this run belongs to, such as `3d`.
+    pub fn number(&self) -> &'static str {
+        self.id
+            .split_once('-')
+            .map_or(self.id, |(number, _)| number)
+    }
+
+    /// The value of one of the run's options.
+    fn value(&self, option: &str) -> &'static str {
+        let mut args = self.args.split_whitespace();
+        args.find(|arg| *arg == option);
+        args.next().unwrap_or_default()
+    }
+
+    /// The name of the workload.
+    pub fn workload(&self) -> &'static str {
+        self.value("-w")
     }
 
     /// Whether the workload is `broadcast`.
     pub fn is_broadcast(&self) -> bool {
-        self.setup()[0] == "broadcast"
+        self.workload() == "broadcast"
+    }
+
+    /// Whether the run keeps a core busy. In the others, the nodes mostly sleep.
+    pub fn needs_core(&self) -> bool {
+        self.value("--node-count") == "25" || self.value("--rate") == "1000"
     }
 }

@@ -1,21 +1,32 @@
-//! Runs all challenges of Gossip Glomers, one after the other, and prints a scoreboard.
+//! Runs the Gossip Glomers challenges side by side, and prints a scoreboard.
 
-use std::cell::RefCell;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::folder::RunFolder;
-use super::{job, print};
-use crate::nodes::{Failure, describe_path, lesson};
+use super::listing::{Listed, describe_program};
+use super::{job, maelstrom, print};
+use crate::nodes::{Failure, describe_path};
 use crate::run::arguments::Given;
 use crate::run::caller;
-use crate::run::options::{DEFAULT_SEED, Options};
+use crate::run::options::DEFAULT_SEED;
+use crate::run::program::Program;
+use crate::run::result::Outcome;
+use children::Children;
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge};
+use schedule::Capacity;
+use summary::Summary;
 
+mod children;
 mod list;
+mod schedule;
 mod scoreboard;
+mod summary;
 #[cfg(test)]
 mod tests;
+
+/// The largest value of `--jobs`.
+const MAX_JOBS: u64 = 1024;
 
 /// The settings of the command.
 #[derive(Clone, Debug)]
@@ -28,8 +39,10 @@ pub struct Challenges {
     pub seed: u64,
     /// The node's program, or a folder of programs that are named after the challenges. `None`:
     /// hubcast.
-    pub bin: Option<PathBuf>,
-    /// The indices of the chosen challenges, ascending. If there are none, all challenges run.
+    pub bin: Option<Program>,
+    /// The most runs in progress at once, at least 1. `None`: as many as the cores allow.
+    jobs: Option<usize>,
+    /// The indices of the chosen runs, ascending. If there are none, all challenges run.
     only: Vec<usize>,
 }
 
@@ -40,34 +53,41 @@ impl Default for Challenges {
             maelstrom: false,
             seed: DEFAULT_SEED,
             bin: None,
+            jobs: None,
             only: Vec::new(),
         }
     }
 }
 
 impl Challenges {
-    /// The chosen challenges, in the order of the series.
+    /// The chosen runs, in the order of the series.
     fn chosen(&self) -> impl Iterator<Item = &'static Challenge> + '_ {
         let is_chosen = |index: &usize| self.only.is_empty() || self.only.contains(index);
         let indices = (0..CHALLENGES.len()).filter(is_chosen);
         indices.map(|index| &CHALLENGES[index])
     }
 
+    /// The chosen runs that have a program.
+    fn runnable(&self) -> Vec<&'static Challenge> {
+        self.chosen()
+            .filter(|run| !self.is_program_missing(run.number()))
+            .collect()
+    }
+
     /// Whether there are nodes in memory for all chosen challenges. The lesson's own nodes can run only
     /// those of `broadcast`.
     pub fn has_nodes_in_memory(&self) -> bool {
-        self.bin.as_deref().is_none_or(|program| {
-            lesson::create_cluster(program, 0).is_some()
-                && self.chosen().all(Challenge::is_broadcast)
+        self.bin.as_ref().is_none_or(|program| {
+            program.is_built_in() && self.chosen().all(Challenge::is_broadcast)
         })
     }
 
     /// The program for the challenge `id`. `None`: hubcast, or the folder has no program for this
     /// challenge. For `3d` the program is called `3d` or, for example, `3d.py`.
     fn program_for(&self, id: &str) -> Option<PathBuf> {
-        let bin = self.bin.as_ref()?;
+        let bin = self.bin.as_deref()?;
         let Ok(entries) = std::fs::read_dir(bin) else {
-            return Some(bin.clone());
+            return Some(bin.to_owned());
         };
         let paths = entries.filter_map(|entry| Some(entry.ok()?.path()));
         let has_name = |path: &PathBuf| path.file_stem().is_some_and(|stem| stem == id);
@@ -86,7 +106,8 @@ impl Challenges {
         let Some(bin) = self.bin.as_deref().filter(|_| !self.virtual_time) else {
             return Ok(());
         };
-        let ids: Vec<&str> = self.chosen().map(|challenge| challenge.id).collect();
+        let mut ids: Vec<&str> = self.chosen().map(Challenge::number).collect();
+        ids.dedup();
         let is_missing = |id: &&str| self.is_program_missing(id);
         let missing: Vec<&str> = ids.iter().copied().filter(is_missing).collect();
         let needs_all = !self.only.is_empty();
@@ -100,26 +121,32 @@ impl Challenges {
                 missing.join(", ")
             )));
         }
-        let mut programs = ids.iter().filter_map(|id| self.program_for(id));
-        programs.try_for_each(|path| job::find_program(Some(&path)).map(|_| ()))
+        self.runnable()
+            .into_iter()
+            .try_for_each(|run| job::find_node(&run.options(self)?).map(drop))
     }
 }
 
 impl Challenges {
-    /// Adds comma-separated challenges to the selection. A bare number selects all of its parts.
+    /// Adds comma-separated challenges to the selection. A bare number selects all of its parts,
+    /// and a challenge all of its runs.
     ///
     /// # Errors
     ///
     /// [`UsageError`] for an unknown challenge.
     pub fn select(&mut self, ids: &str) -> Result<(), UsageError> {
-        let known: Vec<&str> = CHALLENGES.iter().map(|challenge| challenge.id).collect();
         for id in ids.split_terminator(',').map(str::trim) {
             let is_selected = |index: &usize| {
-                let full = known[*index];
-                full.eq_ignore_ascii_case(id) || full.trim_end_matches(char::is_alphabetic) == id
+                let run = &CHALLENGES[*index];
+                let chapter = run.number().trim_end_matches(char::is_alphabetic);
+                [run.id, run.number(), chapter]
+                    .iter()
+                    .any(|name| name.eq_ignore_ascii_case(id))
             };
-            let selected: Vec<usize> = (0..known.len()).filter(is_selected).collect();
+            let selected: Vec<usize> = (0..CHALLENGES.len()).filter(is_selected).collect();
             if selected.is_empty() {
+                let mut known: Vec<&str> = CHALLENGES.iter().map(Challenge::number).collect();
+                known.dedup();
                 return Err(UsageError(format!(
                     "unknown challenge '{id}'; choose from {}",
                     known.join(", ")
@@ -139,13 +166,27 @@ impl Challenges {
                 self.only.clear();
                 self.select(given.text()?)?;
             }
+            "--jobs" => self.jobs = Some(given.whole(1, MAX_JOBS)? as usize),
             "--virtual" => self.virtual_time = true,
             "--maelstrom" => self.maelstrom = true,
             "--seed" => self.seed = given.whole(0, u64::MAX)?,
-            "--bin" => self.bin = Some(caller::find_path(Path::new(given.text()?))),
+            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
             other => unreachable!("{other} is in the help text alone; a test sets all options"),
         }
         Ok(())
+    }
+
+    /// How many runs share the machine.
+    fn capacity(&self) -> Capacity {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        match self.jobs {
+            Some(jobs) => Capacity::Runs(jobs),
+            // Nothing sleeps in virtual time.
+            None if self.virtual_time => Capacity::Runs(cores),
+            // One JVM uses several cores, and Maelstrom does not detect stalls.
+            None if self.maelstrom || maelstrom::is_set() => Capacity::Runs(1),
+            None => Capacity::Cores(cores),
+        }
     }
 
     /// The options for the runs that both `challenges` and `workload` have.
@@ -168,25 +209,38 @@ impl Challenges {
 /// [`Failure`] if the same command is running here already, if `--bin` has no program for a
 /// challenge, or if the testbed receives a signal.
 pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
+    if children::run_if_child(challenges) {
+        return Ok(true);
+    }
     challenges.check_programs()?;
     let folder = RunFolder::new("challenges", "challenges")?;
-    // The page of the first challenge that has failed, or of the last one if all have passed. The
-    // flag is whether that challenge has passed.
-    let shown_page = RefCell::new(None);
-    let run = |options: &Options| {
-        let options = &job::with_maelstrom(options.clone());
-        let id = options.folder().replace("challenges/", "");
-        let result = job::carry_out(options, &folder, &id)?;
-        let page = folder.path.join(&id).join("report.html");
-        let mut shown_page = shown_page.borrow_mut();
-        if page.exists() && shown_page.as_ref().is_none_or(|(_, passed)| *passed) {
-            *shown_page = Some((page, result.passes()));
+    let mut children = Children::new(&folder.path, challenges.runnable().len());
+    let mut pages = Vec::new();
+    let link_page = |run: &Challenge, summary: &Summary| {
+        let page = folder.path.join(run.id).join("report.html");
+        if page.exists() {
+            pages.push((page, summary.outcome));
         }
-        Ok(result)
+        let listed = Listed {
+            verdict: summary.outcome.label().into(),
+            program: describe_program(challenges.program_for(run.number()).as_deref()),
+        };
+        folder.link_page(run.id, &listed)
     };
-    let has_passed = scoreboard::run(challenges, run, print)?;
-    if let Some((page, _)) = shown_page.take() {
-        print(&format!("to watch it, open {}\n", page.display()));
+    let has_passed = scoreboard::run(challenges, &mut children, link_page, print)?;
+    if has_passed && pages.len() > 1 {
+        let all = match caller::is_hubcast() {
+            true => caller::runs_folder().join("index.html"),
+            false => folder.path.join("*/report.html"),
+        };
+        print(&format!("reports: {}\n", all.display()));
+        return Ok(true);
+    }
+    for (page, outcome) in pages {
+        if has_passed || outcome != Outcome::Pass {
+            let line = format!("report: {}\n", page.display());
+            print(&job::shorten_paths(&line, &folder.path));
+        }
     }
     Ok(has_passed)
 }

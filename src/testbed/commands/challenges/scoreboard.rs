@@ -1,134 +1,182 @@
-//! The scoreboard: a row for each challenge, then the warnings and the reasons of all failures, and
-//! the verdict.
-
-use std::fmt::Write;
+//! The scoreboard: a row for each run, then the warnings and the reasons for failures, and the verdict.
 
 use super::Challenges;
 use super::list::Challenge;
-use crate::nodes::{Failure, signals};
+use super::schedule::{self, Runner};
+use super::summary::Summary;
+use crate::nodes::Failure;
 use crate::run::caller;
-use crate::run::options::{DEFAULT_SEED, Options};
-use crate::run::result::RunResult;
-use crate::show::report::Layout;
+use crate::run::options::DEFAULT_SEED;
+use crate::run::result::{Outcome, limits};
+use crate::terminal::{self, Style, paint};
 
-/// Runs the chosen challenges, and prints the scoreboard with `print`, row after row. `run` carries
-/// out one run. Returns whether all challenges have passed.
+/// The workloads that `torture` has stories for.
+const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
+
+/// Carries out the chosen runs with `runner`, and prints the scoreboard with `print`, each row as soon
+/// as it and those above it are final. `finish` gets each final summary. Returns whether all
+/// challenges passed.
 ///
 /// # Errors
 ///
-/// [`Failure`] if the testbed receives a signal. It ends all further challenges, too.
+/// [`Failure`] if the testbed receives a signal, or from `finish`.
 pub fn run(
     challenges: &Challenges,
-    run: impl Fn(&Options) -> Result<RunResult, Failure>,
+    runner: &mut impl Runner,
+    mut finish: impl FnMut(&Challenge, &Summary) -> Result<(), Failure>,
     mut print: impl FnMut(&str),
 ) -> Result<bool, Failure> {
-    print(&row(
-        "challenge",
-        ["workload", "nodes", "rate"],
-        ["verdict", "messages/op", "median", "maximum"],
-    ));
-    let (mut passed, mut failed, mut left_out) = (0, Vec::new(), 0);
-    let mut reasons = String::new();
-    for challenge in challenges.chosen() {
-        let (id, setup) = (challenge.id, challenge.setup());
-        if challenges.is_program_missing(id) {
-            left_out += 1;
-            print(&row(id, setup, ["left out", "-", "-", "-"]));
-            continue;
+    print(&row("", "challenge", ["msgs/op", "median", "max"]));
+    let (mut outcomes, mut notes) = (Vec::new(), String::new());
+    let runs = challenges.runnable();
+    schedule::run_all(&runs, challenges.capacity(), runner, |run, summary| {
+        print(&result_rows(challenges, run, &summary));
+        notes += &format_notes(run.id, &summary);
+        outcomes.push((run, summary.outcome));
+        finish(run, &summary)
+    })?;
+    let skipped = numbers(
+        challenges
+            .chosen()
+            .filter(|run| challenges.is_program_missing(run.number())),
+    );
+    if !skipped.is_empty() {
+        notes += &format!("no program in the directory for {}\n", skipped.join(" "));
+    }
+    if !notes.is_empty() {
+        print(&format!("\n{notes}"));
+    }
+    let with = |outcome| {
+        outcomes
+            .iter()
+            .filter(move |(_, own)| *own == outcome)
+            .map(|(run, _)| *run)
+    };
+    let (all, failed) = (
+        numbers(runs.iter().copied()).len(),
+        numbers(with(Outcome::Fail)),
+    );
+    let mut inconclusive = numbers(with(Outcome::Inconclusive));
+    inconclusive.retain(|number| !failed.contains(number));
+    let passed = all - failed.len() - inconclusive.len();
+    let has_passed = passed == all && all > 0;
+    let verdict = if has_passed {
+        Outcome::Pass
+    } else {
+        Outcome::Fail
+    };
+    let mut line = format!(
+        "\n{}: {passed} of {all} passed",
+        paint(verdict.style(), verdict.label())
+    );
+    for (count, what) in [
+        (inconclusive.len(), "inconclusive"),
+        (skipped.len(), "left out"),
+    ] {
+        if count > 0 {
+            line += &format!(", {count} {what}");
         }
-        let options = challenge.options(challenges);
-        match options.and_then(|options| run(&options)) {
-            Ok(result) => {
-                print(&result_row(challenge, &result));
-                if let Some(reason) = result.why_not_judged() {
-                    let _ = writeln!(reasons, "{id}: latency not judged: {reason}");
-                }
-                if result.passes() {
-                    passed += 1;
-                    for warning in result.warnings() {
-                        let _ = writeln!(reasons, "{id}: warning: {warning}");
-                    }
-                    continue;
-                }
-                failed.push(id);
-                let verdict = result.verdict_text(Layout {
-                    is_verbose: false,
-                    ..Layout::FILE
-                });
-                for line in verdict.lines().filter(|line| !line.is_empty()) {
-                    let _ = writeln!(reasons, "{id}: {line}");
-                }
-            }
-            Err(failure) => {
-                if let Some(number) = signals::signal_received() {
-                    return Err(Failure::new(format!(
-                        "interrupted by signal {number} in challenge {id}"
-                    )));
-                }
-                failed.push(id);
-                print(&row(id, setup, ["FAIL", "-", "-", "-"]));
-                let _ = writeln!(reasons, "{id}: {failure}");
-            }
-        }
     }
-    print("median and maximum: for broadcast of the stable latency, for the others of the\n");
-    print("latency of the first kind of operation\n");
-    if left_out > 0 {
-        print("left out: the folder has no program with the name of the challenge\n");
+    print(&(line + "\n"));
+    let others = outcomes
+        .iter()
+        .filter(|(_, outcome)| *outcome != Outcome::Pass);
+    let others = numbers(others.map(|(run, _)| *run));
+    if !others.is_empty() {
+        print(&format!("rerun:  {}\n", rerun_command(challenges, &others)));
     }
-    print(&format!("\n{reasons}"));
-    let has_passed = failed.is_empty() && passed > 0;
-    let verdict = if has_passed { "PASS" } else { "FAIL" };
-    let all = passed + failed.len();
-    print(&format!("{verdict}: {passed} of {all} passed"));
-    print(&match left_out {
-        0 => "\n".into(),
-        count => format!(", {count} left out\n"),
-    });
-    if !failed.is_empty() {
-        print(&format!(
-            "to repeat those that failed: {}\n",
-            repeat_command(challenges, &failed)
-        ));
-    }
+    let passing = runs
+        .iter()
+        .copied()
+        .filter(|run| !others.contains(&run.number()));
+    print(&suggest_torture(challenges, &passing.collect::<Vec<_>>()));
     Ok(has_passed)
 }
 
-/// The command that runs only the challenges with these ids again, with the same settings.
-fn repeat_command(challenges: &Challenges, ids: &[&str]) -> String {
-    let mut text = format!("./run.sh challenges --only {}", ids.join(","));
+/// The challenges that these runs belong to, each once.
+fn numbers<'a>(runs: impl Iterator<Item = &'a Challenge>) -> Vec<&'static str> {
+    let mut numbers: Vec<&str> = runs.map(Challenge::number).collect();
+    numbers.dedup();
+    numbers
+}
+
+/// The command that runs only these challenges again, with the same settings.
+fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
+    let mut text = caller::adapt_text("./run.sh challenges --only ") + &numbers.join(",");
     text += &challenges.run_options();
     if challenges.seed != DEFAULT_SEED {
         text += &format!(" --seed {}", challenges.seed);
     }
+    if let Some(jobs) = challenges.jobs {
+        text += &format!(" --jobs {jobs}");
+    }
     if let Some(bin) = &challenges.bin {
         text += &format!(" --bin {}", caller::quote(&bin.display().to_string()));
     }
-    caller::adapt_text(&text)
+    text
 }
 
-/// The row of a challenge whose run has a result.
-fn result_row(challenge: &Challenge, result: &RunResult) -> String {
-    let latency = match (result.shown_latency(), result.client_latency()) {
-        // The figures are the machine's, not the node's.
-        _ if result.why_not_judged().is_some() => ["", "not judged"].map(String::from),
-        (Some([_, median, _, _, maximum]), _) if challenge.is_broadcast() => {
-            [median, maximum].map(|time| format!("{time} ms"))
-        }
-        (None, _) if challenge.is_broadcast() => ["-", "-"].map(String::from),
-        (_, Some(latency)) => latency.map(|time| format!("{:.1} ms", time.as_secs_f64() * 1e3)),
-        (_, None) => ["-", "-"].map(String::from),
+/// Suggests `torture` for the user's most advanced passing program of each workload.
+fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> String {
+    let command = |workload: &&str| {
+        let run = passing.iter().rfind(|run| run.workload() == *workload)?;
+        let program = challenges.program_for(run.number())?.display().to_string();
+        let (torture, bin) = (
+            caller::adapt_text("./run.sh torture"),
+            caller::quote(&program),
+        );
+        Some(format!("  {torture} -w {workload} --bin {bin}\n"))
     };
-    let [median, maximum] = &latency;
-    let messages = result.messages_per_op;
-    let messages = messages.map_or("-".into(), |count| format!("{count:.2}"));
-    let cells = [result.pass_or_fail(), &messages, median, maximum];
-    row(challenge.id, challenge.setup(), cells)
+    let commands: String = TORTURE_WORKLOADS.iter().filter_map(command).collect();
+    if commands.is_empty() || challenges.virtual_time {
+        return String::new();
+    }
+    format!("To look for bugs that the challenges miss, try:\n{commands}")
 }
 
-fn row(id: &str, [workload, nodes, rate]: [&str; 3], cells: [&str; 4]) -> String {
-    let [verdict, messages, median, maximum] = cells;
-    format!(
-        "{id:<10}{workload:<16}{nodes:>6}{rate:>6}  {verdict:<8}{messages:>12}{median:>10}{maximum:>10}\n"
-    )
+/// The row of a run, followed by its limits if it has any.
+fn result_rows(challenges: &Challenges, run: &Challenge, summary: &Summary) -> String {
+    let label = summary.outcome.label();
+    let name = format!("{} {}", run.id, run.title);
+    let mut rows = row(label, &name, summary.figures.each_ref().map(String::as_str)).replacen(
+        label,
+        &paint(summary.outcome.style(), label),
+        1,
+    );
+    for limit in run
+        .options(challenges)
+        .map_or(&[][..], |options| limits(&options))
+    {
+        let [median, max] = [limit.median, limit.maximum].map(|time| format!("{time} ms"));
+        rows += &row(
+            "",
+            "   limit",
+            [&limit.messages_per_op.to_string(), &median, &max],
+        );
+    }
+    rows
+}
+
+fn row(verdict: &str, name: &str, [messages, median, max]: [&str; 3]) -> String {
+    format!("{verdict:<14}{name:<28} {messages:>9} {median:>10} {max:>10}\n")
+}
+
+/// Where the notes of the run `id` must wrap to fit beside it. Unit: columns.
+pub fn notes_width(id: &str) -> usize {
+    terminal::width().saturating_sub(id.len() + 2)
+}
+
+/// The notes of a run, with its ID in front of each.
+fn format_notes(id: &str, summary: &Summary) -> String {
+    let style = match summary.outcome {
+        Outcome::Pass => Style::Warning,
+        other => other.style(),
+    };
+    let lines = summary.notes.lines().filter(|line| !line.is_empty());
+    lines
+        .map(|line| match line.starts_with(' ') {
+            true => format!("{:indent$}{line}\n", "", indent = id.len() + 2),
+            false => format!("{}: {line}\n", paint(style, id)),
+        })
+        .collect()
 }

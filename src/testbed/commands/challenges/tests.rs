@@ -1,19 +1,76 @@
 use std::time::Duration;
 
 use super::*;
-use crate::run::options::{Concurrency, Job};
+use crate::run::options::{Concurrency, Job, Options};
 use crate::run::recording::in_scratch_folder;
-use crate::run::result::{Counts, Judged, KindCounts};
+use crate::run::result::{Counts, KindCounts, StallEffect};
 use crate::run::result::{RunResult, limits};
 use crate::workloads::Verdict;
 use hubcast::workload::Name;
 
-/// The scoreboard if `run` returns the result of each run.
+/// A runner whose runs end in reverse order of their start.
+struct Fake<'a, F> {
+    challenges: &'a Challenges,
+    run: F,
+    running: Vec<&'static Challenge>,
+    /// The runs in progress after each start.
+    starts: Vec<Vec<&'static str>>,
+}
+
+impl<F: FnMut(&Options) -> Result<RunResult, Failure>> schedule::Runner for Fake<'_, F> {
+    fn start(&mut self, run: &'static Challenge) {
+        self.running.push(run);
+        self.starts
+            .push(self.running.iter().map(|run| run.id).collect());
+    }
+
+    fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {
+        let run = self.running.pop().expect("a run in progress");
+        let result = (self.run)(&run.options(self.challenges)?);
+        let line = Summary::new(&result, scoreboard::notes_width(run.id)).encode();
+        Ok((run.id, Summary::decode(&line).expect("a summary")))
+    }
+}
+
+fn fake<F>(challenges: &Challenges, run: F) -> Fake<'_, F> {
+    Fake {
+        challenges,
+        run,
+        running: Vec::new(),
+        starts: Vec::new(),
+    }
+}
+
+/// The scoreboard, and the runs in progress after each start, if `run` returns each run's result.
+fn play(
+    challenges: &Challenges,
+    run: impl FnMut(&Options) -> Result<RunResult, Failure>,
+) -> (String, Vec<Vec<&'static str>>) {
+    let (mut text, mut runner) = (String::new(), fake(challenges, run));
+    let has_passed = scoreboard::run(challenges, &mut runner, |_, _| Ok(()), |part| text += part);
+    assert_eq!(
+        has_passed.expect("no signal"),
+        text.contains("\nPASS: "),
+        "{text}"
+    );
+    (text, runner.starts)
+}
+
 fn scoreboard(challenges: &Challenges, run: fn(&Options) -> Result<RunResult, Failure>) -> String {
-    let mut text = String::new();
-    let has_passed = scoreboard::run(challenges, run, |part| text += part).expect("no signal");
-    assert_eq!(has_passed, text.contains("\nPASS: "), "{text}");
-    text
+    play(challenges, run).0
+}
+
+/// A result over the latency limits of 3d, on a machine that stalled throughout.
+fn stalled(options: &Options) -> Result<RunResult, Failure> {
+    Ok(RunResult {
+        stable_latency: Some([0, 420, 700, 740, 752]),
+        stall_effect: Some(StallEffect {
+            longest: Duration::from_millis(119),
+            share: 1.0,
+            unaffected: None,
+        }),
+        ..result(options)?
+    })
 }
 
 /// A result for these options. Only `echo` fails.
@@ -72,16 +129,16 @@ fn a_challenge_has_the_options_and_the_limits_of_the_series() {
 fn the_scoreboard_has_a_row_for_each_challenge_and_the_reasons_of_all_failures() {
     let text = scoreboard(&Challenges::default(), result);
     for part in [
-        "1         echo                 1     5  FAIL            1.25    1.5 ms    7.0 ms\n",
-        "3d        broadcast           25   100  PASS            1.25     90 ms    100 ms\n",
+        "FAIL          1 echo                            1.25     1.5 ms     7.0 ms\n",
+        "PASS          3d efficient broadcast I          1.25      90 ms     100 ms\n",
+        "                 limit                            30     400 ms     600 ms\n",
         "\n1: FAIL: n0 did not answer\n",
         "\nFAIL: 13 of 14 passed\n",
-        "\nto repeat those that failed: ./run.sh challenges --only 1\n",
+        "\nrerun:  ./run.sh challenges --only 1\n",
     ] {
         assert!(text.contains(part), "{part}:\n{text}");
     }
-    let mut rows = text.lines().take_while(|line| !line.is_empty());
-    assert!(rows.all(|row| row.len() <= 80), "{text}");
+    assert!(text.lines().all(|line| line.len() <= 80), "{text}");
     let text = scoreboard(&Challenges::default(), |_| Err(Failure::of(0, "n0 died")));
     assert!(text.contains("\n3a: n0 died\n"), "{text}");
 }
@@ -110,7 +167,10 @@ fn a_challenge_without_a_program_in_the_folder_is_left_out_or_refused_if_it_was_
                 panic!("{options:?}");
             };
             let name = options.bin.as_ref().and_then(|bin| bin.file_stem());
-            assert!(name.is_some_and(|name| name == id), "{options:?}");
+            assert!(
+                name.is_some_and(|name| id.starts_with(&*name.to_string_lossy())),
+                "{options:?}"
+            );
             result(options)
         });
         let verdict = "\nPASS: 2 of 2 passed, 12 left out\n";
@@ -132,15 +192,16 @@ fn a_challenge_without_a_program_in_the_folder_is_left_out_or_refused_if_it_was_
 #[test]
 fn another_node_runs_all_challenges_and_gets_no_arguments() {
     let challenges = Challenges {
-        bin: Some("other".into()),
+        bin: Some(Program::resolve("other")),
         ..Challenges::default()
     };
     let text = scoreboard(&challenges, |options| {
         assert!(options.program_args().is_empty());
         result(options)
     });
-    for (id, workload) in [("4", "g-counter"), ("5b", "kafka"), ("5c", "kafka")] {
-        assert!(text.contains(&format!("\n{id:<10}{workload}")), "{text}");
+    for workload in ["broadcast", "g-counter", "kafka"] {
+        let hint = format!("\n  ./run.sh torture -w {workload} --bin other\n");
+        assert!(text.contains(&hint), "{text}");
     }
     assert!(text.contains("\nFAIL: 13 of 14 passed\n"), "{text}");
 }
@@ -156,10 +217,8 @@ fn the_command_on_a_challenges_page_gives_the_same_run_with_the_same_limits() {
             let options = challenge.options(&challenges).expect("options");
             let command = options.command_line();
             let again = parse(command.strip_prefix("./run.sh ").expect("a command"));
-            let chosen: Vec<&Challenge> = again.chosen().collect();
-            let [chosen] = chosen[..] else {
-                panic!("not one challenge: {command}");
-            };
+            assert!(again.chosen().all(|run| run.number() == challenge.number()));
+            let chosen = again.chosen().next().expect("a run");
             let same = chosen.options(&again).expect("options");
             assert_eq!(format!("{same:?}"), format!("{options:?}"), "{command}");
         }
@@ -195,19 +254,104 @@ fn a_challenge_that_passes_with_very_many_messages_gets_a_warning() {
 }
 
 #[test]
-fn a_latency_that_stalls_of_the_machine_may_explain_is_not_judged_and_no_problem() {
-    let text = scoreboard(&parse("challenges --only 3d"), |options| {
-        Ok(RunResult {
-            stable_latency: Some([0, 1096, 2000, 3000, 5400]),
-            judged: Judged::Not(5300),
-            ..result(options)?
-        })
-    });
+fn an_inconclusive_run_is_repeated_once_alone_and_shows_its_figures() {
+    let challenges = parse("challenges 3b 3d --jobs 3");
+    let (text, starts) = play(&challenges, stalled);
+    assert_eq!(starts[2..], [vec!["3b", "3d", "3d-partition"], vec!["3d"]]);
     for part in [
-        "100  PASS            1.25          not judged\n",
-        "\n3d: latency not judged: the machine stalled for 5.3 s\n",
+        "\nINCONCLUSIVE  3d efficient broadcast I          1.25     420 ms     752 ms\n",
+        "\nFAIL: 1 of 2 passed, 1 inconclusive\n",
+        "challenges --only 3d --jobs 3\n",
     ] {
         assert!(text.contains(part), "{part}:\n{text}");
     }
-    assert!(!text.contains("problem"), "{text}");
+    assert!(text.lines().all(|line| line.len() <= 80), "{text}");
+    let mut calls = 0;
+    let (text, _) = play(&challenges, |options| {
+        calls += 1;
+        if calls <= 3 {
+            stalled(options)
+        } else {
+            result(options)
+        }
+    });
+    assert!(text.ends_with("ms\n\nPASS: 2 of 2 passed\n"), "{text}");
+}
+
+#[test]
+fn a_run_that_misses_a_limit_is_repeated_only_if_it_shared_the_machine() {
+    let count_starts = |line| {
+        let slow = |options: &Options| {
+            Ok(RunResult {
+                stall_effect: None,
+                ..stalled(options)?
+            })
+        };
+        let (text, starts) = play(&parse(line), slow);
+        assert!(text.contains("\nFAIL: 0 of 1 passed\n"), "{text}");
+        starts.len()
+    };
+    assert_eq!(count_starts("challenges 3d --jobs 1"), 2);
+    assert_eq!(count_starts("challenges 3d --jobs 2"), 3);
+}
+
+#[test]
+fn the_scoreboard_does_not_depend_on_the_number_of_jobs() {
+    let table = |jobs: usize| {
+        let (text, starts) = play(&parse(&format!("challenges --jobs {jobs}")), result);
+        assert_eq!(starts.iter().map(Vec::len).max(), Some(jobs));
+        text.replace(&format!(" --jobs {jobs}"), "")
+    };
+    assert_eq!(table(5), table(1));
+}
+
+#[test]
+fn by_default_only_the_busy_runs_wait_for_a_core() {
+    let challenges = Challenges::default();
+    let (runs, mut runner) = (challenges.runnable(), fake(&challenges, result));
+    schedule::run_all(&runs, Capacity::Cores(2), &mut runner, |_, _| Ok(())).expect("no signal");
+    let light = ["1", "3a", "3b", "3c", "4"];
+    assert_eq!(runner.starts[6], ["1", "2", "3a", "3b", "3c", "3d", "4"]);
+    assert_eq!(runner.starts.len(), CHALLENGES.len());
+    for running in runner.starts {
+        assert!(running.iter().filter(|id| !light.contains(id)).count() <= 2);
+    }
+}
+
+#[test]
+fn the_efficient_challenges_must_also_be_valid_under_partitions() {
+    let challenges = parse("challenges 3d 3e --bin node");
+    let text = scoreboard(&challenges, |options| {
+        let mut result = result(options)?;
+        assert_eq!(options.has_decisive_partitions, !options.nemesis.is_empty());
+        assert_eq!(limits(options).is_empty(), options.has_decisive_partitions);
+        if options.job == Job::Challenge("3e-partition") {
+            result.counts.problems.add("a value was lost".into());
+            result = RunResult::new(options, result.counts, Verdict::default());
+        }
+        Ok(result)
+    });
+    for part in [
+        "\n3e-partition: FAIL: ",
+        "\nFAIL: 1 of 2 passed\n",
+        " --only 3e --bin",
+    ] {
+        assert!(text.contains(part), "{part}:\n{text}");
+    }
+}
+
+#[test]
+fn torture_is_suggested_only_after_a_pass_of_the_users_own_node() {
+    for line in [
+        "challenges 3b",
+        "challenges 2 6 --bin node",
+        "challenges 3b --virtual --bin star",
+    ] {
+        assert!(
+            !scoreboard(&parse(line), result).contains("torture"),
+            "{line}"
+        );
+    }
+    let text = scoreboard(&parse("challenges 3d --bin node"), stalled);
+    assert!(!text.contains("torture"), "{text}");
 }

@@ -17,7 +17,7 @@ use crate::causes::{Bill, Cause};
 use crate::workloads::{Problems, Role, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts};
-pub use outcome::{Check, Judged, Metric, Outcome};
+pub use outcome::{Check, Metric, Outcome};
 pub use stalls::StallEffect;
 
 /// The quantiles in [`RunResult::stable_latency`].
@@ -61,9 +61,6 @@ pub struct RunResult {
     pub stable_latency: Option<[u64; 5]>,
     /// What the machine's stalls may have done; `None` if they cannot have delayed any value.
     pub stall_effect: Option<StallEffect>,
-    /// Superseded by `stall_effect`.
-    #[allow(dead_code)]
-    pub judged: Judged,
     /// The share of successful operations; `None` if there was none, or if Maelstrom itself has
     /// checked it.
     pub availability: Option<f64>,
@@ -98,7 +95,6 @@ impl RunResult {
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),
             stable_latency: quantiles(&verdict.stable_latencies()),
-            judged: Judged::All,
             stall_effect: StallEffect::new(options, &counts.stalls, &verdict),
             availability: (all > 0).then(|| ok as f64 / all as f64),
             verdict,

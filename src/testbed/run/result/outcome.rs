@@ -149,27 +149,3 @@ fn worst(checks: &[Check]) -> Outcome {
     let outcomes = checks.iter().map(|check| check.outcome);
     outcomes.max().unwrap_or(Outcome::Pass)
 }
-
-/// Superseded by [`super::StallEffect`].
-#[derive(Clone, Debug, PartialEq)]
-#[allow(dead_code, missing_docs)]
-pub enum Judged {
-    All,
-    Not(u64),
-}
-
-/// Superseded by [`RunResult::outcome`] and [`RunResult::checks`].
-#[allow(dead_code, missing_docs)]
-impl RunResult {
-    pub fn pass_or_fail(&self) -> &'static str {
-        self.outcome().label()
-    }
-
-    pub fn shown_latency(&self) -> Option<[u64; 5]> {
-        self.stable_latency
-    }
-
-    pub fn why_not_judged(&self) -> Option<String> {
-        None
-    }
-}

@@ -1,0 +1,204 @@
+//! Gives each run a process of its own, because macOS allows only 256 open files per process and
+//! every node needs several.
+//!
+//! A child is the same command line again, with its run in the variable [`ASSIGNMENT`]. It prints a
+//! [`Summary`] as its last line. It stops its nodes and exits as soon as its stdin is closed, so it
+//! does not outlive even a parent that was killed.
+
+use std::ffi::{OsStr, OsString};
+use std::io::{self, Read};
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Stdio};
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::Challenges;
+use super::list::{CHALLENGES, Challenge};
+use super::schedule::Runner;
+use super::scoreboard::notes_width;
+use super::summary::Summary;
+use crate::commands::{job, print};
+use crate::nodes::{Failure, signals};
+use crate::run::caller;
+use crate::terminal;
+
+/// The variable that makes a process a child. Its value is `WIDTH:DIRECTORY`: where the notes wrap,
+/// and the run's directory, which is named after the run.
+const ASSIGNMENT: &str = "HUBCAST_CHALLENGE_RUN";
+
+/// How often the parent checks for signals and redraws the progress line.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// How long most runs take. Only the progress bar uses it.
+const TYPICAL_RUN: Duration = Duration::from_secs(30);
+
+/// If this process is a child, carries out its run and prints the summary. Returns whether it is one.
+pub fn run_if_child(challenges: &Challenges) -> bool {
+    let Some((run, width, directory)) = assignment() else {
+        return false;
+    };
+    thread::spawn(|| {
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+        signals::terminate_self();
+    });
+    let result = run
+        .options(challenges)
+        .and_then(|options| job::carry_out_in(&job::with_maelstrom(options), &directory));
+    print(&format!("\n{}\n", Summary::new(&result, width).encode()));
+    true
+}
+
+fn assignment() -> Option<(&'static Challenge, usize, PathBuf)> {
+    let value = std::env::var_os(ASSIGNMENT)?;
+    let mut parts = value.as_bytes().splitn(2, |byte| *byte == b':');
+    let width = str::from_utf8(parts.next()?).ok()?.parse().ok()?;
+    let directory = Path::new(OsStr::from_bytes(parts.next()?));
+    let run = CHALLENGES.iter().find(|run| directory.ends_with(run.id))?;
+    Some((run, width, directory.into()))
+}
+
+/// A run in progress.
+struct Running {
+    id: &'static str,
+    since: Instant,
+    process: io::Result<Child>,
+}
+
+/// The runs in progress. Dropping this stops them, and waits until their nodes are gone.
+pub struct Children {
+    /// The parent of the runs' directories.
+    directory: PathBuf,
+    running: Vec<Running>,
+    /// The ID and the output of each child that has ended.
+    outputs: Receiver<(&'static str, String)>,
+    sender: Sender<(&'static str, String)>,
+    /// The number of runs, without repeats.
+    planned: usize,
+    ended: usize,
+    since: Instant,
+}
+
+impl Children {
+    /// Prepares for `planned` runs, each with a subdirectory of `directory`.
+    pub fn new(directory: &Path, planned: usize) -> Children {
+        signals::store_signals();
+        let (sender, outputs) = mpsc::channel();
+        Children {
+            directory: directory.into(),
+            running: Vec::new(),
+            outputs,
+            sender,
+            planned,
+            ended: 0,
+            since: Instant::now(),
+        }
+    }
+
+    fn spawn(&self, id: &'static str) -> io::Result<Child> {
+        let mut assignment = OsString::from(format!("{}:", notes_width(id)));
+        assignment.push(self.directory.join(id));
+        let (mut reader, writer) = io::pipe()?;
+        // In a group of its own, a child survives a kill of the parent's group and stops its nodes.
+        let child = caller::own_command()?
+            .env(ASSIGNMENT, assignment)
+            .process_group(0)
+            .stdin(Stdio::piped())
+            .stdout(writer.try_clone()?)
+            .stderr(writer)
+            .spawn()?;
+        let sender = self.sender.clone();
+        thread::spawn(move || {
+            let mut output = Vec::new();
+            let _ = reader.read_to_end(&mut output);
+            let _ = sender.send((id, String::from_utf8_lossy(&output).into_owned()));
+        });
+        Ok(child)
+    }
+
+    fn running_ids(&self) -> String {
+        let ids: Vec<&str> = self.running.iter().map(|run| run.id).collect();
+        ids.join(", ")
+    }
+
+    fn draw_progress(&self) {
+        let share = |run: &Running| run.since.elapsed().div_duration_f64(TYPICAL_RUN).min(0.95);
+        let partial: f64 = self.running.iter().map(share).sum();
+        let (ended, planned, ids) = (self.ended, self.planned, self.running_ids());
+        let seconds = self.since.elapsed().as_secs();
+        if ended < planned {
+            let details = format!("{seconds} s  {ended}/{planned} done  {ids}");
+            let fraction = (ended as f64 + partial) / planned as f64;
+            terminal::draw_progress("running", fraction, &details);
+        } else {
+            let details = format!("{seconds} s  {ids} again, alone");
+            terminal::draw_progress("running", partial, &details);
+        }
+    }
+
+    /// Waits for the output of any child.
+    fn next_output(&self, shows_progress: bool) -> Result<(&'static str, String), Failure> {
+        loop {
+            let output = self.outputs.recv_timeout(POLL_INTERVAL);
+            if let Some(number) = signals::signal_received() {
+                let plural = if self.running.len() > 1 { "s" } else { "" };
+                return Err(Failure::new(format!(
+                    "interrupted by signal {number} in challenge{plural} {}",
+                    self.running_ids()
+                )));
+            }
+            match output {
+                Ok(output) => return Ok(output),
+                Err(_) if shows_progress => self.draw_progress(),
+                Err(_) => {}
+            }
+        }
+    }
+}
+
+impl Runner for Children {
+    fn start(&mut self, run: &'static Challenge) {
+        let (id, since) = (run.id, Instant::now());
+        let process = self.spawn(id);
+        if process.is_err() {
+            let _ = self.sender.send((id, String::new()));
+        }
+        self.running.push(Running { id, since, process });
+    }
+
+    fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {
+        let shows_progress = terminal::is_interactive(&io::stderr());
+        let output = self.next_output(shows_progress);
+        if shows_progress {
+            terminal::clear_progress();
+        }
+        let (id, output) = output?;
+        let index = self.running.iter().position(|run| run.id == id);
+        let run = self.running.remove(index.expect("only started runs end"));
+        self.ended += 1;
+        let status = run.process.and_then(|mut child| child.wait());
+        let summary = output.lines().last().and_then(Summary::decode);
+        let summary = summary.unwrap_or_else(|| {
+            let reason = match status {
+                Ok(status) => format!("the testbed ended without a result ({status})\n{output}"),
+                Err(error) => format!("cannot start a testbed process: {error}"),
+            };
+            Summary::new(&Err(Failure::new(reason)), notes_width(id))
+        });
+        Ok((id, summary))
+    }
+}
+
+impl Drop for Children {
+    fn drop(&mut self) {
+        let mut children: Vec<Child> = self.running.drain(..).flat_map(|run| run.process).collect();
+        for child in &mut children {
+            child.stdin = None;
+        }
+        for child in &mut children {
+            let _ = child.wait();
+        }
+    }
+}

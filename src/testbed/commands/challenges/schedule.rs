@@ -1,0 +1,93 @@
+//! Decides which runs share the machine, and which are repeated alone.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::list::Challenge;
+use super::summary::Summary;
+use crate::nodes::Failure;
+use crate::run::result::Outcome;
+
+/// Carries out runs in the background.
+pub trait Runner {
+    /// Starts a run. If that fails, [`Runner::wait`] reports a failed run.
+    fn start(&mut self, run: &'static Challenge);
+
+    /// Waits for any started run to end, and returns its ID and summary.
+    ///
+    /// # Errors
+    ///
+    /// [`Failure`] if the testbed receives a signal.
+    fn wait(&mut self) -> Result<(&'static str, Summary), Failure>;
+}
+
+/// How many runs may be in progress at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Capacity {
+    /// This many, of any kind. At least 1.
+    Runs(usize),
+    /// This many that [need a core](Challenge::needs_core), and all others. At least 1.
+    Cores(usize),
+}
+
+impl Capacity {
+    fn admits(self, run: &Challenge, running: &[&Challenge]) -> bool {
+        match self {
+            Capacity::Runs(limit) => running.len() < limit,
+            Capacity::Cores(limit) => {
+                !run.needs_core() || running.iter().filter(|run| run.needs_core()).count() < limit
+            }
+        }
+    }
+}
+
+/// Carries out `runs`, and calls `report` with the final summary of each, in the order of `runs`.
+///
+/// A run is repeated once, alone and after all others, if it was inconclusive, or if it missed only
+/// its limits while sharing the machine: busy nodes can slow each other down without a visible stall.
+///
+/// # Errors
+///
+/// [`Failure`] from `runner` or `report`. No further run starts after it.
+pub fn run_all(
+    runs: &[&'static Challenge],
+    capacity: Capacity,
+    runner: &mut impl Runner,
+    mut report: impl FnMut(&'static Challenge, Summary) -> Result<(), Failure>,
+) -> Result<(), Failure> {
+    let mut waiting = runs.to_vec();
+    let mut running: Vec<&Challenge> = Vec::new();
+    let mut shared = BTreeSet::new();
+    let mut finished = BTreeMap::new();
+    for &next in runs {
+        let summary = loop {
+            waiting.retain(|&run| {
+                let starts = capacity.admits(run, &running);
+                if starts {
+                    runner.start(run);
+                    running.push(run);
+                }
+                !starts
+            });
+            if let Some(summary) = finished.remove(next.id) {
+                break summary;
+            }
+            if running.is_empty() {
+                // Every run has ended, so this one's first result was discarded.
+                runner.start(next);
+                break runner.wait()?.1;
+            }
+            if running.len() > 1 {
+                shared.extend(running.iter().map(|run| run.id));
+            }
+            let (id, summary) = runner.wait()?;
+            running.retain(|run| run.id != id);
+            let needs_repeat = summary.outcome == Outcome::Inconclusive
+                || (summary.missed_only_limits && shared.contains(id));
+            if !needs_repeat {
+                finished.insert(id, summary);
+            }
+        };
+        report(next, summary)?;
+    }
+    Ok(())
+}
