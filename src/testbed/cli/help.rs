@@ -82,9 +82,10 @@ mod tests {
             panic!("{line}: {:?}", parse_line(line));
         };
         let options = Options {
-            // These three record how the options were typed.
+            // These record how the options were typed.
             typed: Vec::new(),
             has_concurrency: false,
+            has_seed: false,
             names: None,
             ..*options
         };
