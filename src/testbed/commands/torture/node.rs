@@ -181,7 +181,8 @@ fn describe_verdict(verdict: Verdict, story: &Story, finding: &Finding) -> Strin
     match verdict {
         Verdict::Broken(count) => {
             let mut text = format!("{what}. It failed again in {count} of {REPLAYS} replays.");
-            if story.script.latency >= Duration::from_millis(100) {
+            let is_slow = story.script.latency >= Duration::from_millis(100);
+            if is_slow && story.script.workload == Name::Broadcast {
                 text += " This story has 100 ms of latency, which among the challenges only 3d and \
                          3e have.";
             }
