@@ -32,7 +32,7 @@ fn a_node_that_never_retries_is_broken_by_a_story_that_trace_can_replay() {
         verdict.starts_with("FAIL: in 'away' (partition), "),
         "{output}"
     );
-    assert!(verdict.ends_with("in 3 of 3 replays."), "{output}");
+    assert!(verdict.ends_with("in 8 of 8 replays."), "{output}");
     assert!(
         output.contains("  stream   no fault          ok\n"),
         "{output}"

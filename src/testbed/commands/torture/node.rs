@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hubcast::workload::Name;
 
-use super::plays::{Finding, Player};
+use super::plays::{Finding, MAX_NODES, Player};
 use crate::causes::diagram::fill;
 use crate::commands::{folder, job, print, trace};
 use crate::nodes::{Failure, signals, with_path};
@@ -20,8 +20,9 @@ use crate::torture::stories::{self, SILENCE, Story};
 /// nodes are not polled meanwhile, because that would refresh their view of `seq-kv`.
 const LONG_SILENCE: Duration = Duration::from_secs(60);
 
-/// How often a failed story is replayed.
-const REPLAYS: usize = 3;
+/// The most replays of a failed story. A bug that shows in every third play slips through eight
+/// replays 4% of the time, and would then be mistaken for slowness.
+const MAX_REPLAYS: usize = 8;
 
 /// How many `torture` commands can test one workload in the same directory at once.
 const MAX_COMMANDS: usize = 32;
@@ -132,13 +133,14 @@ fn torture<'a>(
         } else {
             SILENCE
         };
+        let count = count_replays(story);
         print(&format!(
-            "{}Replaying '{}' {REPLAYS} times, with {} s of silence before the final reads\n",
+            "{}Replaying '{}' {count} times, with {} s of silence before the final reads\n",
             if results.is_empty() { "\n" } else { "" },
             story.name,
             silence.as_secs()
         ));
-        let replays = player.play_all("replay", &vec![story.with_silence(silence); REPLAYS])?;
+        let replays = player.play_all("replay", &vec![story.with_silence(silence); count])?;
         let failures = replays.iter().flatten().count();
         let verdict = match failures {
             0 if finding.may_be_late => Verdict::Late,
@@ -151,6 +153,11 @@ fn torture<'a>(
         }
     }
     Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
+}
+
+/// How often a failed story is replayed: as often as fits side by side, up to [`MAX_REPLAYS`].
+fn count_replays(story: &Story) -> usize {
+    (MAX_NODES / story.script.nodes).min(MAX_REPLAYS)
 }
 
 /// The story, what happened in it, and the commands that play its saved `file` again.
@@ -177,10 +184,11 @@ fn describe_verdict(verdict: Verdict, story: &Story, finding: &Finding) -> Strin
         story.class(),
         finding.summary
     );
+    let replays = count_replays(story);
     let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
     match verdict {
         Verdict::Broken(count) => {
-            let mut text = format!("{what}. It failed again in {count} of {REPLAYS} replays.");
+            let mut text = format!("{what}. It failed again in {count} of {replays} replays.");
             let is_slow = story.script.latency >= Duration::from_millis(100);
             if is_slow && story.script.workload == Name::Broadcast {
                 text += " This story has 100 ms of latency, which among the challenges only 3d and \
@@ -190,7 +198,7 @@ fn describe_verdict(verdict: Verdict, story: &Story, finding: &Finding) -> Strin
         }
         Verdict::Unconfirmed => {
             let text = format!(
-                "{what}, but all {REPLAYS} replays passed. Suspect a race, or a timeout that is too \
+                "{what}, but all {replays} replays passed. Suspect a race, or a timeout that is too \
                  short for a busy machine."
             );
             labeled(Style::Warning, "INCONCLUSIVE", &text)
@@ -198,7 +206,7 @@ fn describe_verdict(verdict: Verdict, story: &Story, finding: &Finding) -> Strin
         Verdict::Late => {
             let text = format!(
                 "{what} after {short} s of silence, which is all that a challenge allows. After \
-                 {long} s, all {REPLAYS} replays passed, so the node looks slow rather than broken."
+                 {long} s, all {replays} replays passed, so the node looks slow rather than broken."
             );
             labeled(Style::Warning, "LATE", &text)
         }

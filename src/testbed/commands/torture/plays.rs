@@ -23,7 +23,7 @@ use crate::terminal;
 use crate::torture::stories::Story;
 
 /// The most nodes that run at once. Each needs four open files, and macOS allows 256.
-const MAX_NODES: usize = 45;
+pub const MAX_NODES: usize = 45;
 
 /// How often a story is started before a node that fails during setup is given up on. A busy
 /// machine can delay the reply to `init`, which says nothing about the node.
