@@ -13,8 +13,10 @@
 //! There the node runs nevertheless, and [`Files::open`] returns a warning. The journal's file itself
 //! must be synced everywhere.
 
+use std::ffi::c_int;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -164,23 +166,42 @@ fn create_folder(folder: &Path) -> io::Result<()> {
 /// file system that cannot do that.
 fn sync_folder(folder: &Path) -> io::Result<Option<io::Error>> {
     let opened = File::open(folder).map_err(describe("open", folder))?;
-    match opened.sync_all() {
+    match sync_with_fallback(&opened, File::sync_all) {
         Ok(()) => Ok(None),
         Err(error) if is_unsupported(&error) => Ok(Some(error)),
         Err(error) => Err(describe("sync", folder)(error)),
     }
 }
 
-/// Whether the error of a lock or of a folder's sync means that the file system lacks this function.
+/// Syncs `file` with `sync`, or with a plain `fsync` if the file system does not support that.
+///
+/// On macOS, the standard library syncs with `F_FULLFSYNC`, which SMB shares reject. Other errors
+/// are final: after a failed write-back, a second sync can succeed although the data is lost.
+fn sync_with_fallback(file: &File, sync: fn(&File) -> io::Result<()>) -> io::Result<()> {
+    unsafe extern "C" {
+        safe fn fsync(descriptor: c_int) -> c_int;
+    }
+    match sync(file) {
+        Err(error) if is_unsupported(&error) => match fsync(file.as_raw_fd()) {
+            0 => Ok(()),
+            _ => Err(io::Error::last_os_error()),
+        },
+        result => result,
+    }
+}
+
+/// Whether the error of a lock or a sync means that the file system lacks this function.
 fn is_unsupported(error: &io::Error) -> bool {
     /// "Bad file descriptor": some file systems sync only what is open for writing.
     const EBADF: i32 = 9;
+    /// "Operation not supported" on macOS. Linux does not use this number for files.
+    const ENOTSUP: i32 = 45;
     /// "No locks available": NFS without its lock service.
     const ENOLCK: i32 = if cfg!(target_os = "linux") { 37 } else { 77 };
     matches!(
         error.kind(),
         ErrorKind::Unsupported | ErrorKind::InvalidInput
-    ) || matches!(error.raw_os_error(), Some(EBADF | ENOLCK))
+    ) || matches!(error.raw_os_error(), Some(EBADF | ENOTSUP | ENOLCK))
 }
 
 /// Creates and locks the file at `path`. Also returns the error of a file system without locks.
@@ -213,7 +234,7 @@ impl Disk for Files {
 
     fn sync(&mut self) -> io::Result<()> {
         let (file, path) = self.written_file();
-        file.sync_data().map_err(describe("sync", path))?;
+        sync_with_fallback(file, File::sync_data).map_err(describe("sync", path))?;
         self.check_paths()
     }
 
@@ -248,6 +269,21 @@ impl Disk for Files {
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_an_unsupported_sync_falls_back_to_fsync() {
+        let rejected = |_: &File| Err(io::Error::from_raw_os_error(45));
+        let failed = |_: &File| Err(io::Error::from_raw_os_error(5));
+        let error_of = |path: &Path, sync: fn(&File) -> io::Result<()>| {
+            let file = File::open(path).expect("a file");
+            sync_with_fallback(&file, sync).err()?.raw_os_error()
+        };
+        let file = std::env::current_exe().expect("a path");
+        assert_eq!(error_of(&file, rejected), None);
+        assert_eq!(error_of(&file, failed), Some(5));
+        // `fsync` is really called: it fails on this file system with EINVAL.
+        assert_eq!(error_of(Path::new("/proc"), rejected), Some(22));
+    }
 
     #[test]
     fn a_folder_that_cannot_be_synced_is_no_error() {
