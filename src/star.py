@@ -83,7 +83,7 @@ def end_turn():
 # The first line is always `init`. It gives all nodes the same list of names, so they agree
 # on the hub without a message. (stdin has no buffer, because `select` cannot see into one.)
 stdin = open(0, "rb", buffering=0)
-init = json.loads(stdin.readline())
+init = json.loads(next(line for line in stdin if line.strip()))
 me, nodes = init["body"]["node_id"], init["body"]["node_ids"]
 is_hub = me == nodes[0]
 links = {name: Link() for name in (nodes[1:] if is_hub else nodes[:1])}
@@ -94,8 +94,8 @@ while True:
     # Sleep until a line arrives or a message is due, an hour at most: `select` rejects infinity.
     due = min([NEVER] + [min(link.send_at, link.ack_at) for link in links.values()])
     if select([stdin], [], [], max(0, min(due - clock(), 3600)))[0]:
-        line = stdin.readline()
-        if not line:
+        if not (line := stdin.readline()):
             break
-        handle_message(**json.loads(line))
+        if line.strip():
+            handle_message(**json.loads(line))
     end_turn()

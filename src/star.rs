@@ -99,8 +99,7 @@ impl Star {
     ) -> Result<(), String> {
         let json = Json::parse(line).map_err(|error| error.to_string())?;
         let message = Message::read(&json)?;
-        let (src, body) = (message.src, message.body);
-        let kind = message.kind()?;
+        let (src, kind, body) = (message.src, message.kind()?, message.body);
         if self.id.is_empty() && kind != "init" {
             return Err(format!("{kind} before init"));
         }
@@ -125,14 +124,15 @@ impl Star {
                 let ack = body.count("ack")? as usize;
                 return self.handle_delta(now, src, offset, &values, ack);
             }
-            _ => return Ok(()),
+            _ => ("error", None),
         };
-        let Some(msg_id) = message.msg_id else {
-            return Ok(());
-        };
+        let msg_id = message.msg_id.ok_or("no msg_id to reply to")?;
         message::write(out, &self.id, src, |body| {
             body.word("type", reply);
             body.value("in_reply_to", msg_id);
+            if reply == "error" {
+                body.int("code", 10); // Maelstrom's "not supported"
+            }
             if let Some(values) = values {
                 body.list("messages", values, |value, out| encode_int(*value, out));
             }
