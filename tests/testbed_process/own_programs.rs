@@ -48,3 +48,13 @@ fn a_missing_file_is_built_in_only_under_a_documented_name() {
     fs::write(folder.join("Cargo.toml"), "[package]\nname = \"star\"\n").expect("a project");
     assert!(!passes("target/release/star"));
 }
+
+#[test]
+fn a_hubcast_binary_is_told_its_workload() {
+    let folder = empty_folder("hubcast-as-bin");
+    for node_args in ["", "-- --workload unique-ids"] {
+        let bin = env!("CARGO_BIN_EXE_hubcast");
+        let args = format!("test -w unique-ids --time-limit 1 --rate 20 --bin {bin} {node_args}");
+        crate::run_command(0, testbed(&folder, &args));
+    }
+}

@@ -17,7 +17,7 @@ use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::nodes::processes::DATA_DIR;
-use crate::run::program::Program;
+use crate::run::program::{Kind, Program};
 use crate::workloads::script::Action;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
@@ -258,7 +258,12 @@ impl Options {
     pub fn program_args(&self) -> Vec<String> {
         let mut args = Vec::new();
         // hubcast's default is broadcast, and another program may not have the option.
-        if self.bin.is_none() && !self.is_broadcast() {
+        let is_hubcast = self
+            .bin
+            .as_ref()
+            .is_none_or(|bin| bin.kind == Kind::Hubcast);
+        let is_given = self.node_args.iter().any(|arg| arg.starts_with(WORKLOAD));
+        if is_hubcast && !is_given && !self.is_broadcast() {
             args.extend([WORKLOAD, self.workload.name()].map(String::from));
         }
         args.extend_from_slice(&self.node_args);
