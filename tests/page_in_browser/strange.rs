@@ -29,10 +29,13 @@ pub fn check_strange_node(page: &mut Page) {
         );
     }
     page.check(
-        "an old answer of seq-kv has a button for the story of the sum that its node shows",
-        "const note = all('#problems .note').find(note => note.textContent.includes('seq-kv answers n'));
-         note.querySelectorAll('button')[1]?.click();
-         drawn().then(() => $('picked').textContent.includes('showed') && /^n[0-9]$/.test(hubcast.state.story) || note.textContent)",
+        "each stale answer of seq-kv has a button for its node's last read, not its unanswered requests",
+        "const notes = all('#problems .note').filter(note => note.textContent.startsWith('seq-kv answers n'));
+         notes.length > 0 && notes.flatMap(note => {
+           note.querySelectorAll('button')[1]?.click();
+           const node = note.textContent.split(' ')[2], shown = $('picked').textContent;
+           return hubcast.state.story === node + ':read' && shown.includes(node + ' showed') ? [] : [note.textContent, shown];
+         })",
     );
     page.check(
         "a service has a lane beside those of the nodes, with room for its name",

@@ -17,6 +17,10 @@ const MAX_STORIES: usize = 400_000;
 /// The maximum length of a recording with stories. Unit: bytes. To read a longer one takes seconds.
 const MAX_RECORDING: usize = 30_000_000;
 
+/// The suffix that turns a node's name into the item for its last read. The name alone is ambiguous:
+/// if the node has left requests unanswered, it leads to those. `recording.js` uses the same suffix.
+const LAST_READ: &str = ":read";
+
 /// The stories, and the messages of each item. There are none if the recording is too long, or if its
 /// workload has no stories.
 pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
@@ -55,7 +59,7 @@ fn wanted(result: &RunResult, wrong: &[String]) -> Vec<String> {
     stable.sort_by_key(|item| std::cmp::Reverse(item.latency));
     let stable = stable.into_iter().map(|item| item.value.to_string());
     let old_answers = result.verdict.old_answers.iter();
-    let misled = old_answers.map(|(node, _)| node.clone());
+    let misled = old_answers.map(|(node, _)| format!("{node}{LAST_READ}"));
     let mut seen = BTreeSet::new();
     let items = causes.chain(misled).chain(wrong.iter().cloned());
     let items = items.chain(stable);
@@ -69,9 +73,13 @@ fn tell(all: &dyn Stories, run: &Recorded<'_>, items: &[String]) -> String {
     let silent = causes::silent_nodes(run);
     for item in items {
         let silent = silent.iter().find(|story| story.item == *item).cloned();
-        let Some(mut story) = silent.or_else(|| all.tell(item).ok()) else {
+        let subject = item.strip_suffix(LAST_READ).unwrap_or(item);
+        let Some(mut story) = silent.or_else(|| all.tell(subject).ok()) else {
             continue;
         };
+        if subject != item {
+            story.item.clone_from(item);
+        }
         story.sentences.sort_by_key(|sentence| sentence.at);
         let start = story.sentences.first().map(|sentence| sentence.at);
         let sentences = story.sentences.iter().map(|sentence| {

@@ -91,8 +91,15 @@ const addMessage = (t, id, {src, dest, body}, text) => {
     items,
   });
   const isOld = ([node, request]) => node === dest && request === body.in_reply_to;
-  if (src === 'seq-kv' && data.old_answers.some(isOld))
-    mistakes.push([t, `seq-kv answers ${dest} with an old state: ${JSON.stringify(body)}`, index, -1, dest]); // prettier-ignore
+  if (src !== 'seq-kv' || !data.old_answers.some(isOld)) return;
+  // If the node reuses a msg_id, the stale answer is the last one with that ID.
+  const item = `${dest}:read`;
+  const earlier = mistakes.findIndex(
+    each => each[4] === item && messages.body[each[2]].in_reply_to === body.in_reply_to,
+  );
+  if (earlier >= 0) mistakes.splice(earlier, 1);
+  const mistake = `seq-kv answers ${dest} with an old state: ${JSON.stringify(body)}`;
+  mistakes.push([t, mistake, index, -1, item]);
 };
 
 // A delta without items beyond those sent before in its stream is a retransmission. Each
