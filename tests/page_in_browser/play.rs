@@ -59,14 +59,21 @@ fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     );
 }
 
-/// Clicks a message that flies from one node to another.
+/// Clicks a message in flight from one node to another. The page finds and clicks it in one step,
+/// because on a busy machine it would have moved on before a click from outside arrived.
 fn lose_message(page: &mut Page, from: usize, to: usize) {
-    let id = page.eval(&format!(
-        "until(() => run.messages.find(each => each.from === {from} && each.to === {to} && each.sent <= t && each.end > t
-             && t > each.sent + 0.1 * run.latency && $('message-' + each.id)))
-           .then(each => 'message-' + each.id)"
+    page.eval(&format!(
+        "const find = () => run.messages.find(each => each.from === {from} && each.to === {to} && each.end > t
+             && t > each.sent + 0.1 * run.latency && $('message-' + each.id));
+         (async () => {{
+           while (!find()) await frame();
+           const pill = $('message-' + find().id);
+           pill.scrollIntoView({{block: 'center', behavior: 'instant'}});
+           const box = pill.getBoundingClientRect();
+           document.elementFromPoint(box.left + box.width / 2, box.top + box.height / 2)
+             .dispatchEvent(new PointerEvent('pointerdown', {{bubbles: true}}));
+         }})()"
     ));
-    page.click(id.as_str().expect("a message"));
 }
 
 /// The games in memory, with hubcast's nodes.
@@ -153,7 +160,7 @@ pub fn check_play(page: &mut Page) {
     page.call("Emulation.setDeviceMetricsOverride", NARROW);
     page.check(
         "play: the page fits a telephone",
-        "drawn().then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
+        "resized(390).then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
     );
     page.save_picture("play-narrow");
     page.call("Emulation.setDeviceMetricsOverride", WIDE);

@@ -25,7 +25,7 @@ pub fn check_playing(page: &mut Page) {
     page.check_range(
         "the replay has the chosen speed",
         speed,
-        0.5..1.1,
+        0.9..1.1,
         "s a second",
     );
     page.click("play");
@@ -82,12 +82,12 @@ pub fn check_links(page: &mut Page) {
         "the address contains the present moment",
         "until(() => location.hash === '#t=8.496&node=0')",
     );
-    page.eval("location.hash = '#t=7.25&node=3'; sleep(100)");
+    page.eval("follow('#t=7.25&node=3')");
     page.check(
         "a link goes to its moment and picks its node",
         "hubcast.time === 7.25e6 && hubcast.state.node === 3 || [hubcast.time, hubcast.state]",
     );
-    page.eval("location.hash = '#t=nonsense&node=99'; sleep(100)");
+    page.eval("follow('#t=nonsense&node=99')");
     page.check("an invalid link changes nothing", "hubcast.time === 7.25e6");
     page.press("Escape");
     // Another address, so that the browser loads the page again.
@@ -179,7 +179,7 @@ pub fn check_dark_and_reduced_motion(page: &mut Page) {
 pub fn check_narrow_window(page: &mut Page, name: &str) {
     page.set_media("light", "no-preference");
     page.call("Emulation.setDeviceMetricsOverride", NARROW);
-    page.eval("sleep(300)");
+    page.eval("resized(390)");
     page.check(
         "a window of 390 pixels needs no horizontal scrolling",
         "document.documentElement.scrollWidth <= 390 || all('body *').filter(each =>

@@ -39,7 +39,7 @@ pub fn check_story(page: &mut Page) {
         "a click changes nothing, and names the command that goes on with the story",
         "$('error').textContent.endsWith('./run.sh play') || $('error').textContent",
     );
-    page.eval("location.hash = '#t=1.5'; sleep(100)");
+    page.eval("follow('#t=1.5')");
     page.check("a link leads to a moment", "t === 1500 || t");
     page.press("t");
     for (width, height) in [(1280, 800), (1920, 1080)] {

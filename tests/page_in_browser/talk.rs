@@ -18,7 +18,9 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
                 r#"{{"width":{width},"height":{height},"deviceScaleFactor":1,"mobile":false}}"#
             );
             page.call("Emulation.setDeviceMetricsOverride", &metrics);
-            page.eval("sleep(300).then(() => { written.length = 0; })");
+            page.eval(&format!(
+                "resized({width}).then(() => {{ written.length = 0; }})"
+            ));
             let screen = format!("{name}, {width} x {height}, {scheme}:");
             page.seek(from);
             page.check(

@@ -41,7 +41,8 @@ const ARGUMENTS: &str = "--headless --no-sandbox --disable-gpu --disable-quic --
 const TIMEOUT: Duration = Duration::from_secs(180);
 
 /// JavaScript functions for the expressions below. `drawn` waits for two frames, so that a change
-/// is certainly drawn. `watch` measures for two seconds how many frames are drawn, and the speed.
+/// is certainly drawn. `watch` measures the frame rate and the speed over at least two seconds.
+/// Like the page, it counts at most 250 ms per frame, so a stalled machine does not lower the speed.
 const HELPERS: &str = r"
 const $ = id => document.getElementById(id);
 const all = selector => [...document.querySelectorAll(selector)];
@@ -49,12 +50,22 @@ const sleep = ms => new Promise(done => setTimeout(done, ms));
 const frame = () => new Promise(done => requestAnimationFrame(done));
 const drawn = () => frame().then(frame);
 const until = async test => { while (!test()) await sleep(20); return test(); };
+const follow = hash => new Promise(done => {
+  addEventListener('hashchange', () => done(), {once: true});
+  location.hash = hash;
+}).then(drawn);
+const resized = width => until(() => document.documentElement.clientWidth === width).then(drawn).then(drawn);
 const choose = (id, value) => { $(id).value = value; $(id).dispatchEvent(new Event('change')); };
 const watch = async () => {
-  const {time, state: {frames}} = hubcast, start = performance.now();
-  await sleep(2000);
-  const seconds = (performance.now() - start) / 1000, count = hubcast.state.frames - frames;
-  window.seen = {count, frames: count / seconds, speed: (hubcast.time - time) / 1e6 / seconds};
+  const start = await frame(), {time, state: {frames}} = hubcast;
+  let last = start, played = 0;
+  while (last - start < 2000 || hubcast.state.frames === frames) {
+    const now = await frame();
+    played += Math.min(250, now - last);
+    last = now;
+  }
+  const count = hubcast.state.frames - frames;
+  window.seen = {count, frames: count * 1000 / (last - start), speed: (hubcast.time - time) / 1000 / played};
 };";
 
 /// The protocol: <https://chromedevtools.github.io/devtools-protocol/>.
