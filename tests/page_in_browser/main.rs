@@ -31,7 +31,7 @@ use talk::check_talk_mode;
 /// There is one browser at a time. The value is whether the folder of the screenshots is new.
 static BROWSER: Mutex<bool> = Mutex::new(false);
 
-/// Starts the browser, once the other test has ended.
+/// Starts the browser, once the previous test has ended.
 fn start_browser() -> (MutexGuard<'static, bool>, Page) {
     let mut is_new = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
     if !*is_new {
@@ -51,8 +51,7 @@ fn a_person_can_play_in_a_browser() {
     check_play_with_own_counter(&mut page);
     page.open("story", "trace");
     check_story(&mut page);
-    let (checks, failed) = (page.checks, page.failed);
-    assert!(failed == 0, "{failed} of {checks} checks failed");
+    page.finish();
 }
 
 #[test]
@@ -81,7 +80,13 @@ fn the_report_page_works_in_a_browser() {
     check_names_and_tables(&mut page);
     check_dark_and_reduced_motion(&mut page);
     check_narrow_window(&mut page, "efficient");
+    page.finish();
+}
 
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_shows_a_partition() {
+    let (_lock, mut page) = start_browser();
     page.open("partition", "partition --virtual --seed 1");
     check_folded_results(&mut page);
     check_partition(&mut page);
@@ -92,7 +97,13 @@ fn the_report_page_works_in_a_browser() {
     check_contrast(&mut page, "light");
     check_contrast(&mut page, "dark");
     check_narrow_window(&mut page, "partition");
+    page.finish();
+}
 
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_shows_timetables_kafka_and_crashes() {
+    let (_lock, mut page) = start_browser();
     page.open(
         "timetable",
         "efficient --virtual --seed 1 -- --within-ms 1700",
@@ -110,7 +121,13 @@ fn the_report_page_works_in_a_browser() {
 
     page.open("small-crash", "crash --virtual --seed 2 --node-count 5");
     check_faults_of_some_nodes(&mut page);
+    page.finish();
+}
 
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_shows_real_processes_and_other_programs() {
+    let (_lock, mut page) = start_browser();
     let short = "--node-count 5 --latency 20 --quiet 2";
     let run = "partition --time-limit 9 --seed 3 --nemesis-interval 4";
     page.open("real", &format!("{run} {short}"));
@@ -147,15 +164,18 @@ fn the_report_page_works_in_a_browser() {
     page.open_failed("lost", &format!("{run} {flood}"));
     check_lost_values(&mut page);
     check_narrow_window(&mut page, "lost");
+    page.finish();
+}
 
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn the_report_shows_large_runs() {
+    let (_lock, mut page) = start_browser();
     page.open("long", "efficient --virtual --seed 1 --time-limit 240");
     check_long_run(&mut page);
 
     page.open("hubs", "partition --virtual --node-count 60 --seed 2");
     page.save_picture("hubs-light");
     check_narrow_window(&mut page, "hubs");
-
-    let (checks, failed) = (page.checks, page.failed);
-    println!("\n{checks} checks; screenshots: target/runs/test-page/*.png");
-    assert!(failed == 0, "{failed} of {checks} checks failed");
+    page.finish();
 }

@@ -57,6 +57,13 @@ impl Page {
         println!("{mark}  {what}{colon}{detail}");
     }
 
+    /// Fails the test if any check has failed.
+    pub fn finish(self) {
+        let (checks, failed) = (self.checks, self.failed);
+        println!("\n{checks} checks; screenshots: target/runs/test-page/*.png");
+        assert!(failed == 0, "{failed} of {checks} checks failed");
+    }
+
     /// Checks that an expression is true, or an empty list. Some expressions return a list of
     /// faults.
     pub fn check(&mut self, what: &str, expression: &str) {
