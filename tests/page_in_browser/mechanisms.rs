@@ -236,11 +236,13 @@ pub fn check_real_nodes(page: &mut Page) {
            && $('foot').textContent.includes('has the time at which the testbed read it')
            || [hubcast.notes, $('foot').textContent]",
     );
+    // On the real clock, the time between a slot and its batch's log line depends on the machine's
+    // load. `check_slots` checks that timing in virtual time.
     page.check(
-        "most batches of real nodes depart at announced slots",
-        "const late = hubcast.departures.filter(batch => batch.end > 1e6 && batch.end < 5e6)
-           .map(batch => Math.min(...hubcast.slotTimes[0].map(slot => Math.abs(slot - batch.end))));
-         late.length >= 4 && late.filter(each => each < 20000).length >= late.length / 2 || late",
+        "the page has the batches and the announced slots of real nodes",
+        "const batches = hubcast.departures.filter(batch => batch.end > 1e6 && batch.end < 5e6);
+         const slots = hubcast.slotTimes[0].filter(slot => slot > 1e6 && slot < 5e6);
+         batches.length >= 4 && slots.length >= 4 || [batches.length, slots]",
     );
     page.eval("hubcast.seek(hubcast.notes.find(note => note.what === 'suspect').t); drawn()");
     page.save_picture("real-light");
