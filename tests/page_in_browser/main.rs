@@ -140,7 +140,7 @@ fn the_report_shows_real_processes_and_other_programs() {
 
     page.open_failed(
         "challenge",
-        &format!("challenges --only 3d --virtual --bin {flood}"),
+        &format!("challenges --only 3c --virtual --bin {flood}"),
     );
 
     let node = concat!(
