@@ -1,0 +1,124 @@
+//! Joining: how a voter without a journal finds out whether it has lost its memory.
+//!
+//! Such a voter cannot tell a new cluster from one it has forgotten. It asks the other voters and
+//! waits up to [`MAX_JOIN_TIME`] for their answers. If any of them remembers an earlier process of
+//! this node, the voter starts a new incarnation, which has to be admitted before it counts.
+//!
+//! A voter that has itself restarted remembers no process of the others, so it treats every voter
+//! without a journal as having lost its memory.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::{Letter, Stage, Voter};
+use crate::consensus::{Message, Replica, is_majority};
+use crate::time::Instant;
+use crate::workload::Item;
+
+/// How long a voter without a memory waits for the others at its start.
+///
+/// Unit: time. Where the network is cut from the first moment on, commands are answered this much
+/// later.
+pub const MAX_JOIN_TIME: Duration = Duration::from_secs(1);
+
+/// How long a voter without a memory waits before it asks again those that have not answered.
+///
+/// Unit: time. On most networks all answers are there by then, so the question costs no message.
+const JOIN_PAUSE: Duration = Duration::from_millis(500);
+
+/// A voter that asks the others whether they remember it.
+#[derive(Clone, Debug)]
+pub(super) struct Joining<C, S> {
+    pub until: Instant,
+    /// When the voter asks again those that have not answered.
+    pub ask_at: Instant,
+    pub answered: BTreeSet<usize>,
+    /// The commands of this voter's clients meanwhile.
+    pub commands: Vec<C>,
+    /// The messages of the other voters meanwhile.
+    pub messages: Vec<(usize, Message<C, S>)>,
+}
+
+impl<C: Item + Eq, S: Item> Voter<C, S> {
+    /// Begins to take part, if the voter does not yet.
+    pub(super) fn join(&mut self, now: Instant) {
+        if !matches!(self.stage, Stage::New) {
+            return;
+        }
+        self.stage = Stage::Joining(Joining {
+            until: now + MAX_JOIN_TIME,
+            ask_at: now + JOIN_PAUSE,
+            answered: BTreeSet::new(),
+            commands: Vec::new(),
+            messages: Vec::new(),
+        });
+        for voter in 0..self.voters {
+            if voter != self.node.index {
+                self.post(voter, Letter::hello(true));
+            }
+        }
+        self.finish_joining(now);
+    }
+
+    /// Asks again, since the network may have lost a question or its answer. Without any answer this
+    /// voter would pass for one at its first start.
+    pub(super) fn continue_joining(&mut self, now: Instant) {
+        let Stage::Joining(joining) = &mut self.stage else {
+            return;
+        };
+        if joining.ask_at > now || joining.until <= now {
+            return;
+        }
+        joining.ask_at = now + JOIN_PAUSE;
+        let silent = |voter: &usize| *voter != self.node.index && !joining.answered.contains(voter);
+        let silent: Vec<usize> = (0..self.voters).filter(silent).collect();
+        for voter in silent {
+            self.post(voter, Letter::hello(true));
+        }
+    }
+
+    /// Takes part from now on, if all voters have answered or the time is over.
+    pub(super) fn finish_joining(&mut self, now: Instant) {
+        if let Stage::Joining(joining) = &self.stage
+            && (joining.until <= now || joining.answered.len() + 1 == self.voters)
+        {
+            let has_all_answers = joining.answered.len() + 1 == self.voters;
+            let decides_alone = is_majority(self.voters, [self.node.index].into_iter());
+            self.start(0);
+            if let Stage::Active(replica) = &mut self.stage
+                && !has_all_answers
+                && decides_alone
+            {
+                // A voter that is away may have entries of an earlier first term.
+                replica.resume(Some(self.node.epoch));
+            }
+        }
+    }
+
+    /// Takes part with an empty log. `incarnation` is 0 at the first start of the cluster, and
+    /// above 0 after a loss of memory.
+    pub(super) fn start(&mut self, incarnation: u64) {
+        let mut replica = Replica::new(self.voters, self.node.index, incarnation);
+        match std::mem::replace(&mut self.stage, Stage::New) {
+            Stage::New => {}
+            Stage::Joining(joining) => {
+                for command in joining.commands {
+                    replica.propose(command);
+                }
+                for (voter, message) in joining.messages {
+                    replica.handle_message(voter, message);
+                }
+            }
+            Stage::Active(earlier) => {
+                for command in earlier.pending_commands() {
+                    replica.propose(command.clone());
+                }
+            }
+        }
+        self.stage = Stage::Active(Box::new(replica));
+    }
+
+    pub(super) fn is_joining(&self) -> bool {
+        matches!(self.stage, Stage::Joining(_))
+    }
+}
