@@ -14,6 +14,7 @@ mod init;
 mod tests;
 
 use std::any::Any;
+use std::time::Duration;
 
 use crate::config::Config;
 use crate::event::{self, Event, Events};
@@ -112,6 +113,9 @@ impl<W: Workload> AnyNode for Node<W> {
 
     fn end_turn(&mut self, now: Instant) {
         if self.workload.poll_timeout().is_some_and(|at| at <= now) {
+            if let Some(round_trip) = self.mean_round_trip() {
+                self.workload.set_round_trip(round_trip);
+            }
             let mut effects = Effects::new(now, &self.id, &mut self.replies);
             self.workload.handle_timeout(&mut effects);
             let items = effects.items;
@@ -219,6 +223,16 @@ impl<W: Workload> Node<W> {
     /// The neighbours and their links, in the order of the tree. There are none before `init`.
     pub fn links(&self) -> impl Iterator<Item = (&str, &Link<W::Item>)> {
         self.gossip.links()
+    }
+
+    /// The mean round trip of the links that have measured theirs; `None` if none has.
+    fn mean_round_trip(&self) -> Option<Duration> {
+        let trips = self.links().map(|(_, link)| link.round_trip());
+        let measured = trips.filter(|trip| trip.is_measured());
+        let (sum, count) = measured.fold((Duration::ZERO, 0), |(sum, count), trip| {
+            (sum + trip.smoothed(), count + 1)
+        });
+        sum.checked_div(count)
     }
 
     /// The header of this node's journal.

@@ -123,6 +123,10 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// A neighbour has restarted: the node with this index in the list of all nodes.
     fn handle_restart(&mut self, _now: Instant, _neighbour: usize) {}
 
+    /// Reports the mean measured round trip to this node's neighbours. Once there is a
+    /// measurement, the node calls this before each [`handle_timeout`](Workload::handle_timeout).
+    fn set_round_trip(&mut self, _round_trip: std::time::Duration) {}
+
     /// Began the decisions of the root. The node does not call it.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     fn settled(&mut self, _effects: &mut Effects<'_, Self::Item>) {}

@@ -8,14 +8,15 @@
 //!
 //! With `"create_if_not_exists": true` a `cas` also creates a key, as in Maelstrom's own service.
 //!
-//! Keys and values are any JSON. Two of them are equal if their texts without white space are: `1`
-//! differs from `1.0`.
+//! Keys and values are any JSON. They are compared as text, ignoring whitespace: `1` differs from
+//! `1.0`, and the order of an object's members matters.
 //!
 //! All requests are executed in [one order](crate::workload#one-order), so a read sees every write
 //! that was answered before it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::parts::group;
 use super::service::{OrderedService, Service, check_room};
@@ -94,6 +95,11 @@ impl Service for Registers {
     type Command = Command;
 
     const REQUESTS: &'static [&'static str] = &["read", "write", "cas"];
+
+    /// Maelstrom's `lin-kv` client waits ten times the one-way latency, and at least 1 s.
+    fn client_timeout(round_trip: Duration) -> Duration {
+        (round_trip * 5).max(Duration::from_secs(1))
+    }
 
     fn read_request(kind: &str, body: Fields<'_>) -> Result<Command, Refusal> {
         let field =

@@ -6,8 +6,8 @@
 //! 1. A client's request becomes a command with an [`Origin`]. A [voter](voter) proposes it.
 //!    Another node sends it to a voter, and repeats it until it has the result.
 //! 2. When a majority of the voters stores the command, each voter applies it.
-//! 3. The client gets the result. If there is none after 4.5 s, the client gets an error that says
-//!    what is missing. The command may still be applied later.
+//! 3. The client gets the result. If there is none shortly before the client's timeout, or after
+//!    4.5 s, it gets an error that says what is missing. The command may still be applied later.
 //!
 //! The service decides how the result reaches a node without a vote: [`log`] spreads its entries
 //! to all nodes, and a [`service`] answers one node.
@@ -27,6 +27,7 @@ pub mod test_cluster;
 mod voter;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use crate::consensus::{self, Committed};
 use crate::message::{ErrorCode, Message, Refusal};
@@ -130,6 +131,11 @@ impl<M: StateMachine> OrderedCommands<M> {
     pub fn begin(&mut self, info: NodeInfo) {
         self.own = (info.index as u64, info.epoch);
         self.voter = Voter::new(info, self.restored.take(info));
+    }
+
+    /// Sets how long this node's clients wait for a reply.
+    pub fn set_client_timeout(&mut self, timeout: Duration) {
+        self.requests.set_client_timeout(timeout);
     }
 
     /// The state machine. That of a node without a vote is empty.

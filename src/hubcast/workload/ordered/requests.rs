@@ -1,9 +1,9 @@
 //! The requests of a node's clients, until the results of their commands arrive.
 //!
-//! A client waits 5 s for an answer (Maelstrom's `client.clj`). A later answer is useless, and on
-//! Maelstrom it does harm: the client is closed by then, and the thread that reads the node's
-//! output ends with an error. So a request is answered before its client gives up, with an error
-//! if need be.
+//! A client waits only so long: 5 s by default (Maelstrom's `client.clj`), usually less in `lin-kv`.
+//! A late reply is useless, and on Maelstrom it is harmful: the client has been closed, and the
+//! thread that reads the node's output throws. So every request is answered before its client
+//! gives up, with an error if necessary.
 //!
 //! A node without a vote also keeps the commands, and sends each one again until it has the result.
 
@@ -16,7 +16,7 @@ use crate::message::{ErrorCode, Message};
 use crate::time::Instant;
 use crate::workload::Effects;
 
-/// How long a request may wait.
+/// How long a request is kept, and the longest that its client is left without a reply.
 ///
 /// Unit: time. Half a second less than a client waits, for machines that are late.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
@@ -42,6 +42,11 @@ pub struct Requests<C> {
     /// The voter that gets the commands.
     pub target: usize,
     timeout: Duration,
+    /// How long after its arrival a request is answered with an error. At most [`MAX_WAIT`].
+    deadline: Duration,
+    /// Requests below this number have had their error. They are kept until [`MAX_WAIT`] anyway,
+    /// because retrying their commands is how a node without a vote finds a working voter.
+    expired_below: u64,
 }
 
 #[derive(Clone, Debug)]
@@ -68,6 +73,8 @@ impl<C> Default for Requests<C> {
             requests: BTreeMap::new(),
             target: 0,
             timeout: FIRST_TIMEOUT,
+            deadline: MAX_WAIT,
+            expired_below: 0,
         }
     }
 }
@@ -88,6 +95,11 @@ impl<C: Clone> Requests<C> {
             };
             self.requests.insert(number, request);
         }
+    }
+
+    /// Sets how long clients wait. They get an error 5% earlier, to allow for scheduling delays.
+    pub fn set_client_timeout(&mut self, timeout: Duration) {
+        self.deadline = (timeout * 19 / 20).min(MAX_WAIT);
     }
 
     /// The number of requests.
@@ -112,7 +124,7 @@ impl<C: Clone> Requests<C> {
             let time = now - request.created;
             self.timeout = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
         }
-        request.client
+        request.client.filter(|_| number >= self.expired_below)
     }
 
     /// Returns the commands that have to be sent again now. If there are any, the next voter gets
@@ -138,26 +150,35 @@ impl<C: Clone> Requests<C> {
     /// When a command has to be sent again or a client has waited too long; `None` if there is no
     /// request.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        let deadline = self.requests.values().next()?.created + MAX_WAIT;
+        let drop_at = self.requests.values().next()?.created + MAX_WAIT;
+        let unanswered = self.requests.range(self.expired_below..).next();
+        let error_at = unanswered.map(|(_, request)| request.created + self.deadline);
         // On a voter no request has a command, so the first one ends the search.
         let requests = self.requests.values();
         let commands = requests.map_while(|request| request.command.as_ref());
-        commands.map(|(_, at)| *at).chain([deadline]).min()
+        let repeats = commands.map(|(_, at)| *at);
+        repeats.chain(error_at).chain([drop_at]).min()
     }
 
-    /// Drops the requests that have waited too long, and answers their clients with an error.
+    /// Answers the requests that are past their deadline with an error, and drops the oldest.
     /// `reason` says what they have waited for. Their commands may still be executed, so the error
     /// is an indefinite one.
     pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: impl Fn() -> String) {
-        while let Some(first) = self.requests.first_entry()
-            && first.get().created + MAX_WAIT <= effects.now
+        while let Some((number, request)) = self.requests.range(self.expired_below..).next()
+            && request.created + self.deadline <= effects.now
         {
-            if let Some(client) = first.remove().client {
+            self.expired_below = number + 1;
+            if let Some(client) = &request.client {
                 effects.reply_to(&client.name, &client.msg_id, "error", |body| {
                     body.int("code", ErrorCode::Timeout as i64);
                     body.text("text", &reason());
                 });
             }
+        }
+        while let Some(first) = self.requests.first_entry()
+            && first.get().created + MAX_WAIT <= effects.now
+        {
+            first.remove();
         }
     }
 }

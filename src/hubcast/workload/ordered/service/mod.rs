@@ -22,6 +22,7 @@ mod state;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::{Letter, MAX_WAITING, OrderedCommands, Origin};
 use crate::consensus::Record;
@@ -63,6 +64,12 @@ pub trait Service: Item + Default {
     ///
     /// A [`Refusal`] if the client is to get an error reply. The state is unchanged then.
     fn execute(&mut self, command: &Self::Command, reply: &mut Object<'_>) -> Result<(), Refusal>;
+
+    /// How long a client waits for a reply on a network with this round trip between neighbours.
+    /// The round trip is zero until it has been measured.
+    fn client_timeout(_round_trip: Duration) -> Duration {
+        Duration::from_secs(5)
+    }
 
     /// The number of keys.
     fn keys(&self) -> u64;
@@ -150,6 +157,12 @@ impl<S: Service> Workload for OrderedService<S> {
     fn begin(&mut self, info: NodeInfo, _now: Instant) {
         self.own = info.index;
         self.commands.begin(info);
+        self.set_round_trip(Duration::ZERO);
+    }
+
+    fn set_round_trip(&mut self, round_trip: Duration) {
+        let timeout = S::client_timeout(round_trip);
+        self.commands.set_client_timeout(timeout);
     }
 
     fn request(

@@ -10,6 +10,15 @@ use crate::workload::ordered::StateMachine;
 use crate::workload::ordered::test_cluster::Cluster;
 
 impl Cluster<LinKv> {
+    /// Starts a cluster whose nodes have measured a round trip of this many milliseconds.
+    fn with_round_trip(nodes: usize, millis: u64) -> Cluster<LinKv> {
+        let mut cluster = Cluster::<LinKv>::start(nodes, Vec::new());
+        for node in &mut cluster.nodes {
+            node.set_round_trip(Duration::from_millis(millis));
+        }
+        cluster
+    }
+
     /// Hands a request to a node. Returns the bodies of the replies within 500 ms.
     fn ask(&mut self, node: usize, body: &str) -> String {
         self.submit(node, body);
@@ -61,7 +70,7 @@ fn each_node_reads_what_was_written_before() {
 /// Voter 2 has executed the write of 1, and the others have replaced that value.
 #[test]
 fn voter_without_a_connection_does_not_answer_from_its_own_state() {
-    let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
+    let mut cluster = Cluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
     cluster.wait(1000);
     cluster.away = vec![2];
@@ -74,7 +83,7 @@ fn voter_without_a_connection_does_not_answer_from_its_own_state() {
 /// Node 5 has no vote. Its command is executed, but the reply is lost.
 #[test]
 fn command_that_arrives_twice_is_executed_once_and_gets_its_first_reply() {
-    let mut cluster = Cluster::<LinKv>::start(6, Vec::new());
+    let mut cluster = Cluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
     cluster.deliver_all();
@@ -87,7 +96,7 @@ fn command_that_arrives_twice_is_executed_once_and_gets_its_first_reply() {
 
 #[test]
 fn another_voter_answers_if_the_first_one_dies_with_the_reply() {
-    let mut cluster = Cluster::<LinKv>::start(6, Vec::new());
+    let mut cluster = Cluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
     cluster.deliver_all();
@@ -101,7 +110,7 @@ fn another_voter_answers_if_the_first_one_dies_with_the_reply() {
 /// them, and it gets the reply with the snapshot.
 #[test]
 fn voter_finds_the_reply_to_its_command_in_a_snapshot() {
-    let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
+    let mut cluster = Cluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(2, CAS);
     // The leader gets the command, and has not sent it on yet.
@@ -162,12 +171,48 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
     let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
     cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
-    assert_eq!(cluster.wait(4400), "");
+    assert_eq!(cluster.wait(949), "");
+    assert!(
+        cluster
+            .wait(1)
+            .contains("the other voters have not replied")
+    );
+    cluster.wait(1000);
+    cluster.submit(0, WRITE);
+    assert_eq!(cluster.wait(900), "");
     let error = r#"{"type":"error","in_reply_to":7,"code":0,"text":"the request has not been executed yet, but may still take effect: 1 of 3 votes; 2 are needed"}"#;
     assert_eq!(cluster.wait(100), error);
     cluster.away.clear();
     cluster.wait(6000);
     assert_eq!(cluster.ask(1, READ), value(1));
+}
+
+#[test]
+fn deadline_follows_the_round_trip_and_the_error_is_the_only_reply() {
+    for (round_trip, deadline) in [(0, 950), (200, 950), (400, 1900), (2000, 4500)] {
+        // Node 2 is a voter, and node 5 is not.
+        for node in [2, 5] {
+            let mut cluster = Cluster::with_round_trip(6, round_trip);
+            cluster.ask(0, WRITE);
+            cluster.away = vec![node];
+            cluster.submit(node, CAS);
+            assert_eq!(cluster.wait(deadline - 1), "");
+            assert!(cluster.wait(1).contains(r#""code":0"#));
+            cluster.away.clear();
+            assert_eq!(cluster.wait(10_000), "");
+        }
+    }
+}
+
+/// The deadline comes before the first retry, which is what moves node 5 on to the next voter.
+#[test]
+fn node_without_a_vote_leaves_a_dead_voter_although_its_client_got_an_error() {
+    let mut cluster = Cluster::<LinKv>::start(6, Vec::new());
+    cluster.ask(0, WRITE);
+    cluster.away = vec![0];
+    cluster.submit(5, READ);
+    assert!(cluster.wait(5000).contains(r#""code":0"#));
+    assert_eq!(cluster.ask(5, READ), value(1));
 }
 
 #[test]
