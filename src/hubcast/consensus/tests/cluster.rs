@@ -232,10 +232,13 @@ impl Cluster {
             let lost_by = self.lost_by.entry(command).or_default();
             lost_by.insert(voter);
             let mut others = (0..voters).filter(|voter| !lost_by.contains(voter));
-            // Of two voters, each has to keep what both have stored.
+            // Of two voters, each has to keep what both have stored. A copy at another index than
+            // the one that clients were shown is a different entry.
+            let mut shown = self.shown.iter();
+            let shown_at = shown.find_map(|(at, (other, _))| (*other == command).then_some(*at));
             let holds = |voter| {
                 let log = Node::log(&self.nodes[voter]);
-                log.iter().any(|(_, other)| *other == command)
+                log.iter().any(|(at, other)| *other == command && shown_at.is_none_or(|s| s == *at))
             };
             let is_kept = is_majority(voters, others.clone()) || voters == 2 && others.any(holds);
             if !is_kept {
