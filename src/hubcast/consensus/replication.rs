@@ -55,7 +55,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
         if is_new_term && self.is_contradicted_by(&part) {
             // The others go on without these entries, so this voter does, too.
-            self.lose_memory(self.incarnation() + 1);
+            self.lose_memory(self.incarnation_above(self.incarnation()));
             return self.send_again(self.leader_of(term));
         }
         let has_entries = !part.entries.is_empty();

@@ -8,13 +8,19 @@ use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
 use super::{Committed, Configuration, MAX_VOTERS, Replica};
 
+/// The largest step from one incarnation to the next one that does not come from the clock.
+///
+/// Unit: that of the clock, about a second in microseconds. It is a prime, so that a clock that
+/// only gives round numbers still yields every step.
+const MAX_INCARNATION_STEP: u64 = 999_983;
+
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Creates a voter without any records. Its index is `own`, from 0 to `voters` - 1.
     ///
     /// `incarnation` names the memory of the voter. It is 0 at the first start of the cluster.
     /// After a loss of memory it is above 0, and was never used before. Then the voter does not count
     /// until the others have admitted it. If they know a higher one, the voter learns it from their
-    /// messages, and takes the next one. The replica cannot distinguish the two cases, so the
+    /// messages, and takes one above it. The replica cannot distinguish the two cases, so the
     /// caller must: a voter that starts with 0 by mistake may cause the loss of committed commands.
     ///
     /// # Panics
@@ -35,6 +41,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             });
         }
         replica
+    }
+
+    /// A new incarnation above `known`.
+    ///
+    /// `known + 1` will not do: an earlier process may have taken it in response to the same
+    /// message, and the others would credit this one with that process's acks and commit index. So
+    /// the step depends on the present incarnation, which stems from this process's own start time.
+    pub(super) fn incarnation_above(&self, known: u64) -> u64 {
+        known + 1 + self.incarnation() % MAX_INCARNATION_STEP
     }
 
     /// Begins an incarnation without a log. The commands of this voter's clients remain.

@@ -20,7 +20,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
         if message.peer > self.incarnation() {
             // The clock was set back, so this incarnation is below an earlier one.
-            self.lose_memory(message.peer + 1);
+            self.lose_memory(self.incarnation_above(message.peer));
         }
         self.update_incarnation(from, message.incarnation);
         if message.incarnation < self.durable.incarnations[from] {

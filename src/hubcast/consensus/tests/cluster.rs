@@ -66,6 +66,8 @@ pub struct Cluster {
     /// The number of losses of memory. Each leads to another incarnation, which is a small number if
     /// the clock was set back.
     losses: u64,
+    /// Each voter with each incarnation that it has taken after a loss of memory.
+    incarnations: BTreeSet<(usize, u64)>,
 }
 
 impl Node {
@@ -143,6 +145,7 @@ impl Cluster {
             lost_by: BTreeMap::new(),
             excused: BTreeSet::new(),
             losses: 0,
+            incarnations: BTreeSet::new(),
         }
     }
 
@@ -159,11 +162,13 @@ impl Cluster {
             Input::Message(_, message) => message.peer > self.nodes[voter].replica.incarnation(),
             _ => false,
         };
+        let is_restart = matches!(input, Input::Restart);
         if loses_memory {
             self.lose_commands(voter);
             self.losses += 1;
         }
         let node = &mut self.nodes[voter];
+        let before = node.replica.incarnation();
         match input {
             Input::Client(command) => assert!(node.replica.propose(command)),
             Input::Message(from, message) => {
@@ -194,8 +199,17 @@ impl Cluster {
             Input::EndOfTurn => {}
             Input::RewriteDisk => node.disk = node.replica.snapshot_records(),
         }
+        // The others can know an incarnation only once a turn has ended with it.
+        let incarnation = node.replica.incarnation();
+        if incarnation != before && self.incarnations.contains(&(voter, incarnation)) && !is_restart
+        {
+            return Err(format!("voter {voter} reuses incarnation {incarnation}"));
+        }
         let mut sent = Vec::new();
         if ends_turn {
+            if incarnation > 0 {
+                self.incarnations.insert((voter, incarnation));
+            }
             node.end_turn(voter, &mut sent);
             self.check(voter)?;
         }
@@ -238,7 +252,8 @@ impl Cluster {
             let shown_at = shown.find_map(|(at, (other, _))| (*other == command).then_some(*at));
             let holds = |voter| {
                 let log = Node::log(&self.nodes[voter]);
-                log.iter().any(|(at, other)| *other == command && shown_at.is_none_or(|s| s == *at))
+                log.iter()
+                    .any(|(at, other)| *other == command && shown_at.is_none_or(|s| s == *at))
             };
             let is_kept = is_majority(voters, others.clone()) || voters == 2 && others.any(holds);
             if !is_kept {

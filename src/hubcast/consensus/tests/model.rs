@@ -26,6 +26,8 @@ struct Bounds {
     restarts: u8,
     /// The number of losses of memory, of any voter.
     losses: u8,
+    /// The number of losses of memory with the clock set back, of each voter.
+    rewinds: [u8; 3],
     /// The number of snapshots, of any voter.
     snapshots: u8,
     /// The number of messages that arrive once more.
@@ -40,6 +42,7 @@ const NOTHING: Bounds = Bounds {
     timeouts: [0; 3],
     restarts: 0,
     losses: 0,
+    rewinds: [0; 3],
     snapshots: 0,
     duplicates: 0,
     in_transit: 3,
@@ -66,6 +69,7 @@ enum Step {
     Timeout(usize),
     Restart(usize),
     Forget(usize),
+    Rewind(usize),
     Compact(usize),
 }
 
@@ -88,6 +92,7 @@ impl State {
                 ),
                 (self.left.restarts > 0, Step::Restart(voter)),
                 (self.left.losses > 0, Step::Forget(voter)),
+                (self.left.rewinds[voter] > 0, Step::Rewind(voter)),
                 (self.left.snapshots > 0, Step::Compact(voter)),
             ];
             let possible = possible.into_iter().filter(|(is_possible, _)| *is_possible);
@@ -135,6 +140,10 @@ impl State {
             Step::Forget(voter) => {
                 self.left.losses -= 1;
                 (voter, Input::Forget)
+            }
+            Step::Rewind(voter) => {
+                self.left.rewinds[voter] -= 1;
+                (voter, Input::Rewind)
             }
             Step::Compact(voter) => {
                 self.left.snapshots -= 1;
@@ -295,6 +304,18 @@ const FORGOTTEN_VOTE: Situation = Situation {
     },
 };
 
+/// Voter 1 has lost its memory, and a message for its new incarnation is in transit. It loses its
+/// memory twice more, with its clock set back.
+const CLOCK_SET_BACK: Situation = Situation {
+    steps: "client 0 a, forget 1, timeout 1, 1>0 NewTerm, keep 0>1 Append",
+    bounds: Bounds {
+        rewinds: [0, 2, 0],
+        duplicates: 1,
+        in_transit: 2,
+        ..NOTHING
+    },
+};
+
 /// Voter 0 has dropped an entry that voter 2 lacks.
 const SNAPSHOT: Situation = Situation {
     steps: "client 0 a, 0>1 Append, 1>0 Ack, compact 0, client 0 b, 0>1 Append, 1>0 Ack,
@@ -324,6 +345,11 @@ fn every_state_after_a_loss_of_memory_is_safe_and_converges() {
 #[test]
 fn every_state_after_a_forgotten_vote_is_safe_and_converges() {
     check_all(FORGOTTEN_VOTE);
+}
+
+#[test]
+fn every_state_after_a_clock_is_set_back_is_safe_and_converges() {
+    check_all(CLOCK_SET_BACK);
 }
 
 #[test]

@@ -234,6 +234,19 @@ fn voter_with_its_clock_set_back_gets_the_log_from_idle_voters() {
     );
 }
 
+/// Voter 1's clock is set back twice, and both times the same old message tells it so. If it took
+/// the same incarnation both times, voter 0 would go on believing that it has committed entries,
+/// and would never send it the start of the log.
+#[test]
+fn voter_with_its_clock_set_back_twice_does_not_reuse_an_incarnation() {
+    play(
+        2,
+        "client 0 a &, client 0 b &, client 0 c, forget 1, timeout 1, 1>0 NewTerm,
+        rewind 1, 0>1 Append#2, 1>0 NewTerm, 0>1 Append, 1>0 Ack, timeout 0, 0>1 Append,
+        answered 1 a, forget 0, timeout 0, 0>1 NewTerm, 1>0 Ack, rewind 1, 0>1 Append#2, lose 1",
+    );
+}
+
 /// Voter 0 has a majority alone, but its client waits for the copy of voter 1.
 #[test]
 fn either_of_two_voters_may_lose_its_memory() {
