@@ -1,7 +1,7 @@
 //! Tests of a voter inside a node: how it starts, and what it accepts.
 
 use super::*;
-use crate::consensus::{Entry, LogPart, Memory, Message};
+use crate::consensus::{Entry, LogPart, Message};
 use crate::json::Json;
 
 type TestVoter = Voter<i64, i64>;
