@@ -21,6 +21,11 @@ use crate::workload::Effects;
 /// Unit: time. Half a second less than a client waits, for machines that are late.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
+/// How long before a client's timeout its error is sent.
+///
+/// Unit: time. It is short because every result that arrives within it is wasted.
+const REPLY_MARGIN: Duration = Duration::from_millis(10);
+
 /// The minimum time until a command is sent again, to the next voter.
 ///
 /// Unit: time. On a slow network the time is longer: twice the last one from a command to its
@@ -97,9 +102,9 @@ impl<C: Clone> Requests<C> {
         }
     }
 
-    /// Sets how long clients wait. They get an error 5% earlier, to allow for scheduling delays.
+    /// Sets how long clients wait. They get an error [`REPLY_MARGIN`] earlier.
     pub fn set_client_timeout(&mut self, timeout: Duration) {
-        self.deadline = (timeout * 19 / 20).min(MAX_WAIT);
+        self.deadline = timeout.saturating_sub(REPLY_MARGIN).min(MAX_WAIT);
     }
 
     /// The number of requests.

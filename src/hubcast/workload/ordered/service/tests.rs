@@ -171,7 +171,7 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
     let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
     cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
-    assert_eq!(cluster.wait(949), "");
+    assert_eq!(cluster.wait(989), "");
     assert!(
         cluster
             .wait(1)
@@ -189,7 +189,7 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
 
 #[test]
 fn deadline_follows_the_round_trip_and_the_error_is_the_only_reply() {
-    for (round_trip, deadline) in [(0, 950), (200, 950), (400, 1900), (2000, 4500)] {
+    for (round_trip, deadline) in [(0, 990), (200, 990), (400, 1990), (2000, 4500)] {
         // Node 2 is a voter, and node 5 is not.
         for node in [2, 5] {
             let mut cluster = Cluster::with_round_trip(6, round_trip);
