@@ -398,7 +398,7 @@ fn voter_without_memory_gets_an_incarnation_above_the_one_that_others_know() {
     let (records, _) = voter.end_turn(ms(0));
     let incarnation = Record::Incarnation {
         voter: 1,
-        incarnation: 91,
+        incarnation: 98,
     };
     assert_eq!(records.first(), Some(&incarnation));
 }
