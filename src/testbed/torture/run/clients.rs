@@ -5,6 +5,7 @@
 //! cluster is quiet, rounds of *final* operations show what the nodes have kept.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use hubcast::json::Json;
 use hubcast::message::{ErrorCode, Fields};
@@ -24,6 +25,10 @@ const MAX_FINAL_OPERATIONS: usize = 5;
 /// How many final operations a node may refuse. A voter that has just restarted may do so, because
 /// it must measure a slow network first.
 const MAX_REFUSALS: u32 = 2;
+
+/// The longest that a node lets a request wait. A `lin-kv` node times out sooner, which a slow but
+/// healthy network can cause, so such a timeout counts as a fraction of a refusal.
+const MAX_WAIT: Duration = Duration::from_millis(4500);
 
 /// The maximum number of problems in the report of a failure.
 const MAX_PROBLEMS: usize = 3;
@@ -48,8 +53,8 @@ struct Group {
     idle: BTreeSet<usize>,
     /// The number of final operations that have begun, without refused ones.
     final_operations: usize,
-    /// The number of refused final operations.
-    refusals: u32,
+    /// How long final operations have waited in vain. An outright refusal counts as [`MAX_WAIT`].
+    refused_for: Duration,
 }
 
 /// A request without an answer so far.
@@ -102,7 +107,7 @@ impl Clients {
             clients: 2,
             idle: BTreeSet::from([node, node + plan.nodes]),
             final_operations: 0,
-            refusals: 0,
+            refused_for: Duration::ZERO,
         };
         Clients {
             load: options.create_load(),
@@ -251,7 +256,7 @@ impl Clients {
         let kind = self.load.kinds()[request.operation().1];
         let answered = body.text("type")?;
         if answered == "error" {
-            self.handle_error(request.operation().0, body.int("code")?)?;
+            self.handle_error(now, request.operation().0, body.int("code")?)?;
             self.end(request.operation().0.client);
             return Ok(None);
         }
@@ -278,15 +283,24 @@ impl Clients {
     }
 
     /// Handles an error as the answer to an operation. All requests are valid.
-    fn handle_error(&mut self, operation: &Operation, code: i64) -> Result<(), String> {
+    fn handle_error(
+        &mut self,
+        now: Instant,
+        operation: &Operation,
+        code: i64,
+    ) -> Result<(), String> {
         use ErrorCode::{KeyDoesNotExist, PreconditionFailed, TemporarilyUnavailable, Timeout};
         let is_one_of = |codes: [ErrorCode; 2]| codes.map(|code| code as i64).contains(&code);
         if self.needs_majority && is_one_of([Timeout, TemporarilyUnavailable]) {
             if self.is_final {
                 let group = &mut self.groups[operation.client];
                 group.final_operations -= 1;
-                group.refusals += 1;
-                if group.refusals > MAX_REFUSALS {
+                group.refused_for += if code == Timeout as i64 {
+                    (now - operation.begun.time).min(MAX_WAIT)
+                } else {
+                    MAX_WAIT
+                };
+                if group.refused_for > MAX_WAIT * MAX_REFUSALS {
                     return Err("all nodes were connected and quiet before the request".into());
                 }
             }
