@@ -1,0 +1,169 @@
+//! Runs tests on a mutant, most promising first, and stops at the first failure.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::Duration;
+
+use crate::patched::{Copy, Patch};
+
+/// The number of stress test runs within which a mutant must fail.
+const STRESS_RUNS: u32 = 2000;
+
+/// How long to wait for the next test to finish.
+const TIMEOUT: Duration = Duration::from_secs(600);
+
+/// Modules whose tests search many states or seeds, and so run after the others.
+const SLOW_MODULES: [&str; 3] = ["::model::", "::random::", "::limits::"];
+
+/// Tests that are expected to catch a mutant.
+#[derive(Clone, Copy)]
+pub enum Catcher {
+    /// Cargo's options that select a test binary, and filters for that binary.
+    Tests(&'static [&'static str], &'static [&'static str]),
+    Stress,
+}
+
+/// The failure that exposed a mutant.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub enum Catch {
+    /// A test in this binary failed. It has no name if it took the whole process down.
+    Test(&'static [&'static str], Option<String>),
+    /// This run of the stress test failed for this reason.
+    Stress(u32, String),
+}
+
+/// The first failure, if any. An error means that the tests reached no verdict.
+pub type Outcome = Result<Option<Catch>, String>;
+
+/// Runs the catchers on a patched copy: the everyday tests first, then the long ones.
+pub fn hunt(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
+    for long in [false, true] {
+        for catcher in catchers {
+            let catch = match *catcher {
+                Catcher::Tests(target, filters) => run_tests(copy, mutant, target, filters, long)?,
+                Catcher::Stress if long => None,
+                Catcher::Stress => run_stress_test(copy, STRESS_RUNS)?,
+            };
+            if catch.is_some() {
+                return Ok(catch);
+            }
+        }
+    }
+    Ok(None)
+}
+
+impl Catch {
+    /// Runs the test again. Without the mutant it must pass, or its failure proved nothing.
+    pub fn repeat(&self, copy: &Copy) -> Outcome {
+        match self {
+            Catch::Test(target, Some(name)) => {
+                let binary = build(copy, target)?;
+                first_failure(copy, target, &binary, &[name])
+            }
+            Catch::Test(_, None) => Ok(None),
+            Catch::Stress(run, _) => run_stress_test(copy, *run),
+        }
+    }
+}
+
+impl std::fmt::Display for Catch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Catch::Test(_, Some(name)) => write!(f, "test {name}"),
+            Catch::Test(_, None) => write!(f, "a test that ends the process"),
+            Catch::Stress(run, reason) => write!(f, "run {run:>4}  {reason:.60}"),
+        }
+    }
+}
+
+fn run_stress_test(copy: &Copy, runs: u32) -> Outcome {
+    let failure = copy.stress_test(&copy.testbed()?, runs);
+    Ok(failure.map(|(run, reason)| Catch::Stress(run, reason)))
+}
+
+fn build(copy: &Copy, target: &[&str]) -> Result<PathBuf, String> {
+    copy.build(&[&["test", "--no-run"], target].concat())
+}
+
+/// Runs the everyday or the long tests of a binary, starting with those nearest to the patch.
+fn run_tests(
+    copy: &Copy,
+    mutant: &Patch,
+    target: &'static [&'static str],
+    filters: &[&str],
+    long: bool,
+) -> Outcome {
+    let binary = build(copy, target)?;
+    let list = |options: &[&str]| -> Vec<String> {
+        let output = copy.run(&binary).args(options).args(filters).output();
+        let output = output.expect("the test binary starts").stdout;
+        let output = String::from_utf8_lossy(&output);
+        let names = output.lines().filter_map(|l| l.strip_suffix(": test"));
+        names.map(str::to_owned).collect()
+    };
+    let (all, ignored) = (list(&["--list"]), list(&["--list", "--ignored"]));
+    if all.is_empty() {
+        return Err(format!("no test in {target:?} matches {filters:?}"));
+    }
+    let mut groups: BTreeMap<_, Vec<&String>> = BTreeMap::new();
+    for name in all.iter().filter(|name| ignored.contains(name) == long) {
+        let is_slow = SLOW_MODULES.iter().any(|module| name.contains(module));
+        let rank = (is_slow, Reverse(shared_modules(mutant.file, name)));
+        groups.entry(rank).or_default().push(name);
+    }
+    let mut outcomes = groups
+        .values()
+        .map(|names| first_failure(copy, target, &binary, names));
+    outcomes.find_map(Result::transpose).transpose()
+}
+
+/// Counts the leading modules that a source file and a test have in common.
+fn shared_modules(file: &str, test: &str) -> usize {
+    let file = file.trim_start_matches("src/").trim_end_matches(".rs");
+    let modules = file.trim_start_matches("testbed/").split('/');
+    let pairs = modules.zip(test.split("::"));
+    pairs.take_while(|(ours, theirs)| ours == theirs).count()
+}
+
+/// Runs the named tests until one fails.
+fn first_failure(
+    copy: &Copy,
+    target: &'static [&'static str],
+    binary: &Path,
+    names: &[&String],
+) -> Outcome {
+    let mut command = copy.run(binary);
+    command.args(["--include-ignored", "--exact"]).args(names);
+    command
+        .env("REDUCED", "1")
+        .env_remove("RUST_TEST_NOCAPTURE");
+    command.stdout(Stdio::piped()).stderr(Stdio::null());
+    let mut child = command.spawn().expect("the test binary starts");
+    let stdout = BufReader::new(child.stdout.take().expect("a pipe"));
+    let (sender, lines) = mpsc::channel();
+    std::thread::spawn(move || {
+        let mut lines = stdout.lines().map_while(Result::ok);
+        lines.try_for_each(|line| sender.send(line))
+    });
+    let outcome = loop {
+        match lines.recv_timeout(TIMEOUT) {
+            Ok(line) if line.starts_with("test ") && line.ends_with(" ... FAILED") => {
+                let name = line.split(' ').nth(1).map(str::to_owned);
+                break Ok(Some(Catch::Test(target, name)));
+            }
+            Ok(_) => {}
+            Err(RecvTimeoutError::Timeout) => break Err("the tests hang".to_owned()),
+            Err(RecvTimeoutError::Disconnected) => {
+                let has_passed = child.wait().expect("an exit status").success();
+                return Ok((!has_passed).then_some(Catch::Test(target, None)));
+            }
+        }
+    };
+    let _ = child.kill();
+    let _ = child.wait();
+    outcome
+}
