@@ -43,7 +43,7 @@ fn a_story_may_have_settings_alone() {
 #[test]
 fn an_invalid_story_is_refused_with_the_cause() {
     for (form, bytes, cause) in [
-        ("empty", &b""[..], "line 1: the story ends without an event"),
+        ("empty", &b""[..], "line 1: the story has no events"),
         ("latin-1", b"0 say H\xe9\n", "line 1 is not UTF-8; save the"),
     ] {
         let [transcript, error] = trace(form, bytes);
@@ -85,14 +85,14 @@ fn a_node_that_cannot_read_a_line_names_the_wrong_format() {
             "{\n  \"src\": \"c1\"\n}\n".into(),
             "a message must be one line",
         ),
-        (utf16, "it has zero bytes, as UTF-16 does"),
+        (utf16, "it contains NUL bytes and may be UTF-16"),
         (
             format!("{init}{init}").replace('\n', "\r").into(),
-            "its lines end in CR alone",
+            "its lines end in a bare CR",
         ),
         (
             init.replacen('"', "\u{201c}", 1).into(),
-            "its quotes are typographic",
+            "it uses curly quotes",
         ),
     ] {
         let [replies, log] = run_node(&input);
@@ -107,6 +107,9 @@ fn a_node_that_cannot_read_a_line_names_the_wrong_format() {
 
 #[test]
 fn git_for_windows_keeps_the_line_ends_of_run_sh() {
+    if !processes::require("git", "the test of line endings") {
+        return;
+    }
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let folder = empty_folder("git");
     let git = |args: &[&str]| {
@@ -122,10 +125,7 @@ fn git_for_windows_keeps_the_line_ends_of_run_sh() {
         ]);
         git.args(args).current_dir(&folder).output()
     };
-    if git(&["init", "--quiet", "."]).is_err() {
-        // This machine has no git that could change a file.
-        return;
-    }
+    git(&["init", "--quiet", "."]).expect("git starts");
     for name in [".gitattributes", "run.sh"] {
         std::fs::copy(root.join(name), folder.join(name)).expect("a copy");
     }

@@ -2,8 +2,8 @@
 //!
 //! | command | what it checks |
 //! |---|---|
-//! | `cargo test --test lesson` | listings and links. Each program plays its stories |
-//! | `./run.sh lesson` | all commands in virtual time, and the links in `cargo doc` |
+//! | `cargo test --test lesson` | listings and links |
+//! | `./run.sh lesson` | each program's stories, all commands in virtual time, and the links in `cargo doc` |
 //! | `./run.sh lesson challenges` | the challenges and all other runs of the chapters that take long |
 //!
 //! - **Chapters.** Each program, story and output has a mark, which readers do not see. `programs.rs`
@@ -30,3 +30,6 @@ mod outputs;
 mod pages;
 mod pictures;
 mod programs;
+
+#[path = "../processes/mod.rs"]
+mod processes;

@@ -14,13 +14,13 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
-use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::{Mutex, OnceLock};
 
 use crate::compare::{Match, Sentence, Tolerance, compare, correct, split};
 use crate::pages::{chapters, code_blocks, find_files, may_refresh, read, root, write};
+use crate::processes::require;
 
 const PROGRAMS: &str = "src/lesson/programs";
 const STORIES: &str = "src/lesson/stories";
@@ -104,57 +104,20 @@ fn each_listing_is_the_file_that_the_tests_run() {
     assert!(files.is_empty(), "no page mentions {files:?}");
 }
 
-/// A way to start a program of the lesson.
-enum Start {
-    Program(PathBuf),
-    /// This language is not installed.
-    Without(&'static str),
-}
-
-/// Returns whether a program can be started.
-fn is_installed(program: &str, version: &str) -> bool {
-    let mut command = Command::new(program);
-    command
-        .arg(version)
-        .stdout(Stdio::null())
-        .stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
-}
-
-/// Finds a way to start each program. Those in Go are built.
-fn prepare(programs: BTreeSet<&str>, folder: &Path) -> BTreeMap<String, Start> {
-    let languages = [
-        ("py", "python3", "--version"),
-        ("js", "node", "--version"),
-        ("go", "go", "version"),
-    ];
-    let missing = languages
-        .into_iter()
-        .filter(|(_, name, version)| !is_installed(name, version));
-    let missing: Vec<(&str, &str)> = missing.map(|(ending, name, _)| (ending, name)).collect();
-    let start = |program: &str| {
-        let path = root().join(PROGRAMS).join(program);
-        let (name, ending) = program.rsplit_once('.').expect("an ending");
-        if let Some((_, language)) = missing.iter().find(|(other, _)| *other == ending) {
-            return Start::Without(language);
-        }
-        if ending != "go" {
-            return Start::Program(path);
-        }
-        let built = folder.join(name);
-        let mut go = Command::new("go");
-        go.args(["build", "-o"]).args([&built, &path]);
-        go.env("GOCACHE", folder.join("go")).env("GOPROXY", "off");
-        assert!(
-            go.status().expect("go").success(),
-            "{program} does not compile"
-        );
-        Start::Program(built)
+/// Returns the path of a program that is ready to run, building it if it is in Go.
+fn prepare(program: &str) -> PathBuf {
+    let path = root().join(PROGRAMS).join(program);
+    let Some(name) = program.strip_suffix(".go") else {
+        return path;
     };
-    let starts = programs
-        .into_iter()
-        .map(|program| (program.to_owned(), start(program)));
-    starts.collect()
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
+    let built = folder.join(name);
+    let mut go = Command::new("go");
+    go.args(["build", "-o"]).args([&built, &path]);
+    go.env("GOCACHE", folder.join("go")).env("GOPROXY", "off");
+    let status = go.status().expect("go starts");
+    assert!(status.success(), "{program} does not compile");
+    built
 }
 
 /// Returns the `PATH` of all runs. It begins with `hubcast`, and with the program that `python3` stands
@@ -316,49 +279,63 @@ fn check_all(name: &str, runs: &[Run<'_>], players: usize) {
     );
 }
 
-#[test]
-fn each_program_plays_its_stories_as_the_page_shows() {
+/// Plays the stories of all programs with this extension, whose language needs `tool`.
+fn play_stories(extension: &str, tool: &str, min_runs: usize) {
+    if !require(
+        tool,
+        &format!("the test of the lesson's *.{extension} programs"),
+    ) {
+        return;
+    }
     let blocks = blocks();
-    let blocks = blocks.iter().map(|block| (block, &block.mark[..]));
-    // The story, and the programs that play it. One output may belong to several programs.
-    let played = blocks.filter_map(|(block, mark)| match mark[0].as_str() {
-        "run" => Some((block, &mark[1], &mark[2..])),
-        "log" => Some((block, &mark[1], &mark[2..3])),
-        _ => None,
-    });
-    let played: Vec<(&Block, &String, &[String])> = played.collect();
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
-    std::fs::create_dir_all(&folder).expect("a folder");
-    let programs = played.iter().flat_map(|(_, _, programs)| *programs);
-    let starts = prepare(programs.map(String::as_str).collect(), &folder);
+    let mut paths = BTreeMap::new();
     let mut runs = Vec::new();
-    for (block, story, programs) in played {
+    for block in &blocks {
+        // One output may belong to several programs.
+        let programs = match block.mark[0].as_str() {
+            "run" => &block.mark[2..],
+            "log" => &block.mark[2..3],
+            _ => continue,
+        };
         for program in programs {
-            match &starts[program] {
-                Start::Program(path) => {
-                    let program = path.to_string_lossy().into_owned();
-                    let words = ["hubcast", "trace", &find_argument(story), "--bin", &program];
-                    let command = words.map(str::to_owned).to_vec();
-                    let tolerance = Tolerance::Times;
-                    runs.push(Run {
-                        block,
-                        command,
-                        tolerance,
-                    });
-                }
-                Start::Without(language) => {
-                    // Not with `println`, because nobody sees that if the test passes.
-                    let text =
-                        format!("{program} has not played {story}: there is no {language}\n");
-                    std::io::stderr()
-                        .write_all(text.as_bytes())
-                        .expect("stderr");
-                }
+            let (_, actual) = program.rsplit_once('.').expect("an extension");
+            assert!(
+                ["py", "js", "go"].contains(&actual),
+                "no test plays {program}"
+            );
+            if actual != extension {
+                continue;
             }
+            let path = paths.entry(program).or_insert_with(|| prepare(program));
+            let (story, path) = (find_argument(&block.mark[1]), path.to_string_lossy());
+            let words = ["hubcast", "trace", &story, "--bin", &path];
+            runs.push(Run {
+                block,
+                command: words.map(str::to_owned).to_vec(),
+                tolerance: Tolerance::Times,
+            });
         }
     }
-    assert!(runs.len() > 30, "only {} runs", runs.len());
-    check_all("stories", &runs, PLAYERS);
+    assert!(runs.len() >= min_runs, "only {} runs", runs.len());
+    check_all(&format!("stories-{extension}"), &runs, PLAYERS);
+}
+
+#[test]
+#[ignore = "plays dozens of stories in real time: ./run.sh lesson"]
+fn each_python_program_plays_its_stories_as_the_page_shows() {
+    play_stories("py", "python3", 30);
+}
+
+#[test]
+#[ignore = "plays stories in real time: ./run.sh lesson"]
+fn each_javascript_program_plays_its_stories_as_the_page_shows() {
+    play_stories("js", "node", 2);
+}
+
+#[test]
+#[ignore = "compiles Go: ./run.sh lesson"]
+fn each_go_program_plays_its_stories_as_the_page_shows() {
+    play_stories("go", "go", 2);
 }
 
 /// Runs the commands of the chapters for which this is true.
@@ -383,7 +360,8 @@ fn run_commands(name: &str, players: usize, is_chosen: impl Fn(Tolerance) -> boo
         } else {
             Tolerance::Figures
         };
-        is_chosen(tolerance).then_some(Run {
+        let can_run = || command[0] != "python3" || require("python3", &block.mark.join(" "));
+        (is_chosen(tolerance) && can_run()).then_some(Run {
             block,
             command,
             tolerance,

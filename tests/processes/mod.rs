@@ -23,6 +23,25 @@ pub fn empty_folder(name: &str) -> PathBuf {
     folder
 }
 
+/// Returns whether a tool is installed. If not, reports that `what` is skipped.
+///
+/// # Panics
+///
+/// If the tool is missing and `CI` is set, since CI must run every test.
+pub fn require(tool: &str, what: &str) -> bool {
+    let mut command = Command::new(tool);
+    command.arg(if tool == "go" { "version" } else { "--version" });
+    let is_installed = command.output().is_ok_and(|output| output.status.success());
+    if !is_installed {
+        let is_ci = std::env::var_os("CI").is_some_and(|value| !value.is_empty());
+        assert!(!is_ci, "{what} needs {tool}, and CI may not skip it");
+        // The harness would capture `eprintln!`, and hide it when the test passes.
+        let notice = format!("SKIPPED: {what} needs {tool}, which is not installed\n");
+        let _ = std::io::stderr().write_all(notice.as_bytes());
+    }
+    is_installed
+}
+
 /// Writes an executable file.
 ///
 /// Another process does the writing. If this one did, a process that another test starts at this

@@ -1,22 +1,11 @@
 //! The star in Python, on the real clock. The programs of the lesson have tests of their own.
 
-use std::process::{Command, Stdio};
-
-use crate::processes::{empty_folder, testbed, write_program};
+use crate::processes::{empty_folder, require, testbed, write_program};
 use crate::run_command;
-
-fn is_installed(program: &str) -> bool {
-    let mut command = Command::new(program);
-    command
-        .arg("--version")
-        .stdout(Stdio::null())
-        .stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
-}
 
 #[test]
 fn the_star_in_python_loses_no_value_while_the_network_is_cut() {
-    if is_installed("python3") {
+    if require("python3", "the test of star.py") {
         let folder = empty_folder("star-python");
         write_program(&folder.join("star.py"), include_str!("../../src/star.py"));
         let args = "test -w broadcast --node-count 4 --rate 20 --time-limit 4 --latency 10 \

@@ -130,7 +130,9 @@ func main() {
 			}
 		}
 		for _, at := range due {
-			timeout = min(timeout, time.Until(at))
+			if wait := time.Until(at); wait < timeout {
+				timeout = wait
+			}
 		}
 		select {
 		case message := <-lines:
