@@ -17,8 +17,10 @@ const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --quiet 0 --stri
 fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
     let node = write_script(name, node);
     let (stdout, stderr) = run(status, name, &format!("{args} {node}"));
+    // Long lines are wrapped.
+    let words: Vec<&str> = stdout.split_whitespace().collect();
     assert!(
-        stdout.contains(part) || stderr.contains(part),
+        stdout.contains(part) || words.join(" ").contains(part) || stderr.contains(part),
         "{name}: {stdout}{stderr}"
     );
 }

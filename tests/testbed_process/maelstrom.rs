@@ -28,7 +28,7 @@ fn the_verdict_of_maelstrom_is_shown_in_the_same_table() {
     let command = testbed_with_maelstrom("maelstrom", "efficient --maelstrom", MAELSTROM);
     let (stdout, _) = run_command(0, command);
     assert!(
-        stdout.contains("for 20 s, on Maelstrom\n") && !stdout.contains("seed"),
+        stdout.contains("for 20 s (on Maelstrom)\n") && !stdout.contains("seed"),
         "Maelstrom has no seed: {stdout}"
     );
     assert!(

@@ -119,6 +119,6 @@ mod tests {
         assert!(refusal.text.contains("100 levels"), "{refusal:?}");
         let long = format!("\"{}\"", "x".repeat(MAX_LENGTH));
         let refusal = from_client(&long).expect_err("too long");
-        assert!(refusal.text.contains("1048576 bytes"), "{refusal:?}");
+        assert!(refusal.text.contains("limit is 1048576"), "{refusal:?}");
     }
 }
