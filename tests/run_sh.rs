@@ -175,10 +175,33 @@ fn a_virtual_run_builds_only_the_testbed_and_a_real_one_also_the_release_build_o
         let node = format!("build --quiet --target-dir target --release --bin {program}");
         assert_eq!(built(args)[..2], [&node, testbed]);
     }
-    assert_eq!(built(&["test", "--lib"]), ["test --lib"]);
+    assert_eq!(built(&["test", "--lib"]), ["test --profile quick --lib"]);
+    assert_eq!(built(&["test", "--profile", "dev"]), ["test --profile dev"]);
     let bench = built(&["bench"]);
     assert!(bench[0].ends_with("--release --bins") && bench[1].contains("run --release"));
     assert!(built(&["mutants"])[0].contains("test --quiet --target-dir target --test mutants"));
+}
+
+#[test]
+fn test_long_runs_every_ignored_test_except_three_that_have_their_own_commands() {
+    let output = run(command("long", &root().join("run.sh"), &["test-long"]));
+    let stdout = text(&output.stdout);
+    let mut parts = stdout.trim_end().split(" --skip ");
+    let call = parts.next().expect("a call of cargo");
+    assert!(
+        call.ends_with(" --tests --no-fail-fast -- --ignored"),
+        "{call}"
+    );
+    let sources = [
+        include_str!("mutants/main.rs"),
+        include_str!("ablation/main.rs"),
+        include_str!("lesson/programs.rs"),
+    ];
+    let skipped: Vec<&str> = parts.collect();
+    assert_eq!(skipped.len(), sources.len(), "{skipped:?}");
+    for (name, source) in skipped.iter().zip(sources) {
+        assert!(source.contains(&format!("fn {name}()")), "no test {name}");
+    }
 }
 
 #[test]

@@ -143,6 +143,7 @@ fn arrays_may_be_nested_up_to_the_limit() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_text_may_have_values_up_to_the_limit() {
     let list = |count: usize| "[".to_owned() + &"0,".repeat(count - 2) + "0]";
     assert!(parse(&list(MAX_VALUES)).is_ok());

@@ -52,6 +52,7 @@ fn the_star_needs_less_than_two_messages_for_each_value_also_in_memory() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_star_solves_challenges_3a_to_3e() {
     let args = "challenges --only 3a,3b,3c,3d,3e --virtual --bin star";
     let (stdout, _) = run(0, "star-challenges", args);
@@ -62,6 +63,7 @@ fn the_star_solves_challenges_3a_to_3e() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_star_loses_no_value_in_a_partition_or_with_lost_messages() {
     for args in ["partition", "efficient --loss 0.05"] {
         for seed in 1..=3 {
@@ -74,6 +76,7 @@ fn the_star_loses_no_value_in_a_partition_or_with_lost_messages() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_promise_is_shown_and_kept_on_slow_nodes_and_slow_networks() {
     for (args, row) in [
         ("", " 400 ms\n"),
@@ -96,6 +99,7 @@ fn the_promise_is_shown_and_kept_on_slow_nodes_and_slow_networks() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_virtual_run_has_the_same_messages_only_with_the_same_seed() {
     let messages = |name: &str, seed: u64| {
         let args = format!("partition --virtual --loss 0.05 --latency-dist uniform --seed {seed}");
@@ -109,6 +113,7 @@ fn a_virtual_run_has_the_same_messages_only_with_the_same_seed() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn partition_shows_the_recovery_from_each_kind_of_partition_and_the_median() {
     let (stdout, _) = run(0, "several", "partition --virtual --verbose");
     let rows = stdout
@@ -131,6 +136,7 @@ fn partition_shows_the_recovery_from_each_kind_of_partition_and_the_median() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_report_of_a_long_partition_counts_the_values_that_reached_their_component() {
     let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8 --verbose";
     let (stdout, _) = run(0, "spread", args);
@@ -160,6 +166,7 @@ fn the_report_of_a_long_partition_counts_the_values_that_reached_their_component
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn crash_loses_no_value_with_journals_and_reports_the_lost_ones_without() {
     let (stdout, _) = run(0, "crash", "crash --virtual");
     assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
@@ -198,6 +205,7 @@ fn a_recovery_that_no_reply_can_show_is_not_measured() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn reports_fit_80_columns() {
     for (status, args) in [
         (0, "efficient --virtual --verbose --time-limit 3"),
@@ -217,6 +225,7 @@ fn reports_fit_80_columns() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_passing_efficient_run_is_short_and_ends_with_the_verdict_and_the_report() {
     let (stdout, _) = run(0, "short", "efficient --virtual");
     assert_eq!(
@@ -243,6 +252,7 @@ report: target/runs/efficient/report.html
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn partition_says_that_nothing_was_lost_and_keeps_the_rows_that_scripts_read() {
     let (stdout, _) = run(0, "nothing-lost", "partition --virtual");
     for line in [
@@ -256,6 +266,7 @@ fn partition_says_that_nothing_was_lost_and_keeps_the_rows_that_scripts_read() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn challenges_shows_a_row_for_each_challenge_and_writes_its_files() {
     let (stdout, _) = run(0, "challenges", "challenges --virtual");
     assert!(stdout.contains("\nPASS: 14 of 14 passed\n"), "{stdout}");

@@ -51,6 +51,7 @@ fn the_ids_of_another_program_are_valid_unless_one_is_repeated() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_workload_passes_with_partitions_kills_and_pauses() {
     for workload in [
         "echo",

@@ -621,6 +621,7 @@ fn long_turn_is_restored_as_a_whole_or_not_at_all() {
 
 /// Format 3 wrote such lines. The disk returns them in parts.
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn line_of_an_old_journal_may_be_longer_than_a_message_and_have_more_values() {
     let mut old = Vec::new();
     write_record(&mut old, |body| {

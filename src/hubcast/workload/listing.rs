@@ -114,6 +114,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn reads_show_each_value_once_however_it_came_and_however_often_clients_read() {
         let mut random = 0x2545_f491_4f6c_dd1d_u64;
         let mut below = |bound: u64| {

@@ -113,6 +113,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn the_full_node_pays_off_with_a_longer_promise_after_a_cut_and_after_kills() {
         let typed = vec!["--virtual".into()];
         let table = table_of(&Options {

@@ -87,7 +87,7 @@ mod tests {
     const MAX_RATIO: f64 = 1.05;
 
     #[test]
-    #[ignore = "prints a table: cargo test --bin testbed promise -- --ignored --nocapture"]
+    #[ignore = "slow: ./run.sh test-long"]
     fn the_promise_is_kept_at_any_rate_with_about_the_messages_of_the_better_batch_mode() {
         let mut wrong = Vec::new();
         println!("rate  promise   max  messages    lazy  slots  of the better");
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "prints a table: cargo test --bin testbed promise -- --ignored --nocapture"]
+    #[ignore = "slow: ./run.sh test-long"]
     fn the_promise_is_kept_at_any_latency_and_a_faster_network_needs_fewer_messages() {
         let mut wrong = Vec::new();
         let mut before = 0.0;
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "prints a table: cargo test --bin testbed promise -- --ignored --nocapture"]
+    #[ignore = "slow: ./run.sh test-long"]
     fn with_slow_inboxes_the_promise_is_kept_with_at_most_a_tenth_more_messages() {
         let mut wrong = Vec::new();
         println!("promise  service   max  messages  of those without");
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "prints a table: cargo test --bin testbed promise -- --ignored --nocapture"]
+    #[ignore = "slow: ./run.sh test-long"]
     fn with_random_latencies_the_promise_needs_no_more_messages_than_fixed_waits_did() {
         let mut wrong = Vec::new();
         println!(

@@ -159,6 +159,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn flood_sends_each_value_56_times_in_a_grid_without_faults_and_loses_none() {
         let (result, _) = run_flood(Job::Efficient, Topology::Grid);
         let (counts, verdict) = (&result.counts, &result.verdict);
@@ -169,6 +170,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn flood_loses_the_values_that_a_partition_drops() {
         let (result, options) = run_flood(Job::Partition, Topology::Tree(4));
         let broadcasts = result.counts.kinds[0].begun as usize;

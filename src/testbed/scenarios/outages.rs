@@ -1,6 +1,7 @@
 //! Partitions, and times without a hub.
 
 use super::*;
+use crate::test_size::full_or_reduced;
 
 /// Cuts these directions for 60 s, with 50 values a second. Returns the number of messages during
 /// the cut, and the number until the cluster is idle again.
@@ -42,18 +43,20 @@ fn check_one_way_cuts(nodes: usize) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_one_way_cut_costs_at_most_half_more_than_a_two_way_cut() {
     check_one_way_cuts(25);
     check_one_way_cuts(100);
 }
 
 #[test]
-#[ignore = "some seconds: cargo test --bin testbed scenarios -- --ignored --nocapture"]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_one_way_cut_costs_at_most_half_more_than_a_two_way_cut_with_500_nodes() {
     check_one_way_cuts(500);
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn during_a_fault_all_values_soon_reach_all_connected_nodes() {
     // The bounds for partitions into two halves, and for all other faults.
     let halves = ms(2500);
@@ -183,6 +186,7 @@ fn ten_seconds_after_the_hub_answers_again_all_backup_links_are_closed() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn after_ten_minutes_without_its_leaves_the_hub_has_all_values_within_3_s() {
     let mut test = TestCluster::standard();
     let directions = hub_directions();
@@ -227,10 +231,10 @@ fn while_the_hub_is_down_a_leaf_of_an_idle_cluster_probes_its_backup_hub_five_ti
 }
 
 #[test]
-#[ignore = "some ten minutes: cargo test --bin testbed in_600_runs -- --ignored --nocapture"]
-fn in_600_runs_the_median_recovery_from_a_partition_takes_at_most_750_ms() {
+#[ignore = "slow: ./run.sh test-long"]
+fn over_many_runs_the_median_recovery_from_a_partition_takes_at_most_750_ms() {
     let mut kinds: BTreeMap<&str, Vec<Duration>> = BTreeMap::new();
-    for seed in 1..=600 {
+    for seed in 1..=full_or_reduced(600, 30) {
         let mut options = Options::new(Job::Partition);
         (options.time_limit, options.seed) = (secs(60), seed);
         for fault in run_options(&options).counts.faults {

@@ -13,6 +13,7 @@ use crate::run::options::{Job, Options};
 use crate::run::recording::{Recording, in_scratch_folder};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
+use crate::test_size::full_or_reduced;
 
 /// A broadcast node that sends each value to every other node once, and never retries.
 #[derive(Default)]
@@ -120,19 +121,21 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn challenges_fail_only_the_node_that_never_retries() {
     check_challenges(1..=2);
 }
 
 #[test]
-#[ignore = "600 runs, half of them with 25 nodes"]
-fn challenges_fail_only_the_node_that_never_retries_with_100_seeds() {
-    check_challenges(1..=100);
+#[ignore = "slow: ./run.sh test-long"]
+fn challenges_fail_only_the_node_that_never_retries_with_many_seeds() {
+    check_challenges(full_or_reduced(1..=100, 3..=6));
 }
 
 const TEST: &str = "--virtual --bin star --time-limit 20 --rate 10 --nemesis partition";
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn test_chooses_distinct_seeds_that_separate_nodes() {
     for nodes in [2, 3, 5] {
         let options = parse(Job::Test, &format!("{TEST} --node-count {nodes}"));
@@ -146,6 +149,7 @@ fn test_chooses_distinct_seeds_that_separate_nodes() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn an_explicit_seed_is_kept_even_if_it_separates_no_nodes() {
     let result = run_built_in(&parse(Job::Test, &format!("{TEST} --seed 1")).nth_run(0));
     assert_eq!((result.options.seed, result.counts.separations), (1, 0));

@@ -1,8 +1,10 @@
 //! The promise: the time within which a value reaches all nodes.
 
 use super::*;
+use crate::test_size::full_or_reduced;
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_first_values_of_an_idle_cluster_keep_the_promise_also_during_the_first_digests() {
     for (node, after) in [(HUB, 2000), (LEAF, 2000), (LEAF, 900)] {
         for first in (700..4500).step_by(50) {
@@ -45,6 +47,7 @@ fn a_promise_above_a_second_is_kept_from_the_start_with_any_latency_and_several_
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn with_5_percent_loss_99_of_100_values_reach_all_nodes_within_a_second() {
     for seed in 1..=20 {
         let mut options = Options::new(Job::Efficient);
@@ -97,6 +100,7 @@ fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn on_stalling_machines_at_most_one_value_in_a_thousand_is_late_and_by_50_ms_at_most() {
     let mut violations = Vec::new();
     for (within, bound) in [(400, 1.70), (585, 1.10), (1700, 0.39)] {
@@ -156,20 +160,22 @@ fn check_promises(clusters: &[(usize, usize, &[u64])]) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_promise_holds_while_the_load_changes() {
     check_promises(&[(25, 1, &[250, 350, 400, 600, 1700])]);
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_promise_holds_under_several_hubs_while_the_load_changes() {
     check_promises(&[(100, 5, &[450, 500, 700, 1000, 1700])]);
 }
 
 #[test]
-#[ignore = "a minute: cargo test --bin testbed scenarios -- --ignored --nocapture"]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_promise_holds_under_any_number_of_hubs_while_the_load_changes() {
     let promises = &[450, 500, 700, 1000, 1700];
-    check_promises(&[
+    let clusters: &[(_, _, &[_])] = &[
         (25, 2, promises),
         (25, 3, promises),
         (25, 24, promises),
@@ -180,5 +186,6 @@ fn the_promise_holds_under_any_number_of_hubs_while_the_load_changes() {
         (500, 22, &[450, 600, 1000]),
         (1000, 1, &[400]),
         (1000, 32, &[600]),
-    ]);
+    ];
+    check_promises(full_or_reduced(clusters, &clusters[..4]));
 }

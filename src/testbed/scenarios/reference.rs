@@ -95,6 +95,7 @@ fn types_in_run(workload: Name) -> Types {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_page_of_the_workloads_has_each_request_and_reply_with_its_fields() {
     for (name, workload) in Name::ALL {
         assert_eq!(types_on_page(name), types_in_run(workload), "{name}");

@@ -30,6 +30,7 @@ fn in_an_idle_cluster_a_restarted_node_has_all_values_within_2500_ms() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn in_a_busy_cluster_a_restarted_node_has_all_values_within_1_s() {
     for (name, node) in [("leaf", LEAF), ("hub", HUB)] {
         let mut worst = Duration::ZERO;
@@ -59,6 +60,7 @@ fn in_a_busy_cluster_a_restarted_node_has_all_values_within_1_s() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn values_that_only_a_restarted_node_has_reach_all_others() {
     for node in [LEAF, HUB] {
         for (is_busy, wait) in [
@@ -94,6 +96,7 @@ fn values_that_only_a_restarted_node_has_reach_all_others() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn after_restarts_of_a_leaf_and_the_hub_all_nodes_have_all_values() {
     for is_busy in [false, true] {
         for is_hub_first in [false, true] {
@@ -189,6 +192,7 @@ fn restart_with_earlier_clocks(
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn after_a_restart_with_a_clock_set_back_all_nodes_have_all_values_within_2500_ms() {
     for nodes in [&[LEAF][..], &[HUB], &[LEAF, HUB]] {
         for journals in [Journals::None, Journals::Kept, Journals::Lost] {
@@ -215,6 +219,7 @@ fn after_a_restart_with_a_clock_set_back_all_nodes_have_all_values_within_2500_m
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn no_value_of_a_leaf_is_lost_whenever_the_hub_is_killed() {
     let mut worst = Duration::ZERO;
     for has_old_values in [false, true] {
@@ -257,6 +262,7 @@ fn with_100_000_values() -> TestCluster {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn after_a_restart_nodes_exchange_only_missing_values() {
     for (name, node) in [("leaf", LEAF), ("hub", HUB)] {
         for is_busy in [false, true] {

@@ -16,6 +16,7 @@ fn run_burst(distribution: Distribution) -> (u64, Duration) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_burst_of_100_000_values_costs_little_more_if_messages_are_reordered() {
     let (min, constant) = run_burst(Distribution::Constant);
     let (sent, time) = run_burst(Distribution::Uniform);
@@ -30,7 +31,7 @@ fn a_burst_of_100_000_values_costs_little_more_if_messages_are_reordered() {
 }
 
 #[test]
-#[ignore = "some seconds: cargo test --bin testbed scenarios -- --ignored --nocapture"]
+#[ignore = "slow: ./run.sh test-long"]
 fn with_up_to_2_s_of_latency_10_000_values_a_second_need_few_retransmissions() {
     let mut test = TestCluster::new(25, secs(1), Distribution::Uniform);
     test.add_load(10_000, secs(10), 1..25);
@@ -51,7 +52,7 @@ fn with_up_to_2_s_of_latency_10_000_values_a_second_need_few_retransmissions() {
 }
 
 #[test]
-#[ignore = "some seconds: cargo test --bin testbed scenarios -- --ignored --nocapture"]
+#[ignore = "slow: ./run.sh test-long"]
 fn with_a_constant_latency_there_are_no_retransmissions_even_on_a_slow_network() {
     let mut failed = Vec::new();
     for latency in [10, 100, 300, 1000, 2000] {

@@ -59,6 +59,7 @@ mod tests {
     use super::statistics::{Counter, Statistics};
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn hundreds_of_random_runs_pass_and_have_every_kind_of_fault() {
         let mut total = Statistics::default();
         for seed in 0..400 {
@@ -82,6 +83,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn a_run_without_requests_passes_with_every_workload() {
         for (name, workload) in Name::ALL {
             let plan = Plan {
@@ -93,6 +95,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn a_large_state_travels_in_parts_when_voters_restart() {
         for workload in [Name::Kafka, Name::LinKv, Name::TxnListAppend] {
             let mut plans = (0..).map(|seed| Plan::draw_for(Some(workload), seed));

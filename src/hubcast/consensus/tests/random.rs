@@ -3,6 +3,7 @@
 use super::super::{MAX_REPEATED, min_voters};
 use super::cluster::{Violation, is_majority};
 use super::world::{Random, World};
+use crate::test_size::full_or_reduced;
 
 /// The number of steps with faults.
 const STEPS: usize = 250;
@@ -102,6 +103,7 @@ fn run_all(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn random_faults_violate_no_invariant() {
     run_all(0..150);
 }
@@ -159,6 +161,7 @@ fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violati
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn changes_of_the_list_of_nodes_violate_no_invariant() {
     for seed in 0..2000 {
         let mut world = World::new(1 + seed as usize % 5);
@@ -170,9 +173,10 @@ fn changes_of_the_list_of_nodes_violate_no_invariant() {
 
 /// `SEEDS=1000-20000 cargo test consensus::tests::random -- --ignored --nocapture`
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow: ./run.sh test-long"]
 fn many_random_faults_violate_no_invariant() {
-    let seeds = std::env::var("SEEDS").unwrap_or("1000-20000".to_owned());
+    let default = full_or_reduced("1000-20000", "1000-1500");
+    let seeds = std::env::var("SEEDS").unwrap_or(default.to_owned());
     let (first, last) = seeds.split_once('-').expect("FIRST-LAST");
     run_all(first.parse().expect("a number")..last.parse().expect("a number"));
 }

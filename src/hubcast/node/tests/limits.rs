@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::*;
 use crate::stdio::MAX_LINE;
+use crate::test_size::full_or_reduced;
 use crate::workload::broadcast::{Broadcast, GSet};
 use crate::workload::counter::{GCounter, PnCounter};
 use crate::workload::lin_kv::LinKv;
@@ -220,14 +221,15 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn whatever_clients_store_is_sent_stored_and_read_in_short_lines() {
     check_all(1);
 }
 
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow: ./run.sh test-long"]
 fn whatever_clients_store_with_many_seeds_is_sent_stored_and_read_in_short_lines() {
-    (2..30).for_each(check_all);
+    full_or_reduced(2..30, 2..3).for_each(check_all);
 }
 
 /// Checks all workloads.

@@ -149,6 +149,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn a_log_is_written_in_large_pieces_and_ends_at_its_limit() {
         let flood = "many words\n".repeat(3 << 20);
         let (log, last) = log_of(flood.as_bytes());

@@ -126,6 +126,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn a_long_recording_ends_early_with_a_whole_line() {
         let line = "{\"t\":1500000,\"event\":\"recv\",\"id\":1}\n";
         let recording = line.repeat(MAX_LINES / line.len() + 1);
@@ -140,6 +141,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn a_recording_that_hardly_repeats_ends_even_earlier() {
         let mut rng = Rng::new(1, "texts");
         let mut line = |_| {

@@ -528,6 +528,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn each_fault_of_a_plan_has_an_effect() {
         for workload in [None, Some(Name::Kafka)] {
             for seed in 0..1000 {
@@ -540,6 +541,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn dead_nodes_leave_two_others_and_a_majority_of_the_voters() {
         let mut deaths = 0;
         for workload in [Name::Broadcast, Name::Kafka] {

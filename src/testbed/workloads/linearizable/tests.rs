@@ -61,6 +61,7 @@ fn random_history(rng: &mut Rng) -> Vec<Span> {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_search_finds_an_order_exactly_if_there_is_one() {
     let mut rng = Rng::new(1, "histories");
     let mut with_order = 0;

@@ -115,6 +115,7 @@ fn a_model_forbids_a_history_exactly_if_its_edges_form_a_cycle() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn the_search_reaches_the_end_of_a_long_history() {
     const COUNT: usize = 60_000;
     let span = |number| Span {

@@ -157,6 +157,7 @@ fn a_history_is_serializable_exactly_if_some_order_explains_it() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn a_node_that_executes_one_transaction_after_the_other_has_no_problems() {
     for seed in 0..8 {
         let mut node = Node {

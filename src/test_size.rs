@@ -1,0 +1,7 @@
+//! The size of the long tests, shared by the library's and the testbed's unit tests.
+
+/// Returns `reduced` if the environment has `REDUCED=1`, as it does in CI, and `full` otherwise.
+pub fn full_or_reduced<T>(full: T, reduced: T) -> T {
+    let is_reduced = std::env::var_os("REDUCED").is_some_and(|value| value == "1");
+    if is_reduced { reduced } else { full }
+}
