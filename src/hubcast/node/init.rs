@@ -36,13 +36,15 @@ impl<W: Workload> Node<W> {
         let id = message.body.text("node_id")?;
         let read_id = |id: &Json<'_>| id.as_str().map(str::to_owned);
         let ids = message.body.list("node_ids", "a string", read_id)?;
-        if id != message.dest {
-            let dest = event::clip(message.dest);
-            return Err(format!("node_id must be {dest}, the receiver of this message").into());
-        }
         let node_ids = format!("{ids:?}");
         match &self.node_ids {
             None => self.join_cluster(now, id, &ids)?,
+            Some(_) if id != self.id => {
+                let own = event::clip(&self.id);
+                return Err(
+                    format!("node_id was {own} in the first init and cannot change").into(),
+                );
+            }
             Some(first) if *first == node_ids => {}
             Some(first) => {
                 let [first, repeated] = [first, &node_ids].map(|ids| event::clip(ids));

@@ -12,6 +12,7 @@ mod any;
 mod init;
 #[cfg(test)]
 mod tests;
+mod wrong_workload;
 
 use std::any::Any;
 use std::time::Duration;
@@ -37,6 +38,17 @@ const MAX_REFUSED_LINE: usize = 1000;
 ///
 /// Unit: bytes. All small replies of one turn fit in.
 const REPLY_CAPACITY: usize = 64 << 10;
+
+/// The requests whose only effect is their reply. Without a `msg_id`, they do nothing.
+const QUERIES: [&str; 7] = [
+    "echo",
+    "stats",
+    "read",
+    "topology",
+    "generate",
+    "poll",
+    "list_committed_offsets",
+];
 
 /// A node with workload `W`. Drivers use it as an [`AnyNode`], which documents the contract.
 #[derive(Clone, Debug)]
@@ -85,7 +97,8 @@ impl<W: Workload> AnyNode for Node<W> {
             Ok(message) => message,
             Err(reason) => return self.report_refused(line, reason),
         };
-        if let Err(refusal) = self.handle_message(now, &message) {
+        if let Err(mut refusal) = self.handle_message(now, &message) {
+            self.add_workload_hint(&message, &mut refusal);
             self.report_ignored(&message, &refusal.text);
             // Before `init` the node has no name, so it uses the one to which the message was sent.
             let mut effects = Effects::<()>::new(now, message.dest, &mut self.replies);
@@ -277,7 +290,10 @@ impl<W: Workload> Node<W> {
     /// error reply.
     fn handle_message(&mut self, now: Instant, message: &Message<'_>) -> Result<(), Refusal> {
         let is_initialised = self.node_ids.is_some();
-        if is_initialised && message.dest != self.id {
+        // In an `init`, `node_id` names the receiver. Hand-typed ones often have another `dest`.
+        let is_own_init =
+            || message.kind() == Ok("init") && message.body.text("node_id") == Ok(&self.id);
+        if is_initialised && message.dest != self.id && !is_own_init() {
             let dest = event::clip(message.dest);
             let reason = format!(
                 "this node is {}, but the message is addressed to {dest}",
@@ -307,11 +323,15 @@ impl<W: Workload> Node<W> {
                 echo::echo(message, &mut effects)?;
             }
             _ => {
+                self.reject_foreign_read(message)?;
                 let mut effects = Effects::new(now, &self.id, &mut self.replies);
                 self.workload.request(kind, message, &mut effects)?;
                 let items = effects.items;
                 self.spread(now, items);
             }
+        }
+        if message.msg_id.is_none() && QUERIES.contains(&kind) {
+            self.report_ignored(message, "msg_id is missing, so there is no reply");
         }
         Ok(())
     }

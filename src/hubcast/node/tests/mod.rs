@@ -3,6 +3,7 @@
 
 mod formats;
 mod limits;
+mod wrong_workload;
 
 use super::*;
 use crate::gossip::PROBE_INTERVAL;
@@ -220,7 +221,7 @@ fn an_invalid_init_is_refused_and_a_valid_one_may_follow() {
         ("n0", "[]"),
         ("n0", r#"["n0","n1","n1"]"#),
         ("n0", r#"["n0",7]"#),
-        ("n1", r#"["n0","n1"]"#),
+        ("n2", r#"["n0","n1"]"#),
     ] {
         let init = format!(r#""type":"init","msg_id":1,"node_id":"{id}","node_ids":{ids}"#);
         let sent = receive(&mut node, ms(0), "c0", &init);
@@ -248,7 +249,7 @@ fn a_repeated_init_is_answered_if_it_is_the_same_and_changes_nothing() {
         (
             "n1",
             r#"["n0","n1","n2"]"#,
-            "node_id must be n2, the receiver of this message",
+            "node_id was n2 in the first init and cannot change",
         ),
         ("n2", "[]", "node_ids was"),
     ] {
@@ -274,6 +275,24 @@ fn requests_are_answered_at_once() {
     assert_eq!(receive(&mut node, ms(3), "c5", without_msg_id), []);
     assert_eq!(values(&node), [7, 8]);
     assert_eq!(node.poll_timeout(), None, "there is no other node");
+}
+
+#[test]
+fn init_names_the_node_by_node_id_whatever_its_dest() {
+    let mut node = Node::<Broadcast>::new(Config::default());
+    let init = r#""type":"init","msg_id":1,"node_id":"n3","node_ids":["n1","n2","n3"]"#;
+    for _ in 0..2 {
+        node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
+        let ok = message("c0", r#""type":"init_ok","in_reply_to":1"#);
+        assert_eq!((take_output(&mut node), &*node.id), (vec![ok], "n3"));
+    }
+}
+
+#[test]
+fn a_query_without_msg_id_is_logged() {
+    let mut node = node(1, "n0");
+    assert_eq!(receive(&mut node, ms(0), "c0", r#""type":"read""#), []);
+    assert!(ignored_reason(&mut node).starts_with("msg_id is missing"));
 }
 
 #[test]

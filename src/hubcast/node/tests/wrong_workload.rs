@@ -1,0 +1,57 @@
+//! Every workload's requests, sent to a node of every other workload.
+
+use super::*;
+use crate::workload::Name;
+
+/// Requests, each with the workloads that accept it.
+const REQUESTS: [(&str, &str); 17] = [
+    (r#""generate""#, "unique-ids"),
+    (r#""broadcast","message":1"#, "broadcast"),
+    (r#""topology","topology":{}"#, "broadcast"),
+    (r#""read""#, "broadcast, g-set, g-counter or pn-counter"),
+    (r#""add","element":1"#, "g-set"),
+    (r#""add","delta":1"#, "g-counter or pn-counter"),
+    (r#""add","delta":-1"#, "pn-counter"),
+    (r#""send","key":"k","msg":1"#, "kafka"),
+    (r#""poll","offsets":{}"#, "kafka"),
+    (r#""commit_offsets","offsets":{}"#, "kafka"),
+    (r#""list_committed_offsets","keys":[]"#, "kafka"),
+    (r#""read","key":0"#, "lin-kv"),
+    (r#""write","key":0,"value":1"#, "lin-kv"),
+    (r#""cas","key":0,"from":1,"to":2"#, "lin-kv"),
+    (
+        r#""txn","txn":[["r",1,null]]"#,
+        "txn-rw-register or txn-list-append",
+    ),
+    (r#""txn","txn":[["r",1,null],["w",1,2]]"#, "txn-rw-register"),
+    (
+        r#""txn","txn":[["r",1,null],["append",1,2]]"#,
+        "txn-list-append",
+    ),
+];
+
+#[test]
+fn a_request_of_another_workload_gets_an_error_that_names_the_option() {
+    for (own, workload) in Name::ALL {
+        for (request, intended) in REQUESTS {
+            let mut node = create_node(Config {
+                workload,
+                ..Config::default()
+            });
+            let init = r#""type":"init","node_id":"n0","node_ids":["n0"]"#;
+            for body in [init, &format!(r#""msg_id":2,"type":{request}"#)] {
+                node.handle_line(ms(0), line("c0", "n0", body).as_bytes());
+            }
+            let mut out = Vec::new();
+            while node.poll_transmit(&mut out) {}
+            let reply = String::from_utf8(out).expect("UTF-8");
+            if intended.split([',', ' ']).any(|name| name == own) {
+                assert!(!reply.contains("--workload"), "{own}, {request}: {reply}");
+            } else {
+                let hint = format!("needs --workload {intended}, but the node runs {own}: ");
+                assert!(reply.contains(r#""type":"error""#), "{own}, {request}");
+                assert!(reply.contains(&hint), "{own}, {request}: {reply}");
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Recognises requests that are meant for another workload.
+//!
+//! The command lines in Fly.io's challenges pass no options to the node, so a missing `--workload`
+//! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
+//! apart.
+
+use super::Node;
+use crate::json::Json;
+use crate::message::{ErrorCode, Fields, Message, Refusal};
+use crate::workload::broadcast::{Broadcast, GSet};
+use crate::workload::counter::{GCounter, PnCounter};
+use crate::workload::echo::Echo;
+use crate::workload::lin_kv::LinKv;
+use crate::workload::list_append::TxnListAppend;
+use crate::workload::log::Log;
+use crate::workload::txn::Txn;
+use crate::workload::unique_ids::UniqueIds;
+use crate::workload::{Name, Workload};
+
+impl<W: Workload> Node<W> {
+    /// Rejects a `read` of a key in a workload without keys, which would otherwise succeed.
+    pub(super) fn reject_foreign_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
+        let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();
+        if is_keyed_read && !self.intended_workloads(message).is_empty() {
+            return Err(Refusal {
+                code: ErrorCode::NotSupported,
+                text: "it cannot read a key".into(),
+            });
+        }
+        Ok(())
+    }
+
+    /// Names the `--workload` that a rejected request needs, if it is not this node's.
+    pub(super) fn add_workload_hint(&self, message: &Message<'_>, refusal: &mut Refusal) {
+        let names = match self.intended_workloads(message).as_slice() {
+            [] => return,
+            [only] => (*only).to_owned(),
+            [others @ .., last] => format!("{} or {last}", others.join(", ")),
+        };
+        let (own, reason) = (self.config.workload.name(), &refusal.text);
+        refusal.text =
+            format!("this request needs --workload {names}, but the node runs {own}: {reason}");
+    }
+
+    /// The workloads that a request may be meant for. Empty if this node's is one of them.
+    fn intended_workloads(&self, message: &Message<'_>) -> Vec<&'static str> {
+        let (own, kind) = (self.config.workload, message.kind().unwrap_or_default());
+        let accepts = |name| request_types(name).contains(&kind) && fits(name, kind, message.body);
+        // A library user can supply a workload that the configuration does not describe.
+        if accepts(own) || request_types(own) != W::REQUESTS {
+            return Vec::new();
+        }
+        let intended = Name::ALL.into_iter().filter(|(_, name)| accepts(*name));
+        intended.map(|(text, _)| text).collect()
+    }
+}
+
+fn request_types(workload: Name) -> &'static [&'static str] {
+    match workload {
+        Name::Broadcast => Broadcast::REQUESTS,
+        Name::Echo => Echo::REQUESTS,
+        Name::UniqueIds => UniqueIds::REQUESTS,
+        Name::GSet => GSet::REQUESTS,
+        Name::GCounter => GCounter::REQUESTS,
+        Name::PnCounter => PnCounter::REQUESTS,
+        Name::Kafka => Log::REQUESTS,
+        Name::Txn => Txn::REQUESTS,
+        Name::LinKv => LinKv::REQUESTS,
+        Name::TxnListAppend => TxnListAppend::REQUESTS,
+    }
+}
+
+/// Whether a request's fields are consistent with a workload that has this request type.
+fn fits(workload: Name, kind: &str, body: Fields<'_>) -> bool {
+    let has = |field| body.get(field).is_some();
+    let has_operation = |wanted: &str| {
+        let operations = body.get("txn").and_then(Json::as_array).unwrap_or_default();
+        operations
+            .iter()
+            .filter_map(|operation| operation.as_array()?.first()?.as_str())
+            .any(|name| name == wanted)
+    };
+    match (kind, workload) {
+        ("read", _) => has("key") == (workload == Name::LinKv),
+        ("add", Name::GSet) => has("element") || !has("delta"),
+        ("add", Name::GCounter) if body.int("delta").is_ok_and(i64::is_negative) => false,
+        ("add", _) => has("delta") || !has("element"),
+        ("txn", Name::Txn) => !has_operation("append"),
+        ("txn", _) => !has_operation("w"),
+        _ => true,
+    }
+}
