@@ -14,6 +14,7 @@ use std::sync::Arc;
 use super::cluster::{Cluster, Envelope, Input, Violation};
 use super::world::World;
 use crate::hubcast::model_checker::{Model, check_all_states, fingerprint};
+use crate::test_size::full_or_reduced;
 
 /// How often something may happen.
 #[derive(Clone, Copy, Debug, Hash)]
@@ -328,21 +329,25 @@ const SNAPSHOT: Situation = Situation {
 };
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_the_first_start_is_safe_and_converges() {
     check_all(FIRST_START);
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_the_return_of_an_old_leader_is_safe_and_converges() {
     check_all(OLD_LEADER);
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_a_loss_of_memory_is_safe_and_converges() {
     check_all(LOSS_OF_MEMORY);
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_a_forgotten_vote_is_safe_and_converges() {
     check_all(FORGOTTEN_VOTE);
 }
@@ -353,13 +358,14 @@ fn every_state_after_a_clock_is_set_back_is_safe_and_converges() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_a_snapshot_is_safe_and_converges() {
     check_all(SNAPSHOT);
 }
 
 /// `cargo test --lib one_more_fault -- --ignored --nocapture`
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_one_more_fault_is_safe_and_converges() {
     let situations = [
         LOSS_OF_MEMORY,
@@ -368,7 +374,8 @@ fn every_state_with_one_more_fault_is_safe_and_converges() {
         OLD_LEADER,
         FIRST_START,
     ];
-    for Situation { steps, bounds } in situations {
+    let count = full_or_reduced(situations.len(), 2);
+    for Situation { steps, bounds } in situations.into_iter().take(count) {
         let faults = [
             Bounds {
                 duplicates: 1,

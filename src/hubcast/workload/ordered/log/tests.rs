@@ -141,6 +141,7 @@ fn polls_show_only_committed_messages_and_a_send_without_a_majority_gets_an_erro
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn sends_above_the_limits_are_refused_at_once() {
     let refused = |node: usize, length: usize| {
         let mut cluster = Cluster::<Log>::start(6, Vec::new());
@@ -205,6 +206,7 @@ fn entries_of_old_journals_keep_their_offsets() {
 
 /// A line may have 16 MiB, and several items share it.
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn long_messages_of_many_nodes_travel_in_short_items() {
     let mut cluster = Cluster::<Log>::start(25, Vec::new());
     let msg = "x".repeat(1 << 19);
@@ -241,6 +243,7 @@ fn compaction_before_the_end_of_a_turn_stores_no_entry_twice() {
 
 /// The state of a voter has 18 MB here. A line may have 16 MiB.
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn voter_that_has_lost_its_memory_gets_a_state_that_is_longer_than_a_line() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
     for key in 0..4500 {
@@ -267,6 +270,7 @@ fn voter_that_has_lost_its_memory_gets_a_state_that_is_longer_than_a_line() {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn digest_with_a_hundred_thousand_keys_fits_into_a_line_and_names_all() {
     let mut log = Log::default();
     for number in 0..100_000 {

@@ -109,6 +109,7 @@ fn another_voter_answers_if_the_first_one_dies_with_the_reply() {
 /// Voter 2 is away while the others replace the log by a snapshot. Its own command has reached
 /// them, and it gets the reply with the snapshot.
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn voter_finds_the_reply_to_its_command_in_a_snapshot() {
     let mut cluster = Cluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
@@ -234,7 +235,7 @@ fn request_above_a_limit_is_refused_with_that_limit() {
     let refusal = cluster
         .request(0, &write(0, MAX_COMMAND))
         .expect_err("too long");
-    assert!(refusal.text.contains("131072 bytes"), "{refusal:?}");
+    assert!(refusal.text.contains("limit is 131072"), "{refusal:?}");
     let mut registers = lin_kv::Registers::default();
     let mut execute = |key: usize, length: usize| {
         let body = format!("{{{}}}", write(key, length));
@@ -290,6 +291,7 @@ fn state_is_written_again_only_when_the_commands_are_as_long_as_the_state() {
 
 /// A line may have 16 MiB, and several items share it.
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn long_state_and_the_longest_commands_of_all_nodes_travel_in_short_items() {
     let mut cluster = Cluster::<LinKv>::start(25, Vec::new());
     let value = "x".repeat(MAX_COMMAND - 10);
