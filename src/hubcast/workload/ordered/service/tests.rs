@@ -250,7 +250,7 @@ fn request_above_a_limit_is_refused_with_that_limit() {
     let refusal = refusal.expect("a limit");
     let count = MAX_STATE / MAX_COMMAND;
     assert_eq!(keys.start, count + 1);
-    assert!(refusal.text.contains("67108864 bytes"), "{refusal:?}");
+    assert!(refusal.text.contains("limit is 67108864"), "{refusal:?}");
     // What is there can still be replaced.
     assert_eq!(execute(0, 1), Ok(()));
     assert_eq!(execute(count, 1), Ok(()));
