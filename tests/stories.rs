@@ -23,6 +23,11 @@ fn stories() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories")
 }
 
+/// The story that `trace` plays if it is given none.
+fn default_story() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed/story/default.story")
+}
+
 /// Runs `testbed trace` with these arguments.
 fn trace(args: &[&Path]) -> Output {
     trace_in_folder(args).0
@@ -61,7 +66,8 @@ fn find_files(ending: &str) -> Vec<PathBuf> {
 
 /// Runs all stories. Returns the name, the file and the transcript of each.
 fn run_stories() -> Vec<(String, PathBuf, String)> {
-    let files = find_files("story");
+    let mut files = find_files("story");
+    files.push(default_story());
     assert!(files.len() >= 10, "{files:?}");
     let run = |path: PathBuf| {
         let name = path.file_stem().expect("a name").to_string_lossy();
@@ -90,7 +96,9 @@ fn each_transcript_equals_its_file_and_fits_80_columns() {
     for (name, path, now) in run_stories() {
         let too_long = now.lines().find(|line| line.chars().count() > MAX_WIDTH);
         assert_eq!(too_long, None, "{name}");
-        let path = path.with_extension("txt");
+        let path = stories()
+            .join(path.file_name().expect("a name"))
+            .with_extension("txt");
         if refresh {
             std::fs::write(&path, &now).expect("a file");
             continue;
@@ -370,7 +378,7 @@ fn the_help_lists_the_commands_of_a_story() {
 #[test]
 fn trace_without_a_file_runs_the_default_story() {
     let default = trace(&[]);
-    let file = trace(&[&stories().join("default.story")]);
+    let file = trace(&[&default_story()]);
     assert_eq!(text(&default.stdout), text(&file.stdout));
 }
 

@@ -1,6 +1,6 @@
 //! Nodes that misbehave as processes: they exit, write half a line, or do not answer.
 //!
-//! What a node *says* is tested in virtual time, in `src/testbed/misbehaving/`. The nodes here do
+//! What a node *says* is tested in virtual time, in `src/testbed/tests/misbehaving/`. The nodes here do
 //! what only a process can do, and a comment says what. On a busy machine their runs take longer,
 //! and end in the same way.
 

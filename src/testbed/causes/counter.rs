@@ -13,11 +13,11 @@ use super::evidence::{
     Evidence, add_reason, explain, explain_ignored_error, explain_loss, find_silence,
 };
 use super::reach::last_known_moments;
-use super::recorded::{Message, Operation, Outcome, Party, Recorded};
 use super::replay::replay;
 use super::services::Calls;
 use super::words::seconds;
 use super::{Stories, Story};
+use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{Mark, PossibleSums, plural};
 use crate::world::services::NAMES;

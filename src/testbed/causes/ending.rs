@@ -1,4 +1,4 @@
-//! Judges the end of a [story](crate::workloads::script) that has the line `expect all`.
+//! Judges the end of a [story](crate::story) that has the line `expect all`.
 
 use std::collections::BTreeSet;
 
@@ -6,11 +6,11 @@ use hubcast::json::Json;
 use hubcast::workload::Name;
 
 use super::kafka;
-use super::recorded::{Operation, Outcome, Recorded};
 use super::replay::replay;
 use super::set::read_shown;
+use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::story::{Action, TraceScript};
 use crate::workloads::plural;
-use crate::workloads::script::{Action, TraceScript};
 use crate::workloads::transactions::Consistency;
 
 /// What was wrong with a story's run, and what it left untested.

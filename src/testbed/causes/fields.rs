@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 
-use super::recorded::{Message, Party, Recorded, read_pair};
+use crate::recording::reader::{Message, Party, Recorded, read_pair};
 use crate::workloads::Mark;
 use crate::world::services;
 

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::diagram::Sentence;
 use super::evidence::{add_reason, explain};
-use super::recorded::{Operation, Outcome, Recorded};
 use super::replay::replay;
 use super::services::Calls;
 use super::words::{list, times};
 use super::{Stories, Story};
+use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 
 /// All ids of a run.

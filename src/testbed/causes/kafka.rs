@@ -8,11 +8,11 @@ use hubcast::json::Json;
 use super::diagram::Sentence;
 use super::evidence::{Evidence, add_reason, explain, explain_overwrite, find_kill};
 use super::fields::{Carriers, Item, find_carriers};
-use super::recorded::{Operation, Outcome, Party, Recorded, read_pair};
 use super::replay::{find_operation, replay};
 use super::services::{CallResult, Calls, count};
 use super::words::{duration, list, seconds};
 use super::{Stories, Story};
+use crate::recording::reader::{Operation, Outcome, Party, Recorded, read_pair};
 use crate::workloads::kafka::checker::{
     LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, WRONG_ORDER,
 };

@@ -8,8 +8,6 @@
 //!
 //! | file | content |
 //! |---|---|
-//! | [`recorded`] | the reader of a recording |
-//! | [`encoded`] | values that a node has stored as a text |
 //! | [`errors`] | the errors in the nodes' logs |
 //! | [`fields`] | the fields of an unknown protocol that carry items |
 //! | [`ending`] | what the nodes of a story have in the end |
@@ -28,7 +26,6 @@
 
 mod counter;
 pub mod diagram;
-mod encoded;
 pub mod ending;
 mod errors;
 mod evidence;
@@ -36,7 +33,6 @@ mod fields;
 mod ids;
 mod kafka;
 mod reach;
-pub mod recorded;
 mod register;
 pub mod replay;
 #[cfg(test)]
@@ -56,10 +52,10 @@ use std::collections::BTreeMap;
 
 use hubcast::workload::Name;
 
-use crate::run::caller::quote;
+use crate::args::caller::quote;
+use crate::recording::reader::Recorded;
 use crate::workloads::transactions::Consistency;
 use diagram::Sentence;
-use recorded::Recorded;
 use words::list;
 
 /// The maximum number of causes that are reported for a run.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::recorded::{Party, Recorded};
+use crate::recording::reader::{Party, Recorded};
 use crate::workloads::Mark;
 
 /// For each node, the last moment at which something that happened there can have led to what `node`

@@ -10,11 +10,11 @@ use hubcast::json::Json;
 
 use super::diagram::Sentence;
 use super::evidence::{self, add_reason};
-use super::recorded::{Operation, Outcome, Recorded};
 use super::replay::{find_operation, replay};
 use super::services::Calls;
 use super::words::duration;
 use super::{Stories, Story};
+use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::linearizable::Disorder;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{Verdict, plural};

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use super::recorded::{Operation, Outcome, Recorded, read_pair};
+use crate::recording::reader::{Operation, Outcome, Recorded, read_pair};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Draws, Load, Mark, OperationId, Verdict};
 

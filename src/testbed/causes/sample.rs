@@ -1,7 +1,7 @@
 //! Small recordings for the tests of stories.
 
-use super::recorded::{Files, Recorded};
 use super::{Story, tell};
+use crate::recording::reader::{Files, Recorded};
 
 /// A recording with two or more nodes. All times are in milliseconds.
 pub struct Sample {

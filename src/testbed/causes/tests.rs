@@ -11,8 +11,8 @@
 //! 150 cut    200 heal    300 kill 1    400 start 1
 //! ```
 
-use super::recorded::Files;
 use super::*;
+use crate::recording::reader::Files;
 
 /// The time that a message takes. Unit: ms.
 const LATENCY: u64 = 20;

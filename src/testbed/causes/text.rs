@@ -7,8 +7,8 @@ use hubcast::time::Instant;
 
 use super::Story;
 use super::diagram::{self, Sentence, Tone};
-use super::recorded::{LogLine, Operation, Recorded};
 use super::words::list;
+use crate::recording::reader::{LogLine, Operation, Recorded};
 use crate::workloads::plural;
 
 /// The maximum number of lanes in a diagram.

@@ -11,11 +11,11 @@ use hubcast::json::Json;
 
 use super::diagram::Sentence;
 use super::evidence::{self, Evidence};
-use super::recorded::{Operation, Outcome, Recorded};
 use super::replay::{find_operation, replay};
 use super::services::{Call, Calls, count};
 use super::words::seconds;
 use super::{Stories, Story};
+use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::DIRTY_WRITE;
 use crate::workloads::{Contradiction, Problems, entry};

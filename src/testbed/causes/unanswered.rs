@@ -17,9 +17,9 @@ use hubcast::json::Json;
 use super::Story;
 use super::diagram::Sentence;
 use super::evidence::{Evidence, explain_ignored_error};
-use super::recorded::{Message, Operation, Outcome, Party, Recorded};
 use super::services::Calls;
 use super::words::{duration, seconds};
+use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::{Mark, plural};
 
 /// The number of requests without an answer after which a node counts as one that has stopped.

@@ -2,9 +2,10 @@
 //!
 //! The text lives in plain files, so that `run.sh` can print it without a build. In those files, a
 //! line such as `@ test crash` starts a section that only the named commands show. The text also
-//! tells the [parser](crate::run::arguments) which options exist.
+//! tells the [parser](crate::args) which options exist.
 
-use crate::run::{caller, options};
+use crate::args::caller;
+use crate::run::options;
 
 /// The overview (`@ help`), and each command's usage and own options. The options that runs share
 /// are in [`options::HELP`].

@@ -8,14 +8,14 @@ use std::path::PathBuf;
 use hubcast::config::{UsageError, find_similar};
 use hubcast::workload::Name;
 
+use crate::args::lookalikes;
+use crate::args::{self, Given};
 use crate::commands::challenges::Challenges;
 use crate::commands::picture::Picture;
 use crate::commands::play::Play;
 use crate::commands::serve::Serve;
 use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
-use crate::run::arguments::{self, Given};
-use crate::run::lookalikes;
 use crate::run::options::{self, DEFAULT_SEED, Job, Options};
 use help::{accepted_options, command_names, help};
 
@@ -168,9 +168,9 @@ fn parse_options(
     set: impl FnMut(Given<'_>) -> Result<(), UsageError>,
 ) -> Result<Vec<String>, UsageError> {
     let help = accepted_options(command);
-    let (words, node_args) = arguments::parse_with_words(&help, args, set)?;
+    let (words, node_args) = args::parse_with_words(&help, args, set)?;
     if let Some(word) = words.get(max_words) {
-        return Err(arguments::unexpected_word(&help, word));
+        return Err(args::unexpected_word(&help, word));
     }
     if !node_args.is_empty() {
         return refuse(format!("{command} takes no node options"));
@@ -186,7 +186,7 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     })? {
         if !word.starts_with(|c: char| c.is_ascii_digit()) {
             let help = accepted_options("challenges");
-            return Err(arguments::unexpected_word(&help, &word));
+            return Err(args::unexpected_word(&help, &word));
         }
         challenges.select(&word)?;
     }

@@ -4,14 +4,14 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
-use super::folder::RunFolder;
 use super::own_program;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::nodes::processes::Processes;
+use crate::recording::writer::Recording;
 use crate::run::options::Options;
-use crate::run::recording::Recording;
 use crate::run::run;
+use crate::store::RunFolder;
 
 /// The compared settings: a name, and the node's arguments.
 const SETTINGS: [(&str, &str); 3] = [

@@ -11,9 +11,9 @@ use std::path::Path;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use crate::args::caller;
 use crate::nodes::Failure;
 use crate::nodes::signals::Group;
-use crate::run::caller;
 use crate::world::rng::Rng;
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::{Json, Object, encode_str};

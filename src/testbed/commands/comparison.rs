@@ -7,8 +7,8 @@ use std::path::Path;
 
 use super::series::{efficient, measure};
 use crate::nodes::Failure;
+use crate::nodes::program::Program;
 use crate::run::options::{Job, Options};
-use crate::run::program::Program;
 use crate::run::result::RunResult;
 use crate::world::nemesis::Tool;
 
@@ -103,7 +103,7 @@ fn with_faults(tool: Tool, kind: &'static str) -> Options {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::recording::in_scratch_folder;
+    use crate::recording::writer::in_scratch_folder;
 
     fn table_of(options: &Options) -> Option<String> {
         in_scratch_folder(|folder| {

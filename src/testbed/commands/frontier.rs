@@ -14,10 +14,10 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
-use super::folder::RunFolder;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::run::options::Options;
+use crate::store::RunFolder;
 
 /// Measures the frontier. Returns the tables, and writes the plot to a file.
 ///

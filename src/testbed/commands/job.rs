@@ -4,19 +4,20 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::folder::RunFolder;
-use super::listing::{Listed, describe_program};
 use super::{comparison, is_interactive, maelstrom, own_program, print, print_error};
+use crate::args::caller::quote;
+use crate::args::{caller, lookalikes};
 use crate::nodes::processes::{Processes, build_hint};
 use crate::nodes::{Failure, describe_path, signals};
-use crate::run::caller::quote;
+use crate::recording::writer::Recording;
 use crate::run::options::{self, Job, Options};
-use crate::run::recording::Recording;
 use crate::run::result::RunResult;
-use crate::run::{caller, lookalikes, run, run_virtual};
+use crate::run::{run, run_virtual};
 use crate::show::maelstrom::{INVALID, last_line};
 use crate::show::report::Layout;
 use crate::show::{self, page, settings};
+use crate::store::RunFolder;
+use crate::store::listing::{Listed, describe_program};
 use crate::terminal::Style;
 
 /// Runs a job, with `--test-count` several times, and prints the reports. Returns whether to exit
@@ -307,7 +308,7 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::recording::in_scratch_folder;
+    use crate::recording::writer::in_scratch_folder;
 
     #[test]
     fn a_link_keeps_its_name() {

@@ -1,14 +1,12 @@
 //! The commands of the testbed. Each has its own module. Several commands share `job`, which
-//! carries out a run, its `folder`, the `listing` of all runs, `maelstrom`, `series` of runs, and `text` files.
+//! carries out a run, `maelstrom`, and `series` of runs.
 
 pub mod agreement;
 pub mod bench;
 pub mod challenges;
 mod comparison;
-pub mod folder;
 pub mod frontier;
 pub mod job;
-mod listing;
 pub mod maelstrom;
 pub mod picture;
 pub mod play;

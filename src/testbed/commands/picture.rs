@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use hubcast::config::UsageError;
 
+use crate::args::Given;
+use crate::args::caller;
 use crate::causes::flights::find_flights;
-use crate::causes::recorded::Files;
 use crate::nodes::{Failure, describe_path};
-use crate::run::arguments::Given;
-use crate::run::caller;
+use crate::recording::reader::Files;
 use crate::show::motion::{Scene, picture};
 
 /// The options of `picture`.

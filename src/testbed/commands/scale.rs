@@ -5,10 +5,10 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use super::folder::RunFolder;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::run::options::Options;
+use crate::store::RunFolder;
 use hubcast::tree;
 
 /// The sizes of the clusters. Unit: nodes.

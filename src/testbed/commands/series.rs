@@ -4,8 +4,8 @@ use std::path::Path;
 
 use super::is_interactive;
 use crate::nodes::Failure;
+use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
-use crate::run::recording::Recording;
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
 
@@ -46,7 +46,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::run::recording::in_scratch_folder;
+    use crate::recording::writer::in_scratch_folder;
     use crate::run::result::Validity;
     use crate::world::network::Distribution;
 

@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use crate::run::caller;
+use crate::args::caller;
 use crate::show::report::Layout;
 use crate::terminal;
 

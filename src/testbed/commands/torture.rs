@@ -12,10 +12,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
+use crate::args::Given;
+use crate::args::caller;
 use crate::nodes::Failure;
-use crate::run::arguments::Given;
-use crate::run::caller;
-use crate::run::program::Program;
+use crate::nodes::program::Program;
 use crate::terminal::{self, Style};
 use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;

@@ -10,25 +10,25 @@ use hubcast::config::UsageError;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use super::folder::RunFolder;
 use super::job;
-use super::listing::Listed;
 use super::play::saved_page;
+use crate::args::Given;
+use crate::args::caller;
+use crate::args::text;
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{Findings, describe_read, judge};
-use crate::causes::recorded::{Files, Message, Operation, Party, Recorded};
+use crate::nodes::program::{Kind, Program};
 use crate::nodes::{Failure, describe_path};
-use crate::run::arguments::Given;
-use crate::run::caller;
+use crate::recording::reader::{Files, Message, Operation, Party, Recorded};
 use crate::run::options::Options;
-use crate::run::program::{Kind, Program};
-use crate::run::text;
-use crate::run::trace;
-use crate::show::page::picture;
+use crate::store::RunFolder;
+use crate::store::listing::Listed;
+use crate::story::{Action, TraceScript};
 use crate::terminal::{Style, paint};
+use crate::transcript;
+use crate::transcript::picture;
 use crate::workloads::plural;
-use crate::workloads::script::{Action, TraceScript};
 
 /// How long processes go on after the last step of a script without an `end`.
 const REST: Duration = Duration::from_secs(5);
@@ -133,7 +133,7 @@ impl Trace {
                 let workload = workload.unwrap_or_default();
                 let command = caller::adapt_text("./run.sh trace") + &workload + &file + &bin;
                 match program {
-                    None if trace::can_describe(&script) => main(&script, &command),
+                    None if transcript::can_describe(&script) => main(&script, &command),
                     program => run_with(&script, program.as_ref(), &command),
                 }
             }
@@ -156,7 +156,7 @@ fn run_with(
         // The page shows the story until a node has ended it.
         write_page(script, command, &failure.text, &folder, Vec::new())?;
     }
-    let findings = trace::findings(&ended?);
+    let findings = transcript::findings(&ended?);
     write_page(script, command, "", &folder, Vec::new())?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let run = files.parse();
@@ -289,16 +289,16 @@ pub fn script_options(
         ));
     }
     let (begin, warm_up) = match script.is_warm {
-        true => (WARM_UP, trace::warm_up(script)),
+        true => (WARM_UP, transcript::warm_up(script)),
         false => (Duration::ZERO, Vec::new()),
     };
     let steps = script.actions.iter();
     let steps = steps.map(|(at, action)| (begin + (*at - Instant::ZERO), action.clone()));
-    let options = trace::options(script, warm_up.into_iter().chain(steps).collect());
+    let options = transcript::options(script, warm_up.into_iter().chain(steps).collect());
     let rest = match (options.script.last(), is_in_memory(program)) {
         (Some((_, Action::End)), _) => Duration::ZERO,
         (_, false) => REST,
-        (_, true) => trace::MAX_REST,
+        (_, true) => transcript::MAX_REST,
     };
     Ok(Options {
         warm_up: begin,
@@ -407,7 +407,7 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
 /// Reads the script in a file, or the default one.
 pub fn read_script(file: Option<&Path>) -> Result<TraceScript, String> {
     let Some(path) = file else {
-        return trace::DEFAULT_SCRIPT
+        return transcript::DEFAULT_SCRIPT
             .parse()
             .map_err(|bad| format!("the default story's {bad}"));
     };
@@ -423,7 +423,7 @@ pub fn read_script(file: Option<&Path>) -> Result<TraceScript, String> {
 /// writes the page.
 fn main(script: &TraceScript, command: &str) -> Result<(String, bool), Failure> {
     let folder = RunFolder::new("trace", "trace")?;
-    let transcript = trace::run_script(script, &folder.path)?;
+    let transcript = transcript::run_script(script, &folder.path)?;
     let picture = picture::picture(script, &transcript);
     fs::write(folder.path.join("story.svg"), picture)?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;

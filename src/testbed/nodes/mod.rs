@@ -12,6 +12,7 @@ pub mod disk;
 pub mod lesson;
 mod node_log;
 pub mod processes;
+pub mod program;
 pub mod sans_io;
 pub mod signals;
 pub mod simulation;
@@ -22,7 +23,7 @@ use std::io;
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::workloads::script::Action;
+use crate::story::Action;
 use hubcast::time::Instant;
 pub use node_log::{NodeLog, log_path, read_log};
 use stalls::Stall;

@@ -95,7 +95,7 @@ pub fn read_log(folder: &Path, node: &str) -> Vec<(Instant, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::recording::in_scratch_folder;
+    use crate::recording::writer::in_scratch_folder;
 
     #[test]
     fn a_log_has_only_the_nodes_text_and_each_line_keeps_its_time_after_a_restart() {

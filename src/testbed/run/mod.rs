@@ -2,42 +2,32 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`options`] | the options of a run; [`arguments`] reads them from a command line |
-//! | [`caller`] | the user's name for the testbed, and the folder of the call |
+//! | [`options`] | the options of a run |
 //! | [`engine`] | the event loop |
-//! | [`lookalikes`] | dashes, quotes and spaces of web pages on the command line |
 //! | [`observer`], [`spread`] | reads after and during a fault: how soon the nodes have all values |
-//! | [`recording`] | the files of a run |
 //! | [`result`] | the result |
-//! | [`trace`] | a script with hubcast's nodes, explained event by event |
 
-pub mod arguments;
-pub mod caller;
 pub mod engine;
 mod evidence;
-pub mod lookalikes;
 pub mod observer;
 pub mod options;
-pub mod program;
-pub mod recording;
 pub mod result;
 pub mod spread;
-pub mod text;
-pub mod trace;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::causes::recorded::Files;
+use crate::args::caller;
 use crate::causes::{self, Bill};
 use crate::nodes::lesson;
 use crate::nodes::simulation::Simulation;
 use crate::nodes::{Failure, Host};
+use crate::recording::reader::Files;
+use crate::recording::writer::Recording;
 use crate::workloads::entry;
 use engine::Engine;
 use engine::orders::Orders;
 use options::Options;
-use recording::Recording;
 use result::{RunResult, Validity};
 
 /// The maximum length of a recording in which causes are searched. Unit: bytes. This takes a few
@@ -139,16 +129,16 @@ pub fn run_virtual(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::recording::writer::in_scratch_folder;
     use crate::world::topology::Topology;
     use options::Job;
-    use recording::in_scratch_folder;
 
     /// Runs the lesson's node `flood` with this topology. Returns the result and the options.
     fn run_flood(job: Job, topology: Topology) -> (RunResult, Options) {
         let options = Options {
             topology,
             virtual_time: true,
-            bin: Some(program::Program::resolve("flood")),
+            bin: Some(crate::nodes::program::Program::resolve("flood")),
             ..Options::new(job)
         };
         let (result, _) = in_scratch_folder(|folder| {

@@ -35,7 +35,6 @@ pub mod linearizable;
 mod load;
 mod moments;
 mod problems;
-pub mod script;
 pub mod transactions;
 pub mod txn_list_append;
 pub mod txn_rw_register;

@@ -5,7 +5,7 @@ use hubcast::message::clip;
 
 use super::{Call, CallResult, Calls, are_same};
 use crate::causes::diagram::Sentence;
-use crate::causes::recorded::{Operation, Recorded};
+use crate::recording::reader::{Operation, Recorded};
 use crate::world::services::NAMES;
 
 /// The length from which on a value is long. Unit: bytes.

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::recorded::{Message, Operation, Outcome, Party, Recorded};
+use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::Mark;
 use crate::world::services::{self, NAMES};
 pub use explain::spell_difference;

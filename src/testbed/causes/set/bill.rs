@@ -6,7 +6,7 @@ use std::fmt;
 use hubcast::json::Json;
 
 use super::Values;
-use crate::causes::recorded::{Message, Recorded};
+use crate::recording::reader::{Message, Recorded};
 
 /// The maximum number of types of messages that are named.
 const MAX_KINDS: usize = 2;

@@ -11,8 +11,8 @@ use hubcast::time::Instant;
 
 use super::habits::Shown;
 use super::{Conclusion, Way};
-use crate::causes::recorded::{Message, Outcome, Party};
 use crate::causes::words::{list, seconds};
+use crate::recording::reader::{Message, Outcome, Party};
 use crate::workloads::Mark;
 
 /// The length from which on a message is long. Unit: bytes.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use hubcast::time::Instant;
 
 use super::Values;
-use crate::causes::recorded::Recorded;
+use crate::recording::reader::Recorded;
 
 /// How some values spread over the nodes.
 #[derive(Clone, Debug, Default)]

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use hubcast::interval_set::IntervalSet;
 
 use super::Values;
-use crate::causes::recorded::{Message, Outcome};
+use crate::recording::reader::{Message, Outcome};
 use crate::workloads::Mark;
 
 /// How many reads are compared with the messages before them, at most.

@@ -17,9 +17,9 @@ use hubcast::time::Instant;
 
 use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
-use super::recorded::{Message, Operation, Outcome, Party, Recorded, read_pair};
 use super::words::{duration, list, seconds};
 use super::{Stories, Story};
+use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, read_pair};
 use crate::workloads::{Mark, plural};
 use habits::Habits;
 

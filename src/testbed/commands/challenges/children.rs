@@ -20,9 +20,9 @@ use super::list::{CHALLENGES, Challenge};
 use super::schedule::Runner;
 use super::scoreboard::notes_width;
 use super::summary::Summary;
+use crate::args::caller;
 use crate::commands::{job, print};
 use crate::nodes::{Failure, signals};
-use crate::run::caller;
 use crate::terminal;
 
 /// The variable that makes a process a child. Its value is `WIDTH:DIRECTORY`: where the notes wrap,

@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
-use super::folder::RunFolder;
-use super::listing::{Listed, describe_program};
 use super::{job, maelstrom, print};
+use crate::args::Given;
+use crate::args::caller;
+use crate::nodes::program::Program;
 use crate::nodes::{Failure, describe_path};
-use crate::run::arguments::Given;
-use crate::run::caller;
 use crate::run::options::DEFAULT_SEED;
-use crate::run::program::Program;
 use crate::run::result::Outcome;
+use crate::store::RunFolder;
+use crate::store::listing::{Listed, describe_program};
 use children::Children;
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge};

@@ -1,8 +1,8 @@
 use std::time::Duration;
 
 use super::*;
+use crate::recording::writer::in_scratch_folder;
 use crate::run::options::{Concurrency, Job, Options};
-use crate::run::recording::in_scratch_folder;
 use crate::run::result::{Counts, KindCounts, StallEffect};
 use crate::run::result::{RunResult, limits};
 use crate::workloads::Verdict;

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
 use super::own_program;
+use crate::args::caller;
 use crate::nodes::{Failure, describe_path};
-use crate::run::caller;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 

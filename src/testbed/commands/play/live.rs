@@ -12,16 +12,16 @@ use hubcast::time::Instant;
 
 use super::story::Sent;
 use super::{parse_story, read_loss, story, string};
-use crate::causes::recorded::Files;
 use crate::commands::trace::script_options;
 use crate::nodes::processes::Processes;
+use crate::nodes::program::Program;
 use crate::nodes::{Failure, cluster, locked, read_log, signals};
+use crate::recording::reader::Files;
+use crate::recording::writer::Recording;
 use crate::run::engine::orders::{self, Answer, Order, Orders};
 use crate::run::options::Concurrency;
-use crate::run::program::Program;
-use crate::run::recording::Recording;
 use crate::run::run_live;
-use crate::workloads::script::MAX_NODES;
+use crate::story::MAX_NODES;
 
 /// A game has no end of its own.
 const MAX_TIME: Duration = Duration::from_secs(24 * 3600);

@@ -7,13 +7,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::string;
 use crate::causes::diagram::Sentence;
-use crate::causes::recorded::Files;
 use crate::commands::trace::script_options;
 use crate::nodes::Failure;
-use crate::run::program::Program;
-use crate::run::recording::Recording;
-use crate::run::{run_virtual, trace};
-use crate::workloads::script::TraceScript;
+use crate::nodes::program::Program;
+use crate::recording::reader::Files;
+use crate::recording::writer::Recording;
+use crate::run::run_virtual;
+use crate::story::TraceScript;
+use crate::transcript;
 
 /// A folder for the files of one run, which is removed with this value.
 struct Scratch(PathBuf);
@@ -55,8 +56,8 @@ impl MemoryRun {
         let folder = Scratch::new().map_err(named)?;
         let failed = |failure: Failure| failure.to_string();
         let sentences = match program {
-            None if trace::can_describe(script) => {
-                let transcript = trace::run_script(script, &folder.0);
+            None if transcript::can_describe(script) => {
+                let transcript = transcript::run_script(script, &folder.0);
                 transcript.map_err(failed)?.sentences
             }
             program => {

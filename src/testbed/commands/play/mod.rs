@@ -1,6 +1,6 @@
 //! `play`: a page on which a person acts in a cluster of a few nodes, and sees what happens.
 //!
-//! All that the person does is a line of a [story](crate::workloads::script). With nodes in memory, the page
+//! All that the person does is a line of a [story](crate::story). With nodes in memory, the page
 //! sends the whole story with each step, and gets the recording of its run. So the server has no state,
 //! and each moment of the run can be shown again, and changed. With processes, the run goes on while the
 //! person acts ([`live`]).
@@ -33,18 +33,18 @@ use std::time::Duration;
 
 use hubcast::config::UsageError;
 
-use super::folder::RunFolder;
 use super::serve::http::{self, Body, Request, Response, Status};
 use super::trace::{is_in_memory, items, read_script, script_options};
 use super::{is_interactive, job, print};
+use crate::args::Given;
+use crate::args::caller;
 use crate::causes;
 use crate::causes::diagram::Sentence;
-use crate::causes::recorded::Files;
+use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
-use crate::run::arguments::Given;
-use crate::run::caller;
-use crate::run::program::Program;
-use crate::workloads::script::{BadLine, TraceScript};
+use crate::recording::reader::Files;
+use crate::store::RunFolder;
+use crate::story::{BadLine, TraceScript};
 use live::Live;
 use memory::MemoryRun;
 

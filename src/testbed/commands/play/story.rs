@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
-use crate::causes::recorded::find_begin;
+use crate::recording::reader::find_begin;
 
 /// Messages between the same two nodes belong to one group if less time is between them. Another run
 /// may send each of them a little earlier or later.

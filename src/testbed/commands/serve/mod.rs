@@ -23,9 +23,9 @@ use std::time::Duration;
 use hubcast::config::UsageError;
 
 use super::print;
+use crate::args::Given;
+use crate::args::caller;
 use crate::nodes::Failure;
-use crate::run::arguments::Given;
-use crate::run::caller;
 use http::{Request, Response, Status};
 
 /// The maximum number of requests at the same time. A browser uses six.

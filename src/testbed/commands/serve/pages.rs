@@ -7,8 +7,8 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::Path;
 
 use super::http::encode;
-use crate::commands::listing::{self, Listed};
 use crate::show::page::in_html;
+use crate::store::listing::{self, Listed};
 
 /// The maximum number of runs in the list.
 const MAX_RUNS: usize = 1000;

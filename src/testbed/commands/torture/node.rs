@@ -7,12 +7,13 @@ use std::time::Duration;
 use hubcast::workload::Name;
 
 use super::plays::{Finding, MAX_NODES, Player};
+use crate::args::caller::{self, quote};
 use crate::causes::diagram::fill;
-use crate::commands::{folder, job, print, trace};
+use crate::commands::{job, print, trace};
+use crate::nodes::program::Program;
 use crate::nodes::{Failure, signals, with_path};
-use crate::run::caller::{self, quote};
-use crate::run::program::Program;
 use crate::show::report::Layout;
+use crate::store;
 use crate::terminal::{self, Style, paint};
 use crate::torture::stories::{self, SILENCE, Story};
 
@@ -227,7 +228,7 @@ fn labeled(style: Style, label: &str, text: &str) -> String {
 /// number. It is not in the store's list of runs, so it never evicts one.
 fn claim_folder(workload: Name) -> Result<(PathBuf, File), Failure> {
     let parent = caller::runs_folder().join("torture");
-    let claim = |name: &str| Ok((parent.join(name), folder::lock(&parent, name)?));
+    let claim = |name: &str| Ok((parent.join(name), store::lock(&parent, name)?));
     (2..=MAX_COMMANDS).fold(claim(workload.name()), |claimed, number| {
         claimed.or_else(|_: Failure| claim(&format!("{}-{number}", workload.name())))
     })

@@ -9,18 +9,18 @@ use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
 use crate::causes::diagram::fill;
-use crate::causes::recorded::Files;
 use crate::causes::{self, ending};
 use crate::commands::{job, trace};
 use crate::nodes::processes::Processes;
+use crate::nodes::program::Program;
 use crate::nodes::{Failure, signals};
-use crate::run::program::Program;
-use crate::run::recording::Recording;
+use crate::recording::reader::Files;
+use crate::recording::writer::Recording;
 use crate::run::result::RunResult;
-use crate::run::trace::findings;
 use crate::run::{run, run_virtual};
 use crate::terminal;
 use crate::torture::stories::Story;
+use crate::transcript::findings;
 
 /// The most nodes that run at once. Each needs four open files, and macOS allows 256.
 pub const MAX_NODES: usize = 45;

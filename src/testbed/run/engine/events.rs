@@ -2,7 +2,7 @@
 
 use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::nodes::Failure;
-use crate::workloads::script::Action;
+use crate::story::Action;
 use hubcast::time::Instant;
 
 /// An event in the queue.

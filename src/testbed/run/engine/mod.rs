@@ -34,9 +34,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::nodes::{Failure, Host};
+use crate::recording::writer::Recording;
 use crate::run::observer::Observer;
 use crate::run::options::{Job, Options};
-use crate::run::recording::Recording;
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::run::spread::Spread;
 use crate::workloads::transactions::Consistency;
@@ -143,7 +143,7 @@ pub struct Engine<'a> {
     pub orders: Option<&'a Orders>,
     /// Whether the story begins with the person's first step.
     waits_for_order: bool,
-    /// Whether the nodes [describe](crate::run::trace) each event. Then events happen one by one, and the
+    /// Whether the nodes [describe](crate::transcript) each event. Then events happen one by one, and the
     /// run ends with the load.
     pub is_described: bool,
     show_progress: bool,

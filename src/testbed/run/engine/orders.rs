@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::events::Event;
 use super::{Engine, Phase, State};
 use crate::nodes::Failure;
-use crate::workloads::script::Action;
+use crate::story::Action;
 use hubcast::time::Instant;
 
 /// How often a run looks for orders.

@@ -11,7 +11,7 @@ use super::clients::{Client, Request};
 use super::events::Event;
 use super::{Engine, NodeSlot, Phase, State};
 use crate::nodes::Failure;
-use crate::workloads::script::Action;
+use crate::story::Action;
 use hubcast::time::Instant;
 
 /// How often the testbed checks whether the last operations of the load have ended.

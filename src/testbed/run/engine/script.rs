@@ -1,11 +1,11 @@
-//! Performs the steps of a [script](crate::workloads::script), which replace the random load and faults.
+//! Performs the steps of a [script](crate::story), which replace the random load and faults.
 
 use std::time::Duration;
 
 use super::clients::Request;
 use super::{Engine, State};
 use crate::nodes::Failure;
-use crate::workloads::script::Action;
+use crate::story::Action;
 use crate::world::nemesis::{FaultStart, Kind, Tool, Victims};
 use hubcast::time::Instant;
 

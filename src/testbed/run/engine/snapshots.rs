@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::events::Event;
 use super::{CLIENT_TIMEOUT, Engine, Phase, State};
 use crate::nodes::{Failure, cluster};
-use crate::workloads::script::Action;
+use crate::story::Action;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 

@@ -4,7 +4,7 @@ use hubcast::config::UsageError;
 
 use super::nodes::NodeOptions;
 use super::{Concurrency, HELP, Options, WORKLOAD, node_config};
-use crate::run::arguments;
+use crate::args;
 use crate::workloads::{self, Group};
 use crate::world::network::Distribution;
 
@@ -26,12 +26,12 @@ impl Options {
     pub fn with(mut self, args: &[String]) -> Result<Options, UsageError> {
         let mut nodes = NodeOptions::default();
         let (words, behind) =
-            arguments::parse_with_words(HELP, args, |given| self.set(given, &mut nodes))?;
+            args::parse_with_words(HELP, args, |given| self.set(given, &mut nodes))?;
         nodes.apply(&mut self)?;
         if self.bin.is_none()
             && let Some(word) = words.first()
         {
-            return Err(arguments::unexpected_word(HELP, word));
+            return Err(args::unexpected_word(HELP, word));
         }
         self.node_args = [&words, behind].concat();
         if self.bin.is_none() {

@@ -17,8 +17,8 @@ use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::nodes::processes::DATA_DIR;
-use crate::run::program::{Kind, Program};
-use crate::workloads::script::Action;
+use crate::nodes::program::{Kind, Program};
+use crate::story::Action;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
 use crate::world::nemesis::Tool;

@@ -1,7 +1,7 @@
 //! The texts that name a run: its title, its command line, and its folder.
 
 use super::{Job, Options};
-use crate::run::caller;
+use crate::args::caller;
 
 impl Options {
     /// The title of the run, such as `workload echo`.

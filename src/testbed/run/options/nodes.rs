@@ -9,9 +9,9 @@ use hubcast::config::UsageError;
 use hubcast::message::clip;
 
 use super::Options;
+use crate::args::Given;
+use crate::args::{caller, text};
 use crate::nodes::{cluster, describe_path};
-use crate::run::arguments::Given;
-use crate::run::{caller, text};
 use crate::world::services;
 
 /// The maximum number of simulated nodes. The network keeps a byte for each pair of nodes.
@@ -167,8 +167,8 @@ fn find_flaw(name: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::recording::writer::in_scratch_folder;
     use crate::run::options::Job;
-    use crate::run::recording::in_scratch_folder;
 
     /// The node names that this command line gives, or its error.
     fn names(line: &str) -> Result<String, String> {

@@ -8,8 +8,8 @@ use hubcast::workload::Name;
 
 use super::nodes::NodeOptions;
 use super::{Concurrency, Job, Options};
-use crate::run::arguments::Given;
-use crate::run::program::Program;
+use crate::args::Given;
+use crate::nodes::program::Program;
 use crate::workloads;
 use crate::workloads::transactions::Consistency;
 use crate::world::nemesis::Tool;

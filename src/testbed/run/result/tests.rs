@@ -125,7 +125,7 @@ fn stalled(options: &Options, stalls: &[(u64, u64)]) -> RunResult {
 #[test]
 fn under_maelstroms_own_command_a_stall_explains_late_values_and_nothing_else() {
     let options = Options {
-        bin: Some(crate::run::program::Program::resolve("node")),
+        bin: Some(crate::nodes::program::Program::resolve("node")),
         ..Options::new(Job::Test)
     };
     let line = |stalls: &[(u64, u64)]| stalled(&options, stalls).stalls_text();
@@ -184,7 +184,7 @@ fn frequent_stalls_explain_only_so_much() {
 #[test]
 fn a_node_that_batches_for_650_ms_never_passes_3d() {
     let options = Options {
-        bin: Some(crate::run::program::Program::resolve("node")),
+        bin: Some(crate::nodes::program::Program::resolve("node")),
         ..Options::new(Job::Challenge("3d"))
     };
     for length in [11, 119, 5300] {

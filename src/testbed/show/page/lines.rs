@@ -86,7 +86,7 @@ mod tests {
     use super::super::pack::unpack;
     use super::*;
     use crate::nodes::NodeLog;
-    use crate::run::recording::in_scratch_folder;
+    use crate::recording::writer::in_scratch_folder;
     use crate::world::rng::Rng;
     use hubcast::time::Instant;
 

@@ -20,7 +20,6 @@
 mod data;
 mod lines;
 mod pack;
-pub mod picture;
 mod stories;
 
 use std::fs::{self, File};
@@ -204,15 +203,15 @@ fn settings(options: &Options) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::recording::writer::in_scratch_folder;
     use crate::run::options::Job;
-    use crate::run::recording::in_scratch_folder;
 
     /// The page of a run with this recording.
     fn page_of(recording: &str, bin: Option<&str>) -> String {
         let options = Options {
             nodes: 3,
             virtual_time: true,
-            bin: bin.map(crate::run::program::Program::resolve),
+            bin: bin.map(crate::nodes::program::Program::resolve),
             ..Options::new(Job::Partition)
         };
         let result = RunResult::new(&options, Counts::default(), Verdict::default());

@@ -6,8 +6,8 @@ use std::path::Path;
 use super::data::{Member, list, string, texts};
 use super::pack::pack;
 use super::sentence_json;
-use crate::causes::recorded::{Files, Recorded};
 use crate::causes::{self, Stories};
+use crate::recording::reader::{Files, Recorded};
 use crate::run::result::RunResult;
 
 /// The maximum length of the stories, before they are packed. Unit: bytes. All of the standard run have

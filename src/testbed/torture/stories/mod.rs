@@ -8,7 +8,7 @@ use std::time::Duration;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::workloads::script::{Action, TraceScript};
+use crate::story::{Action, TraceScript};
 
 /// The silence before the final reads of every built-in story. It is the same as Maelstrom's.
 pub const SILENCE: Duration = Duration::from_secs(10);

@@ -10,7 +10,7 @@ use hubcast::json::Json;
 use hubcast::workload::log::Log;
 
 use super::{Tone, Tracer, cluster};
-use crate::workloads::script::KEY;
+use crate::story::KEY;
 
 impl Tracer<'_> {
     /// Describes a node's log events about other nodes and its journal.

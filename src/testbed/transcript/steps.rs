@@ -1,7 +1,7 @@
 //! Describes the steps of the script: clients' requests and faults.
 
 use super::{Tone, Tracer};
-use crate::workloads::script::Action;
+use crate::story::Action;
 
 impl Tracer<'_> {
     /// Describes a step of the script, which is carried out next.

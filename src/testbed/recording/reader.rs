@@ -69,7 +69,7 @@ pub struct Recorded<'a> {
     pub consistency: Option<Consistency>,
     /// Whether the end is missing, because the run was longer than its files may be.
     pub is_truncated: bool,
-    pub(super) folder: PathBuf,
+    pub folder: PathBuf,
     begin: Duration,
     /// The nodes' logs, as far as they have been read.
     logs: Vec<OnceCell<Vec<LogLine>>>,

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start, text};
-use crate::misbehaving::{
-    ALL, Case, Fail, Mistake::Program, Pass, VALID, check, maelstrom, strict,
-};
+use crate::tests::misbehaving::Mistake::Program;
+use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
 
 /// Runs with a few transactions, and with some that often use the same lists.
 const FEW: &str = "workload txn-list-append --rate 80 --time-limit 2";

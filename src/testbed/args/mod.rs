@@ -1,6 +1,10 @@
 //! Command-line options. The help text of a command is the list of its options, too: a line such as
 //! `  --latency MS  ...` says that there is this option, and that it takes a value.
 
+pub mod caller;
+pub mod lookalikes;
+pub mod text;
+
 use std::path::Path;
 use std::time::Duration;
 

@@ -10,10 +10,10 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::ops::Range;
 
-use super::in_html;
 use crate::causes::diagram::{Sentence, wrap};
-use crate::run::trace::{Transcript, Transfer};
-use crate::workloads::script::{Action, TraceScript};
+use crate::show::page::in_html;
+use crate::story::{Action, TraceScript};
+use crate::transcript::{Transcript, Transfer};
 use hubcast::time::Instant;
 
 /// The width of the picture. Unit: pixels, as for all sizes here. A README shows this width at full
@@ -39,7 +39,7 @@ const FLIGHT: u64 = 56;
 /// The maximum average width of a letter, in a wide font.
 const LETTER: usize = 8;
 
-/// The name, the colour and the dashes of each [kind](crate::run::trace::Kind) of message, in their
+/// The name, the colour and the dashes of each [kind](crate::transcript::Kind) of message, in their
 /// order.
 const KINDS: [(&str, &str, &str); 5] = [
     ("delta", "#0072b2", "none"),
@@ -356,8 +356,8 @@ impl Picture {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::recording::in_scratch_folder;
-    use crate::run::trace::run_script;
+    use crate::recording::writer::in_scratch_folder;
+    use crate::transcript::run_script;
 
     #[test]
     fn text_of_the_script_is_escaped_in_the_picture() {

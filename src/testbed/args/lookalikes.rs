@@ -4,8 +4,8 @@
 //! Many public solutions of Gossip Glomers have `–-nemesis partition` with an en dash. For Maelstrom
 //! these two words are no option, but arguments of the node.
 
-use super::arguments::{LAST_CHARACTER, find_head, has_value};
 use super::caller::quote;
+use crate::args::{LAST_CHARACTER, find_head, has_value};
 
 /// A character that replaces a plain one.
 #[derive(Debug)]

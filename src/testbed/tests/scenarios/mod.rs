@@ -28,8 +28,8 @@ use hubcast::workload::broadcast::Broadcast;
 use crate::nodes::cluster::{self, Cluster, Step};
 use crate::workloads::quantile;
 
+use crate::recording::writer::{Recording, in_scratch_folder};
 use crate::run::options::{Job, Options};
-use crate::run::recording::{Recording, in_scratch_folder};
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
 use crate::world::nemesis::Tool;

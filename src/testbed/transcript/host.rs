@@ -8,7 +8,7 @@ use super::packet::Packet;
 use super::{Cause, Tone, Tracer};
 use crate::nodes::cluster::{self, Step};
 use crate::nodes::{Failure, Host};
-use crate::workloads::script::Action;
+use crate::story::Action;
 
 impl Host for Tracer<'_> {
     fn now(&self) -> Instant {

@@ -18,16 +18,18 @@
 //! The user is told once that old runs are deleted: before the first one is. The list notes this in a
 //! line of its own.
 
+pub mod listing;
+
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Read, Write};
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
-use super::listing::{self, Listed};
-use super::print_error;
+use crate::args::caller;
+use crate::commands::print_error;
 use crate::nodes::{Failure, with_path};
-use crate::run::caller;
+use listing::Listed;
 
 /// The maximum number of runs in `store`.
 const MAX_RUNS: usize = 10;
@@ -367,7 +369,7 @@ fn time_name(since_1970: Result<Duration, std::time::SystemTimeError>) -> String
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::recording::in_scratch_folder;
+    use crate::recording::writer::in_scratch_folder;
 
     #[test]
     fn the_name_of_a_folder_is_the_date_and_time_in_utc() {

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start, text};
-use crate::misbehaving::{
-    ALL, Case, Fail, Mistake::Program, Pass, VALID, check, maelstrom, strict,
-};
+use crate::tests::misbehaving::Mistake::Program;
+use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
 
 /// A shorter run of challenge 5b.
 const CHALLENGE_5B: &str = "workload kafka --node-count 2 --concurrency 2n --rate 1000 \

@@ -1,6 +1,6 @@
 //! Runs a script with a few nodes, and describes each event: `./run.sh trace [FILE]`.
 //!
-//! **The script.** A [script](crate::workloads::script) (on the usage page a *story*) has the clients'
+//! **The script.** A [script](crate::story) (on the usage page a *story*) has the clients'
 //! requests and the faults. The nodes run in virtual time. They are the same as in every other run.
 //!
 //! **The transcript.** Each line has the time, a space-time diagram (one lane for each node, time
@@ -22,6 +22,7 @@ mod host;
 mod log;
 mod messages;
 mod packet;
+pub mod picture;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -39,17 +40,17 @@ use crate::causes::diagram::{self, Sentence, Tone};
 use crate::causes::ending::Findings;
 use crate::nodes::simulation::Simulation;
 use crate::nodes::{Failure, Host, cluster};
+use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
 use crate::run::options::{Concurrency, Job, Options};
-use crate::run::recording::Recording;
 use crate::run::result::RunResult;
+use crate::story::{Action, TraceScript};
 use crate::workloads::Operation;
-use crate::workloads::script::{Action, TraceScript};
 use crate::world::network::NetworkConfig;
 use packet::Packet;
 
 /// The script that is run if the user names none.
-pub const DEFAULT_SCRIPT: &str = include_str!("../../../../tests/stories/default.story");
+pub const DEFAULT_SCRIPT: &str = include_str!("../story/default.story");
 
 /// How long nodes in memory continue after the last event of a script without an `end`, while they are
 /// still active. Without this limit, it would never end if a node stays cut off, because the others probe
@@ -412,7 +413,7 @@ impl Tracer<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::recording::in_scratch_folder;
+    use crate::recording::writer::in_scratch_folder;
 
     /// The sentences of the default script's transcript, one per line.
     fn default_text() -> String {

@@ -4,14 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::recording::writer::{Recording, in_scratch_folder};
 use crate::run::options::{Job, Options};
-use crate::run::recording::{Recording, in_scratch_folder};
 use crate::run::run_virtual;
 use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-const PAGE: &str = include_str!("../../docs/workloads.md");
+const PAGE: &str = include_str!("../../../docs/workloads.md");
 
 /// The fields of each type of message.
 type Types = BTreeMap<String, BTreeSet<String>>;

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start};
-use crate::misbehaving::{
-    ALL, Case, Fail, Mistake::Program, Pass, VALID, check, maelstrom, strict,
-};
+use crate::tests::misbehaving::Mistake::Program;
+use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
 
 /// A shorter run of challenge 4. Some nodes read their sum only now and then, and need a quiet
 /// phase.

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use hubcast::workload::Name;
 
-use crate::causes::recorded::{Files, Recorded};
 use crate::causes::replay::{find_operation, replay};
+use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Options;
 use crate::run::result::RunResult;
 use crate::workloads::Verdict;

@@ -8,9 +8,9 @@ use hubcast::time::Instant;
 
 use crate::nodes::cluster::line;
 use crate::nodes::sans_io::{Cluster, Node};
+use crate::recording::writer::{Recording, in_scratch_folder};
 use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
-use crate::run::recording::{Recording, in_scratch_folder};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
 use crate::test_size::full_or_reduced;

@@ -1,0 +1,6 @@
+//! Tests of the testbed as a whole: [`misbehaving`] checks its verdicts on buggy nodes, and
+//! [`scenarios`] runs whole clusters of hubcast.
+
+mod layers;
+pub mod misbehaving;
+pub mod scenarios;
