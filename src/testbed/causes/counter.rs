@@ -1,4 +1,4 @@
-//! The stories of the counters: which addition was lost, or which wrong sum a node shows.
+//! The explanations of the counters: which addition was lost, or which wrong sum a node shows.
 //!
 //! An addition is a small number, so it cannot be recognised in the messages of an unknown protocol.
 //! Its [evidence](super::evidence) is in the requests to Maelstrom's key-value services.
@@ -16,7 +16,7 @@ use super::reach::last_known_moments;
 use super::replay::replay;
 use super::services::Calls;
 use super::words::seconds;
-use super::{Stories, Story};
+use super::{Explainer, Explanation};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{Mark, PossibleSums, plural};
@@ -64,8 +64,8 @@ impl<'a> Additions<'a> {
         &self.run.nodes[node]
     }
 
-    /// The story of an addition. Its number begins with 1.
-    fn tell_addition(&self, index: usize) -> Story {
+    /// The explanation of an addition. Its number begins with 1.
+    fn tell_addition(&self, index: usize) -> Explanation {
         let addition = self.additions[index];
         let node = addition.node.unwrap_or_default();
         let (name, delta, client) = (self.name(node), delta(addition), addition.client);
@@ -90,7 +90,7 @@ impl<'a> Additions<'a> {
         };
         let number = (index + 1).to_string();
         let title = format!("addition {number} ({delta:+})");
-        Story::new([&number, &title], sentences, vec![node], conclusion)
+        Explanation::new([&number, &title], sentences, vec![node], conclusion)
     }
 
     /// The sum of all additions if this read shows a wrong one.
@@ -101,8 +101,8 @@ impl<'a> Additions<'a> {
         (!is_possible).then_some(sums.acknowledged)
     }
 
-    /// The story of a node's last read.
-    fn tell_read(&self, node: usize, read: &'a Operation<'a>) -> Story {
+    /// The explanation of a node's last read.
+    fn tell_read(&self, node: usize, read: &'a Operation<'a>) -> Explanation {
         let name = self.name(node);
         let answer = match read.answer.get("value") {
             Some(shown) => format!("{name} answers {shown}"),
@@ -112,7 +112,7 @@ impl<'a> Additions<'a> {
         let mut sentences = read.describe([request, answer]);
         let conclusion = self.explain_read(node, read, &mut sentences);
         let title = format!("{name}'s last read");
-        Story::new([name, &title], sentences, vec![node], conclusion)
+        Explanation::new([name, &title], sentences, vec![node], conclusion)
     }
 
     /// Explains how an addition got lost in a service.
@@ -149,7 +149,7 @@ impl<'a> Additions<'a> {
         Some(Evidence::new("replaced the sum", why).with_calls(&self.calls, &[call]))
     }
 
-    /// The mistake with a node's last read if it is known, and the end of its story.
+    /// The mistake with a node's last read if it is known, and the end of its explanation.
     fn explain_read(
         &self,
         node: usize,
@@ -299,7 +299,7 @@ impl<'a> Additions<'a> {
     }
 }
 
-impl Stories for Additions<'_> {
+impl Explainer for Additions<'_> {
     /// The additions with a mistake. If there are none, the nodes whose last read shows a wrong sum, or
     /// was not answered because of an error.
     fn find_wrong_items(&self) -> Vec<String> {
@@ -325,7 +325,7 @@ impl Stories for Additions<'_> {
         slowest.map(|(number, _): (usize, _)| number.to_string())
     }
 
-    fn tell(&self, item: &str) -> Result<Story, String> {
+    fn tell(&self, item: &str) -> Result<Explanation, String> {
         if let Some(node) = self.run.nodes.iter().position(|name| name == item) {
             let read = self.last_reads.get(&node);
             let read = read.ok_or_else(|| format!("{item} got no read"))?;
@@ -361,10 +361,10 @@ mod tests {
         sample.ask(25, "n1", "seq-kv", read, nothing);
         sample.ask(30, "n0", "seq-kv", &write(4), written);
         sample.ask(50, "n1", "seq-kv", &write(1), written);
-        let story = sample.tell(None);
-        assert_eq!(story.title, "addition 1 (+4)");
+        let explanation = sample.tell(None);
+        assert_eq!(explanation.title, "addition 1 (+4)");
         assert_eq!(
-            story.conclusion,
+            explanation.conclusion,
             "n1, whose last known value was nothing, wrote 1 over n0's 4 at 0.050 s. A cas instead of the \
              write prevents it."
         );
@@ -376,8 +376,8 @@ mod tests {
         let cas = r#""type":"cas","key":"sum","from":0,"to":4"#;
         sample.operate([10, 40], (0, "n0"), ADD_4, "");
         sample.ask(20, "n0", "seq-kv", cas, r#""type":"error","code":22"#);
-        let story = sample.tell(Some("1"));
-        assert_eq!(story.mistake, Some("was refused by the service"));
+        let explanation = sample.tell(Some("1"));
+        assert_eq!(explanation.mistake, Some("was refused by the service"));
     }
 
     #[test]
@@ -387,9 +387,9 @@ mod tests {
         sample.send([20, 30], "n1", "n0", r#""type":"gossip""#);
         sample.operate([90, 91], (0, "n0"), READ, r#""value":4"#);
         sample.operate([95, 96], (1, "n1"), READ, r#""value":0"#);
-        let story = sample.tell(None);
+        let explanation = sample.tell(None);
         assert_eq!(
-            story.conclusion,
+            explanation.conclusion,
             "n1 showed 0 instead of 4: no message could have told n1 of c0's add at n0 (0.010 s)."
         );
     }

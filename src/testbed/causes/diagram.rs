@@ -1,4 +1,4 @@
-//! The lines of a story: the time, a space-time diagram, and a sentence.
+//! The lines of an explanation: the time, a space-time diagram, and a sentence.
 
 use std::fmt::Write;
 
@@ -44,7 +44,7 @@ impl Tone {
     }
 }
 
-/// A sentence of a story: the description of one event.
+/// A sentence of an explanation: the description of one event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sentence {
     /// The time of the event.
@@ -52,7 +52,7 @@ pub struct Sentence {
     /// The marks on the lanes of nodes. Equal marks belong to the same event at several nodes. If they
     /// differ, an arrow leads from the first node to the others.
     pub marks: Vec<(usize, char)>,
-    /// The message that is the subject of the sentence: its index among the story's messages.
+    /// The message that is the subject of the sentence: its index among the explanation's messages.
     pub message: Option<usize>,
     /// The text.
     pub words: String,

@@ -9,7 +9,7 @@ use super::kafka;
 use super::replay::replay;
 use super::set::read_shown;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::story::{Action, TraceScript};
+use crate::story::{Action, Story};
 use crate::workloads::plural;
 use crate::workloads::transactions::Consistency;
 
@@ -24,19 +24,19 @@ pub struct Findings {
 
 /// Checks `expect all`, given the findings of the workload's checker. The story passes if no
 /// problems are returned.
-pub fn judge(script: &TraceScript, run: &Recorded<'_>, checked: Findings) -> Findings {
+pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
     let Findings {
         mut problems,
         mut warnings,
     } = checked;
-    let values: BTreeSet<i64> = script.values().collect();
-    if script.is_log() && values.len() < script.values().count() {
+    let values: BTreeSet<i64> = story.values().collect();
+    if story.is_log() && values.len() < story.values().count() {
         problems.clear();
         warnings.push("offsets were not checked, because the story sends a message twice".into());
     }
     let is_write =
         |action: &Action| action.asked_node().is_some() && !matches!(action, Action::Read(_));
-    let writes = script
+    let writes = story
         .actions
         .iter()
         .filter(|(_, action)| is_write(action))
@@ -63,7 +63,7 @@ pub fn judge(script: &TraceScript, run: &Recorded<'_>, checked: Findings) -> Fin
         problems = vec!["no node is running at the end, so there is nothing to check".into()];
     } else if !lacks.is_empty() {
         // Except for a log, the checker would only say the same in more words.
-        if !script.is_log() {
+        if !story.is_log() {
             problems.clear();
         }
         problems.insert(0, lacks.join(", "));

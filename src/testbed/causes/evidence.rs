@@ -27,7 +27,7 @@ use crate::world::services::NAMES;
 /// The reason for a contradiction.
 #[derive(Clone, Debug)]
 pub struct Evidence {
-    /// The kind of the mistake, as in a [story](super::Story::mistake).
+    /// The kind of the mistake, as in a [explanation](super::Explanation::mistake).
     pub mistake: &'static str,
     /// The reason, as sentences.
     pub why: String,
@@ -54,7 +54,7 @@ impl Evidence {
 }
 
 /// A text that says what happened, and the reason if there is one. The requests that the reason names are
-/// added to the story.
+/// added to the explanation.
 pub fn add_reason(what: &str, reason: Option<Evidence>, sentences: &mut Vec<Sentence>) -> String {
     let Some(reason) = reason else {
         return format!("{what}.");

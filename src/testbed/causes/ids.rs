@@ -1,4 +1,4 @@
-//! The stories of `unique-ids`: which nodes gave an id, and why it was not unique.
+//! The explanations of `unique-ids`: which nodes gave an id, and why it was not unique.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use super::evidence::{add_reason, explain};
 use super::replay::replay;
 use super::services::Calls;
 use super::words::{list, times};
-use super::{Stories, Story};
+use super::{Explainer, Explanation};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 
@@ -48,7 +48,7 @@ impl<'a> Ids<'a> {
     }
 }
 
-impl Stories for Ids<'_> {
+impl Explainer for Ids<'_> {
     fn find_wrong_items(&self) -> Vec<String> {
         self.repeated.clone()
     }
@@ -57,7 +57,7 @@ impl Stories for Ids<'_> {
         self.run.operations.iter().find_map(id_of)
     }
 
-    fn tell(&self, item: &str) -> Result<Story, String> {
+    fn tell(&self, item: &str) -> Result<Explanation, String> {
         let id = item.trim_matches('"');
         let Some(operations) = self.given.get(id) else {
             return Err(format!("no node gave the id {item}"));
@@ -86,9 +86,9 @@ impl Stories for Ids<'_> {
             }
             _ => (None, "it was given once.".into()),
         };
-        Ok(Story {
+        Ok(Explanation {
             word: Some(id.into()),
-            ..Story::new([id, &format!("id {id}")], sentences, nodes, conclusion)
+            ..Explanation::new([id, &format!("id {id}")], sentences, nodes, conclusion)
         })
     }
 }
@@ -98,17 +98,17 @@ mod tests {
     use crate::causes::sample::Sample;
 
     #[test]
-    fn the_story_of_an_id_names_the_nodes_that_gave_it() {
+    fn the_explanation_of_an_id_names_the_nodes_that_gave_it() {
         let mut sample = Sample::new(&["n0", "n1"]);
         for (at, client, node, id) in [(10, 0, "n0", 1), (20, 1, "n1", 1), (30, 1, "n1", 2)] {
             let id = format!(r#""id":{id}"#);
             sample.operate([at, at + 1], (client, node), r#""op":"generate""#, &id);
         }
         sample.send([5, 6], "n1", "n0", r#""type":"gossip""#);
-        let story = sample.tell(None);
-        assert_eq!(story.title, "id 1");
+        let explanation = sample.tell(None);
+        assert_eq!(explanation.title, "id 1");
         let expected = "n0 and n1 gave it twice: no message could have told n1 of c0's generate at n0 (0.010 s).";
-        assert_eq!(story.conclusion, expected);
+        assert_eq!(explanation.conclusion, expected);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The stories of `kafka`: how a message got its offset, which nodes it reached, and why a poll lacks
+//! The explanations of `kafka`: how a message got its offset, which nodes it reached, and why a poll lacks
 //! it.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use super::fields::{Carriers, Item, find_carriers};
 use super::replay::{find_operation, replay};
 use super::services::{CallResult, Calls, count};
 use super::words::{duration, list, seconds};
-use super::{Stories, Story};
+use super::{Explainer, Explanation};
 use crate::recording::reader::{Operation, Outcome, Party, Recorded, read_pair};
 use crate::workloads::kafka::checker::{
     LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, WRONG_ORDER,
@@ -189,7 +189,7 @@ impl<'a> Logs<'a> {
     }
 
     /// The mistake with a message and its cause; `None` if there is none. What has led to it is added to
-    /// the story.
+    /// the explanation.
     fn find_cause(
         &self,
         index: usize,
@@ -395,7 +395,7 @@ impl<'a> Logs<'a> {
     }
 }
 
-impl Stories for Logs<'_> {
+impl Explainer for Logs<'_> {
     fn find_wrong_items(&self) -> Vec<String> {
         self.faults.keys().map(|index| self.item(*index)).collect()
     }
@@ -407,7 +407,7 @@ impl Stories for Logs<'_> {
         slowest.map(|index| self.item(index))
     }
 
-    fn tell(&self, item: &str) -> Result<Story, String> {
+    fn tell(&self, item: &str) -> Result<Explanation, String> {
         let Some(&index) = self.by_item.get(item) else {
             return Err(format!(
                 "no client sent {item}; a message is called KEY/MESSAGE, such as {}",
@@ -451,9 +451,9 @@ impl Stories for Logs<'_> {
         };
         let nodes = [&[sent.node][..], &arrivals.into_keys().collect::<Vec<_>>()].concat();
         let title = format!("message {} of key {}", sent.message, sent.key);
-        Ok(Story {
+        Ok(Explanation {
             word: Some(sent.message.to_string()),
-            ..Story::new([item, &title], sentences, nodes, conclusion)
+            ..Explanation::new([item, &title], sentences, nodes, conclusion)
         })
     }
 }
@@ -500,7 +500,7 @@ impl Logs<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::causes::Story;
+    use crate::causes::Explanation;
     use crate::causes::sample::Sample;
 
     /// Two nodes that store the log of key 7 in lin-kv, without a cas.
@@ -521,18 +521,21 @@ mod tests {
 
     #[test]
     fn two_messages_with_one_offset_are_explained_by_the_write_over_the_other_one() {
-        let story = logs_without_cas().tell(Some("7/1"));
+        let explanation = logs_without_cas().tell(Some("7/1"));
         assert_eq!(
-            story.conclusion,
+            explanation.conclusion,
             "n0 and n1 both gave the offset 0 of key 7, to 1 and to 2: n1, whose last known value was \
              nothing, wrote [2] over n0's [1] at 0.050 s. A cas instead of the write prevents it."
         );
     }
 
     #[test]
-    fn the_story_of_a_shared_offset_shows_when_the_other_message_got_it() {
-        let story = logs_without_cas().tell(Some("7/1"));
-        let mut words = story.sentences.iter().map(|sentence| &*sentence.words);
+    fn the_explanation_of_a_shared_offset_shows_when_the_other_message_got_it() {
+        let explanation = logs_without_cas().tell(Some("7/1"));
+        let mut words = explanation
+            .sentences
+            .iter()
+            .map(|sentence| &*sentence.words);
         assert!(words.any(|words| words == "n1 confirms 2 at the offset 0, too"));
     }
 
@@ -552,9 +555,9 @@ mod tests {
             r#""msgs":{"7":[[1,22]]}"#,
         );
         sample.operate([50, 51], (1, "n1"), poll, shown);
-        let story = sample.tell(Some("7/21"));
+        let explanation = sample.tell(Some("7/21"));
         assert_eq!(
-            story.conclusion,
+            explanation.conclusion,
             "n1 was asked for key 7 from the offset 0 on, and its answer began with 1: the message reached it \
              29 ms later."
         );
@@ -568,15 +571,19 @@ mod tests {
         let poll = r#""op":"poll","offsets":{"7":0}"#;
         sample.operate([50, 51], (1, "n1"), poll, r#""msgs":{"7":[]}"#);
         sample.operate([60, 61], (0, "n0"), poll, r#""msgs":{"7":[[0,21]]}"#);
-        let story = sample.tell(Some("7/21"));
-        assert_eq!(story.mistake, None);
+        let explanation = sample.tell(Some("7/21"));
+        assert_eq!(explanation.mistake, None);
         let text = "a poll showed it 51 ms after it was sent. But in the end n1 was asked for the offset 0 \
                     of key 7, and did not show it: no node ever sent another one a message";
-        assert!(story.conclusion.contains(text), "{}", story.conclusion);
+        assert!(
+            explanation.conclusion.contains(text),
+            "{}",
+            explanation.conclusion
+        );
     }
 
     /// A confirmed message at the offset 0 of key 7, and a poll that asks for it later.
-    fn story_of_a_poll(end: (&str, &str)) -> Story {
+    fn explanation_of_a_poll(end: (&str, &str)) -> Explanation {
         let mut sample = Sample::new(&["n0", "n1"]);
         let send = r#""op":"send","key":"7","msg":21"#;
         sample.operate([10, 11], (0, "n0"), send, r#""offset":0"#);
@@ -587,10 +594,10 @@ mod tests {
 
     #[test]
     fn a_message_that_no_poll_shows_is_told_with_the_last_poll_that_asked_for_it() {
-        let story = story_of_a_poll(("ok", r#""msgs":{"7":[]}"#));
-        assert_eq!(story.mistake, Some("is missing in a poll"));
+        let explanation = explanation_of_a_poll(("ok", r#""msgs":{"7":[]}"#));
+        assert_eq!(explanation.mistake, Some("is missing in a poll"));
         let text = "n1 was asked for the offset 0 of key 7, and did not show it: no node ever sent another \
                     one a message, nor a service, so each has only its own state.";
-        assert_eq!(story.conclusion, text);
+        assert_eq!(explanation.conclusion, text);
     }
 }

@@ -1,28 +1,28 @@
 //! What happened to an item of a run, and why: from the recording alone, for any node.
 //!
 //! An item is a value, an addition, a message of a log, or whatever else the clients of a workload
-//! give to the nodes. Its [`Story`] tells which node had it when, which messages brought it, which
+//! give to the nodes. Its [`Explanation`] tells which node had it when, which messages brought it, which
 //! ones were dropped, and, if something is wrong with it, the cause. The protocol of the nodes is
-//! unknown; [`fields`] finds the items in their messages. A story claims only what the run has
+//! unknown; [`fields`] finds the items in their messages. An explanation claims only what the run has
 //! shown.
 //!
 //! | file | content |
 //! |---|---|
 //! | [`errors`] | the errors in the nodes' logs |
 //! | [`fields`] | the fields of an unknown protocol that carry items |
-//! | [`ending`] | what the nodes of a story have in the end |
-//! | [`set`] | the stories of `broadcast` and `g-set` |
-//! | [`counter`] | the stories of `g-counter` and `pn-counter` |
-//! | [`kafka`] | the stories of `kafka` |
-//! | [`register`] | the stories of `lin-kv` |
-//! | [`ids`] | the stories of `unique-ids` |
-//! | [`transactions`] | the stories of `txn-rw-register` and `txn-list-append` |
+//! | [`ending`] | what the nodes of an explanation have in the end |
+//! | [`set`] | the explanations of `broadcast` and `g-set` |
+//! | [`counter`] | the explanations of `g-counter` and `pn-counter` |
+//! | [`kafka`] | the explanations of `kafka` |
+//! | [`register`] | the explanations of `lin-kv` |
+//! | [`ids`] | the explanations of `unique-ids` |
+//! | [`transactions`] | the explanations of `txn-rw-register` and `txn-list-append` |
 //! | [`services`] | what the nodes asked Maelstrom's key-value services |
 //! | [`evidence`] | why operations contradict each other, for all workloads without values |
 //! | [`unanswered`] | requests without an answer, and nodes that stop answering |
 //! | [`replay`] | the workload's checker, again on the recorded history |
 //! | [`reach`] | what a node can have known at a moment |
-//! | [`diagram`], [`text`], [`words`] | a story as text: a space-time diagram with sentences |
+//! | [`diagram`], [`text`], [`words`] | an explanation as text: a space-time diagram with sentences |
 
 mod counter;
 pub mod diagram;
@@ -64,17 +64,17 @@ const MAX_CAUSES: usize = 3;
 /// The mistake with an item if none is certain.
 const UNKNOWN: &str = "went wrong for a reason that is not known";
 
-/// The maximum number of items whose stories are compared to find the causes.
+/// The maximum number of items whose explanations are compared to find the causes.
 const MAX_ITEMS: usize = 2000;
 
-/// The story of an item.
+/// The explanation of an item.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Story {
+pub struct Explanation {
     /// The item, as the user types it after `trace RUN`.
     pub item: String,
     /// What the item is: "value 6".
     pub title: String,
-    /// The word that stands for the item in the nodes' logs. `None` if it has none. Then the story
+    /// The word that stands for the item in the nodes' logs. `None` if it has none. Then the explanation
     /// shows the log lines at the time of its events.
     pub word: Option<String>,
     /// What happened, in any order; [`tell`] sorts the sentences by time. A sentence's message is its
@@ -93,12 +93,12 @@ pub struct Story {
 /// The cause of a failed run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cause {
-    /// How many items have a story with this mistake.
+    /// How many items have an explanation with this mistake.
     pub count: usize,
     /// Which ones they are besides the first, as the end of its title; empty if there are no others.
     pub others: String,
-    /// The first of them, with its [title](Story::title), its [mistake](Story::mistake) and its
-    /// [conclusion](Story::conclusion).
+    /// The first of them, with its [title](Explanation::title), its [mistake](Explanation::mistake) and its
+    /// [conclusion](Explanation::conclusion).
     pub item: String,
     pub title: String,
     pub mistake: &'static str,
@@ -107,14 +107,14 @@ pub struct Cause {
     pub command: String,
 }
 
-/// The stories of one workload. A value of this type has what all stories of a run share.
-pub trait Stories {
+/// The explanations of one workload. A value of this type has what all explanations of a run share.
+pub trait Explainer {
     /// The items with which something is wrong, for workloads whose checker cannot name them.
     fn find_wrong_items(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// The item with the most instructive story if nothing is wrong, such as the slowest one. `None`
+    /// The item with the most instructive explanation if nothing is wrong, such as the slowest one. `None`
     /// if there is no item.
     fn find_example(&self) -> Option<String>;
 
@@ -124,20 +124,20 @@ pub trait Stories {
         Vec::new()
     }
 
-    /// Tells the story of an item.
+    /// Tells the explanation of an item.
     ///
     /// # Errors
     ///
     /// If the run has no such item. The text says what there is.
-    fn tell(&self, item: &str) -> Result<Story, String>;
+    fn tell(&self, item: &str) -> Result<Explanation, String>;
 }
 
-/// The stories of a run.
+/// The explanations of a run.
 ///
 /// # Errors
 ///
-/// If its workload has no stories, or if no client sent anything that can have one.
-pub fn stories<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Stories + 'a>, String> {
+/// If its workload has no explanations, or if no client sent anything that can have one.
+pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>, String> {
     let Some(workload) = run.workload() else {
         return Err("the recording has no request that changes something".into());
     };
@@ -148,42 +148,43 @@ pub fn stories<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Stories + 'a>, Strin
         Name::LinKv => Ok(Box::new(register::Keys::new(run))),
         Name::UniqueIds => Ok(Box::new(ids::Ids::new(run))),
         Name::Txn | Name::TxnListAppend => Ok(Box::new(transactions::Transactions::new(run))),
-        Name::Echo => Err("echo has no stories".into()),
+        Name::Echo => Err("echo has nothing to trace".into()),
     }
 }
 
-/// Tells the story of an item, or the most instructive one, with the nodes' own log lines.
+/// Tells the explanation of an item, or the most instructive one, with the nodes' own log lines.
 ///
 /// # Errors
 ///
-/// If the workload has no stories, or the run no such item.
-pub fn tell(run: &Recorded<'_>, item: Option<&str>) -> Result<Story, String> {
+/// If the workload has no explanations, or the run no such item.
+pub fn tell(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, String> {
     let cause = || Some(causes(run, &[], "").into_iter().next()?.item);
     let item = item.map(String::from).or_else(cause);
-    // Where a node does not answer, its story is that of its answers.
+    // Where a node does not answer, its explanation is that of its answers.
     let mut silent = silent_nodes(run).into_iter();
-    let mut story = match silent.find(|story| Some(&story.item) == item.as_ref()) {
-        Some(story) => story,
+    let mut explanation = match silent.find(|explanation| Some(&explanation.item) == item.as_ref())
+    {
+        Some(explanation) => explanation,
         None => {
-            let stories = stories(run)?;
-            let item = item.or_else(|| stories.find_example());
-            stories.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
+            let explanations = explanations(run)?;
+            let item = item.or_else(|| explanations.find_example());
+            explanations.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
         }
     };
-    story.add_outages(run);
-    story.add_log_lines(run);
-    Ok(story)
+    explanation.add_outages(run);
+    explanation.add_log_lines(run);
+    Ok(explanation)
 }
 
-/// The stories of the nodes that do not answer. Their items are the names of these nodes.
-pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Story> {
+/// The explanations of the nodes that do not answer. Their items are the names of these nodes.
+pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
     let silences = unanswered::find_silences(run).into_iter();
-    silences.map(|silence| silence.story).collect()
+    silences.map(|silence| silence.explanation).collect()
 }
 
 /// The causes of what is wrong with a run: first the nodes that do not answer, and then the most
 /// frequent mistakes with items. `items` are those with a problem, if the checker's verdict on the run
-/// is at hand. `command` tells the story of an item that is added to it. There is no cause if none was
+/// is at hand. `command` tells the explanation of an item that is added to it. There is no cause if none was
 /// found, or if the end of the recording is missing.
 pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
     if run.is_truncated {
@@ -191,7 +192,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     }
     let silences = unanswered::find_silences(run);
     let is_total = silences.iter().any(|silence| silence.is_total);
-    let silences = silences.into_iter().map(|silence| silence.story);
+    let silences = silences.into_iter().map(|silence| silence.explanation);
     let mut first = count_mistakes(silences, command, |items| {
         format!(", and those to {}", list(&items[1..]))
     });
@@ -199,11 +200,11 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
         // Everything else may follow from that.
         return first;
     }
-    let Ok(stories) = stories(run) else {
+    let Ok(explanations) = explanations(run) else {
         return first;
     };
     let mut found = match items {
-        [] => stories.find_wrong_items(),
+        [] => explanations.find_wrong_items(),
         items => items.to_vec(),
     };
     if found.is_empty() {
@@ -211,13 +212,13 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
             .problems
             .items();
     }
-    let carriers = stories.carriers().into_iter();
+    let carriers = explanations.carriers().into_iter();
     let all: Vec<i64> = carriers.filter_map(|(item, _)| item.parse().ok()).collect();
     let told = found.iter().take(MAX_ITEMS);
-    let told = told.filter_map(|item| stories.tell(item).ok());
+    let told = told.filter_map(|item| explanations.tell(item).ok());
     let found = count_mistakes(told, command, |items| describe_others(&all, items));
     first.extend(found);
-    // If no mistake is certain, the first story still says what the nodes had seen.
+    // If no mistake is certain, the first explanation still says what the nodes had seen.
     if first.iter().any(|cause| cause.mistake != UNKNOWN) {
         first.retain(|cause| cause.mistake != UNKNOWN);
     }
@@ -225,31 +226,36 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     first
 }
 
-/// Finds the mistakes in these stories, the most frequent first. `describe_others` says which items have
+/// Finds the mistakes in these explanations, the most frequent first. `describe_others` says which items have
 /// the same mistake as the first of them.
 fn count_mistakes(
-    stories: impl Iterator<Item = Story>,
+    explanations: impl Iterator<Item = Explanation>,
     command: &str,
     describe_others: impl Fn(&[String]) -> String,
 ) -> Vec<Cause> {
-    let mut mistakes: BTreeMap<&str, (Story, Vec<String>)> = BTreeMap::new();
-    for story in stories {
-        let (mistake, item) = (story.mistake.unwrap_or(UNKNOWN), story.item.clone());
-        let (_, items) = mistakes.entry(mistake).or_insert((story, Vec::new()));
+    let mut mistakes: BTreeMap<&str, (Explanation, Vec<String>)> = BTreeMap::new();
+    for explanation in explanations {
+        let (mistake, item) = (
+            explanation.mistake.unwrap_or(UNKNOWN),
+            explanation.item.clone(),
+        );
+        let (_, items) = mistakes.entry(mistake).or_insert((explanation, Vec::new()));
         items.push(item);
     }
-    let causes = mistakes.into_iter().map(|(mistake, (story, items))| Cause {
-        count: items.len(),
-        others: match items.len() {
-            2.. if mistake != UNKNOWN => describe_others(&items),
-            _ => String::new(),
-        },
-        command: format!("{command} {}", quote(&story.item)),
-        item: story.item,
-        title: story.title,
-        mistake,
-        why: story.conclusion,
-    });
+    let causes = mistakes
+        .into_iter()
+        .map(|(mistake, (explanation, items))| Cause {
+            count: items.len(),
+            others: match items.len() {
+                2.. if mistake != UNKNOWN => describe_others(&items),
+                _ => String::new(),
+            },
+            command: format!("{command} {}", quote(&explanation.item)),
+            item: explanation.item,
+            title: explanation.title,
+            mistake,
+            why: explanation.conclusion,
+        });
     let mut causes: Vec<Cause> = causes.collect();
     causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
     causes

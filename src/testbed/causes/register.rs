@@ -1,7 +1,7 @@
-//! The stories of `lin-kv`: why the operations on a key have no order.
+//! The explanations of `lin-kv`: why the operations on a key have no order.
 //!
 //! The checker finds the operation that fits in no order, and the values that the key can have had then.
-//! The story tells from where the node had its old value.
+//! The explanation tells from where the node had its old value.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,7 +13,7 @@ use super::evidence::{self, add_reason};
 use super::replay::{find_operation, replay};
 use super::services::Calls;
 use super::words::duration;
-use super::{Stories, Story};
+use super::{Explainer, Explanation};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::linearizable::Disorder;
 use crate::workloads::transactions::Consistency;
@@ -82,7 +82,7 @@ impl<'a> Keys<'a> {
     }
 }
 
-impl Stories for Keys<'_> {
+impl Explainer for Keys<'_> {
     fn find_wrong_items(&self) -> Vec<String> {
         self.verdict().problems.items()
     }
@@ -93,13 +93,13 @@ impl Stories for Keys<'_> {
         longest.map(|(key, _)| key.to_string())
     }
 
-    fn tell(&self, item: &str) -> Result<Story, String> {
+    fn tell(&self, item: &str) -> Result<Explanation, String> {
         let key = item.parse::<i64>().ok();
         let Some((key, count)) = key.and_then(|key| self.counts.get_key_value(&key)) else {
             return Err(format!("no client used the key {item}"));
         };
         let title = format!("key {key}");
-        let mut story = Story::new(
+        let mut explanation = Explanation::new(
             [item, &title],
             Vec::new(),
             Vec::new(),
@@ -109,15 +109,15 @@ impl Stories for Keys<'_> {
         let Some(disorder) = verdict.disorders.iter().find(|each| each.key == *key) else {
             let mut found = verdict.problems.contradictions().iter();
             let wrong = found.find(|found| found.item.as_deref() == Some(item));
-            story.mistake = wrong.map(|wrong| wrong.kind);
-            story.conclusion = match wrong {
+            explanation.mistake = wrong.map(|wrong| wrong.kind);
+            explanation.conclusion = match wrong {
                 Some(wrong) => format!("{}.", wrong.text),
                 None => {
                     let count = plural(*count, "operation");
                     format!("its {count} have an order, as far as the search went.")
                 }
             };
-            return Ok(story);
+            return Ok(explanation);
         };
         let mut operations = Vec::new();
         for shown in &disorder.operations {
@@ -132,22 +132,22 @@ impl Stories for Keys<'_> {
             let client = operation.client;
             let words = format!("c{client} at {} {}{time}", shown.node, shown.text());
             let sentence = Sentence::at_node(begun.time, (node, '@'), words);
-            story.sentences.push(sentence);
+            explanation.sentences.push(sentence);
             let calls = self.calls.describe(operation);
-            story.sentences.extend(calls);
+            explanation.sentences.extend(calls);
             operations.push(operation);
         }
         let nodes: BTreeSet<usize> = operations.iter().filter_map(|each| each.node).collect();
-        story.nodes = nodes.into_iter().collect();
+        explanation.nodes = nodes.into_iter().collect();
         let last = disorder.operations.last();
         let last = last.expect("the operation that fits in no order");
         let (client, did, node) = (last.id.client, last.text(), last.node.as_str());
         let summary = format!("c{client} {did} at {node}, when {}", disorder.why());
         let changes = self.find_changes(disorder, &operations);
         let reason = evidence::explain(&self.calls, &changes);
-        story.mistake = reason.as_ref().map(|reason| reason.mistake);
-        story.conclusion = add_reason(&summary, reason, &mut story.sentences);
-        Ok(story)
+        explanation.mistake = reason.as_ref().map(|reason| reason.mistake);
+        explanation.conclusion = add_reason(&summary, reason, &mut explanation.sentences);
+        Ok(explanation)
     }
 }
 
@@ -173,9 +173,9 @@ mod tests {
 
     #[test]
     fn an_old_value_from_a_nodes_own_memory_is_told_with_the_messages_that_could_reach_it() {
-        let story = old_read().tell(None);
+        let explanation = old_read().tell(None);
         assert_eq!(
-            story.conclusion,
+            explanation.conclusion,
             "c1 read 1 at n1, when its value can only have been 2: no message could have told \
              n1 of c0's write at n0 (0.030 s)."
         );
@@ -190,9 +190,13 @@ mod tests {
         }
         let read = r#""type":"read","key":7"#;
         sample.ask(55, "n1", "seq-kv", read, r#""type":"read_ok","value":1"#);
-        let story = sample.tell(Some("7"));
+        let explanation = sample.tell(Some("7"));
         let why = "seq-kv showed n1 the old value 1 of key 7, 25 ms after n0 had set it to 2.";
-        assert!(story.conclusion.contains(why), "{}", story.conclusion);
+        assert!(
+            explanation.conclusion.contains(why),
+            "{}",
+            explanation.conclusion
+        );
     }
 
     #[test]
@@ -201,8 +205,12 @@ mod tests {
         sample.drop(31, "n0", "n1", r#""type":"copy""#);
         let why =
             "the network dropped n0's message to n1 of 0.031 s, after c0's write at n0 (0.030 s).";
-        let story = sample.tell(None);
-        assert!(story.conclusion.ends_with(why), "{}", story.conclusion);
+        let explanation = sample.tell(None);
+        assert!(
+            explanation.conclusion.ends_with(why),
+            "{}",
+            explanation.conclusion
+        );
     }
 
     fn cas(from: i64, to: i64) -> String {
@@ -226,8 +234,12 @@ mod tests {
         sample.ask(41, "n0", "lin-kv", &write(0), r#""type":"write_ok""#);
         let why = ": n0, whose last known value was 2, wrote 0 over n1's 4 at 0.041 s. A cas instead of \
                    the write prevents it.";
-        let story = sample.tell(None);
-        assert!(story.conclusion.ends_with(why), "{}", story.conclusion);
+        let explanation = sample.tell(None);
+        assert!(
+            explanation.conclusion.ends_with(why),
+            "{}",
+            explanation.conclusion
+        );
     }
 
     #[test]

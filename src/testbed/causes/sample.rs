@@ -1,6 +1,6 @@
-//! Small recordings for the tests of stories.
+//! Small recordings for the tests of explanations.
 
-use super::{Story, tell};
+use super::{Explanation, tell};
 use crate::recording::reader::{Files, Recorded};
 
 /// A recording with two or more nodes. All times are in milliseconds.
@@ -117,8 +117,8 @@ impl Sample {
         read(&files.parse())
     }
 
-    /// The story of an item, or the most instructive one.
-    pub fn tell(self, item: Option<&str>) -> Story {
+    /// The explanation of an item, or the most instructive one.
+    pub fn tell(self, item: Option<&str>) -> Explanation {
         self.read(|run| tell(run, item).expect("a story"))
     }
 }

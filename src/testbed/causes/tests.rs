@@ -1,4 +1,4 @@
-//! Stories of small recordings. They are written in a short form:
+//! Explainer of small recordings. They are written in a short form:
 //!
 //! ```text
 //! 100 c0 n0 broadcast 6        a client sends a value, and gets the answer
@@ -94,18 +94,18 @@ fn send(at: u64, id: u64, src: &str, dest: &str, body: &str) -> String {
     format!("{{\"t\":{t},\"event\":\"send\",\"id\":{id},\"message\":{message}}}")
 }
 
-/// The story of an item in a recording.
-fn story(text: &str, item: &str) -> Story {
+/// The explanation of an item in a recording.
+fn explanation(text: &str, item: &str) -> Explanation {
     tell(&files(text).parse(), Some(item)).expect("a story")
 }
 
-/// The end of the story of the value 6.
+/// The end of the explanation of the value 6.
 pub fn conclusion(text: &str) -> String {
     conclusion_of(text, "6")
 }
 
 fn conclusion_of(text: &str, item: &str) -> String {
-    story(text, item).conclusion
+    explanation(text, item).conclusion
 }
 
 const SENT_ONCE: &str = r#"
@@ -123,7 +123,7 @@ const SENT_ONCE: &str = r#"
 "#;
 
 #[test]
-fn the_story_of_a_lost_value_names_the_message_that_was_dropped() {
+fn the_explanation_of_a_lost_value_names_the_message_that_was_dropped() {
     let files = files(SENT_ONCE);
     let run = files.parse();
     let text = tell(&run, Some("6")).expect("a story").text(&run);
@@ -140,10 +140,10 @@ and no node sent it again, also not after the partition had ended at 0.500 s.
 
 #[test]
 fn a_value_without_a_problem_has_the_way_to_its_last_node() {
-    let story = story(SENT_ONCE, "5");
-    assert_eq!(story.mistake, None);
+    let explanation = explanation(SENT_ONCE, "5");
+    assert_eq!(explanation.mistake, None);
     assert_eq!(
-        story.conclusion,
+        explanation.conclusion,
         "it was on all 3 nodes after 40 ms, last on n2, via n0 -> n1 -> n2."
     );
 }
@@ -218,8 +218,8 @@ fn values_are_found_in_many_forms_and_ids_are_no_values() {
         r#"{"type":"gossip","ranges":[[VALUE,VALUE]],"round":ID}"#,
         r#"{"type":"gossip","text":"30,VALUE","round":ID}"#,
     ] {
-        let story = story(&run_with(body), "42");
-        let words: Vec<&str> = story
+        let explanation = explanation(&run_with(body), "42");
+        let words: Vec<&str> = explanation
             .sentences
             .iter()
             .map(|each| each.words.as_str())
@@ -248,9 +248,9 @@ fn a_counter_below_the_values_does_not_count_as_their_way() {
             at + 30
         )
     });
-    let story = story(&lines.collect::<String>(), "2");
+    let explanation = explanation(&lines.collect::<String>(), "2");
     assert_eq!(
-        story.conclusion,
+        explanation.conclusion,
         "all nodes showed it. It is not known how it came to them, because no values are recognised in \
          the messages between the nodes."
     );
@@ -272,8 +272,11 @@ fn a_recording_with_strange_lines_and_without_its_end_is_read_as_far_as_it_goes(
         .extend(&whole.history[..whole.history.len() - 5]);
     let run = broken.parse();
     assert_eq!(run.operations.len(), 5);
-    let story = tell(&run, Some("5")).expect("a story");
-    assert!(story.conclusion.contains("n0 -> n1 -> n2"), "{story:?}");
+    let explanation = tell(&run, Some("5")).expect("a story");
+    assert!(
+        explanation.conclusion.contains("n0 -> n1 -> n2"),
+        "{explanation:?}"
+    );
 }
 
 #[test]
@@ -293,7 +296,7 @@ fn a_node_that_is_too_slow_is_not_told_to_flush_its_lines() {
         let text = format!("100 c0 n0 read ?\n{meanwhile}\n9000 input-end\n9000 n0 c0 {answer}");
         let files = files(&text);
         let silences = unanswered::find_silences(&files.parse());
-        silences[0].story.conclusion.clone()
+        silences[0].explanation.conclusion.clone()
     };
     let in_a_buffer = mistake("");
     assert!(in_a_buffer.contains("flush each line"), "{in_a_buffer}");

@@ -1,11 +1,11 @@
-//! A story as text, with the nodes' own log lines.
+//! An explanation as text, with the nodes' own log lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use hubcast::time::Instant;
 
-use super::Story;
+use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
 use super::words::list;
 use crate::recording::reader::{LogLine, Operation, Recorded};
@@ -18,7 +18,7 @@ const MAX_LANES: usize = 9;
 /// word, and only the lines at the time of an event are told.
 const MAX_LOG_LINES: usize = 6;
 
-/// The maximum length of a log line in a story. Unit: characters.
+/// The maximum length of a log line in an explanation. Unit: characters.
 const MAX_LOG_LINE: usize = 110;
 
 /// How long after an event a node's log lines belong to it.
@@ -34,16 +34,16 @@ impl Operation<'_> {
     }
 }
 
-impl Story {
-    /// The story of an item without a word of its own. `conclusion` is the mistake, if there is one, and the
+impl Explanation {
+    /// The explanation of an item without a word of its own. `conclusion` is the mistake, if there is one, and the
     /// last sentence.
     pub(super) fn new(
         [item, title]: [&str; 2],
         sentences: Vec<Sentence>,
         nodes: Vec<usize>,
         (mistake, conclusion): (Option<&'static str>, String),
-    ) -> Story {
-        Story {
+    ) -> Explanation {
+        Explanation {
             item: item.into(),
             title: title.into(),
             word: None,
@@ -54,7 +54,7 @@ impl Story {
         }
     }
 
-    /// The text of the story: a space-time diagram with the sentences, and the conclusion.
+    /// The text of the explanation: a space-time diagram with the sentences, and the conclusion.
     pub fn text(&self, run: &Recorded<'_>) -> String {
         let lanes = self.choose_lanes(run.nodes.len());
         let lane = |node: usize| lanes.iter().position(|other| *other == node);
@@ -169,10 +169,12 @@ impl Recorded<'_> {
         Sentence::at_node(line.at, (node, '!'), words)
     }
 
-    /// Says how many lines of the nodes' logs are in none of these stories, and which files have them.
-    /// `None` if each line is in a story.
-    pub fn describe_hidden_lines(&self, stories: &[Story]) -> Option<String> {
-        let sentences = stories.iter().flat_map(|story| &story.sentences);
+    /// Says how many lines of the nodes' logs are in none of these explanations, and which files have them.
+    /// `None` if each line is in an explanation.
+    pub fn describe_hidden_lines(&self, explanations: &[Explanation]) -> Option<String> {
+        let sentences = explanations
+            .iter()
+            .flat_map(|explanation| &explanation.sentences);
         let shown: BTreeSet<(Instant, &str)> = sentences
             .map(|sentence| (sentence.at, sentence.words.as_str()))
             .collect();

@@ -1,8 +1,8 @@
-//! The stories of transactions: which one read what, and why no order of them explains that.
+//! The explanations of transactions: which one read what, and why no order of them explains that.
 //!
 //! The checker finds the anomalies. Here it [checks](replay) the recorded history once more, from the
 //! weakest consistency model to the strongest, until it finds a contradiction with the transaction in
-//! question. Then the story tells who did what and when, and why.
+//! question. Then the explanation tells who did what and when, and why.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use super::evidence::{self, Evidence};
 use super::replay::{find_operation, replay};
 use super::services::{Call, Calls, count};
 use super::words::seconds;
-use super::{Stories, Story};
+use super::{Explainer, Explanation};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::DIRTY_WRITE;
@@ -210,7 +210,7 @@ impl<'a> Transactions<'a> {
     }
 }
 
-impl Stories for Transactions<'_> {
+impl Explainer for Transactions<'_> {
     /// The transactions that break the models of the run. If these are unknown, they are the usual ones.
     fn find_wrong_items(&self) -> Vec<String> {
         let usual = || entry(self.run.workload()?).consistency;
@@ -224,7 +224,7 @@ impl Stories for Transactions<'_> {
         slowest.map(|(number, _)| format!("T{number}"))
     }
 
-    fn tell(&self, item: &str) -> Result<Story, String> {
+    fn tell(&self, item: &str) -> Result<Explanation, String> {
         let number = number(item).filter(|number| self.all.contains_key(number));
         let Some(number) = number else {
             let last = self.all.keys().next_back().copied().unwrap_or_default();
@@ -285,7 +285,7 @@ impl Stories for Transactions<'_> {
         let mut seen = BTreeSet::new();
         sentences.retain(|sentence| seen.insert((sentence.at, sentence.words.clone())));
         let nodes = operations.iter().filter_map(|each| each.node).collect();
-        Ok(Story::new([item; 2], sentences, nodes, conclusion))
+        Ok(Explanation::new([item; 2], sentences, nodes, conclusion))
     }
 }
 
@@ -294,7 +294,7 @@ mod tests {
     use crate::causes::sample::Sample;
 
     #[test]
-    fn the_story_of_a_cycle_says_why_no_order_explains_it_and_who_could_not_know() {
+    fn the_explanation_of_a_cycle_says_why_no_order_explains_it_and_who_could_not_know() {
         let mut sample = Sample::new(&["n0", "n1"]);
         for (at, client, node, number, request, shown) in [
             (10, 0, "n0", 0, r#"["append",8,4]"#, r#"["append",8,4]"#),
@@ -306,13 +306,13 @@ mod tests {
             sample.operate([at, at + 5], (client, node), &request, &answer);
         }
         sample.send([20, 25], "n1", "n0", r#""type":"gossip""#);
-        let story = sample.tell(None);
+        let explanation = sample.tell(None);
         assert_eq!(
-            story.conclusion,
+            explanation.conclusion,
             "no message could have told n1 of T0 at n0 (0.010 s). Stale read \
              (G-single-item-realtime): T0 ended before T1 began, but T1 read key 8 without T0's 4, so T1 \
              came before T0. That breaks strict-serializable."
         );
-        assert_eq!(story.sentences.len(), 4);
+        assert_eq!(explanation.sentences.len(), 4);
     }
 }

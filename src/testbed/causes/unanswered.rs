@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::Story;
+use super::Explanation;
 use super::diagram::Sentence;
 use super::evidence::{Evidence, explain_ignored_error};
 use super::services::Calls;
@@ -39,8 +39,8 @@ const REACTION: Duration = Duration::from_millis(50);
 pub struct Silence {
     /// Whether everything that happens later may follow from it.
     pub is_total: bool,
-    /// The story of the node's answers.
-    pub story: Story,
+    /// The explanation of the node's answers.
+    pub explanation: Explanation,
 }
 
 /// A client's request.
@@ -78,11 +78,15 @@ pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
             .or_else(|| Some((false, requests.find_gaps()?)))?;
         let (name, conclusion) = (&run.nodes[node], (Some(reason.mistake), reason.why));
         let title = format!("requests to {name}");
-        let story = Story::new([name, &title], reason.sentences, vec![node], conclusion);
-        Some(Silence { is_total, story })
+        let explanation =
+            Explanation::new([name, &title], reason.sentences, vec![node], conclusion);
+        Some(Silence {
+            is_total,
+            explanation,
+        })
     });
     let mut silences: Vec<Silence> = silences.collect();
-    silences.sort_by_key(|silence| silence.story.sentences.first().map(|first| first.at));
+    silences.sort_by_key(|silence| silence.explanation.sentences.first().map(|first| first.at));
     silences
 }
 

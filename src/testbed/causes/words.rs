@@ -1,4 +1,4 @@
-//! Times, numbers and lists in the sentences of stories.
+//! Times, numbers and lists in the sentences of explanations.
 
 use std::time::Duration;
 

@@ -157,7 +157,7 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
         false => find_node(&options)?,
     };
     let mut recording = Recording::create(folder)?;
-    recording.has_values = !options.script.is_empty();
+    recording.has_values = !options.steps.is_empty();
     if options.needs_data_dir() {
         options.data_dir = Some(folder.join("data").display().to_string());
     }

@@ -1,6 +1,6 @@
-//! Runs a script with a few nodes, or tells the story of an item of an earlier run.
+//! Runs a story with a few nodes, or tells the trace of an item of an earlier run.
 //!
-//! The transcript of a script is printed, and is also a page.
+//! The transcript of a story is printed, and is also a page.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -24,16 +24,16 @@ use crate::recording::reader::{Files, Message, Operation, Party, Recorded};
 use crate::run::options::Options;
 use crate::store::RunFolder;
 use crate::store::listing::Listed;
-use crate::story::{Action, TraceScript};
+use crate::story::{Action, Story};
 use crate::terminal::{Style, paint};
 use crate::transcript;
 use crate::transcript::picture;
 use crate::workloads::plural;
 
-/// How long processes go on after the last step of a script without an `end`.
+/// How long processes go on after the last step of a story without an `end`.
 const REST: Duration = Duration::from_secs(5);
 
-/// How long before the script the values are sent that each node has before.
+/// How long before the story the values are sent that each node has before.
 const WARM_UP: Duration = Duration::from_secs(2);
 
 /// The built-in story's events for a counter.
@@ -55,9 +55,9 @@ const BUILT_IN: [(Name, Option<&str>); 5] = [
 /// The arguments of `trace`.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
-    /// At most two words, which name a script, a run or an item.
+    /// At most two words, which name a story, a run or an item.
     pub words: Vec<String>,
-    /// The program that runs the script; `None`: hubcast.
+    /// The program that runs the story; `None`: hubcast.
     pub bin: Option<Program>,
     /// The workload given with `-w`, and the events of its built-in story.
     workload: Option<(Name, Option<&'static str>)>,
@@ -66,8 +66,8 @@ pub struct Trace {
 /// What `trace` shows.
 #[derive(Debug)]
 pub enum Subject {
-    /// The events of a script: the one in this file, or the default one.
-    Script(TraceScript, Option<PathBuf>),
+    /// The events of a story: the one in this file, or the default one.
+    Step(Story, Option<PathBuf>),
     /// The story of an item, as text.
     Story(String),
 }
@@ -98,29 +98,29 @@ impl Trace {
                 ));
             }
             if let Some(events) = events {
-                let script = format!("workload {name}\nnodes 3\n{events}").parse();
-                let script = script.map_err(|bad| format!("the built-in story's {bad}"))?;
-                return Ok(Subject::Script(script, None));
+                let story = format!("workload {name}\nnodes 3\n{events}").parse();
+                let story = story.map_err(|bad| format!("the built-in story's {bad}"))?;
+                return Ok(Subject::Step(story, None));
             }
         }
         match (&self.bin, &self.words[..]) {
             (None, words) => find_subject(words),
             (Some(_), words) => {
                 let file = words.first().map(PathBuf::from);
-                Ok(Subject::Script(read_script(file.as_deref())?, file))
+                Ok(Subject::Step(read_story(file.as_deref())?, file))
             }
         }
     }
 
-    /// Returns the text, and whether the nodes have all that the script expects. A script is run first.
+    /// Returns the text, and whether the nodes have all that the story expects. A story is run first.
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the run of the script ends early, or if a file cannot be written.
+    /// [`Failure`] if the run of the story ends early, or if a file cannot be written.
     pub fn show(&self, subject: Subject) -> Result<(String, bool), Failure> {
         match (subject, &self.bin) {
             (Subject::Story(text), _) => Ok((text, true)),
-            (Subject::Script(script, file), program) => {
+            (Subject::Step(story, file), program) => {
                 let quote = |path: &Path| caller::quote(&path.to_string_lossy());
                 let file = file
                     .as_deref()
@@ -133,46 +133,46 @@ impl Trace {
                 let workload = workload.unwrap_or_default();
                 let command = caller::adapt_text("./run.sh trace") + &workload + &file + &bin;
                 match program {
-                    None if transcript::can_describe(&script) => main(&script, &command),
-                    program => run_with(&script, program.as_ref(), &command),
+                    None if transcript::can_describe(&story) => main(&story, &command),
+                    program => run_with(&story, program.as_ref(), &command),
                 }
             }
         }
     }
 }
 
-/// Runs a script with the nodes of any program, and tells the stories of its items.
+/// Runs a story with the nodes of any program, and traces its items.
 fn run_with(
-    script: &TraceScript,
+    story: &Story,
     program: Option<&Program>,
     command: &str,
 ) -> Result<(String, bool), Failure> {
     let folder = RunFolder::new("trace", "trace")?;
-    let options = script_options(script, program, &folder.path).map_err(Failure::usage)?;
+    let options = story_options(story, program, &folder.path).map_err(Failure::usage)?;
     let ended = job::carry_out(&options, &folder, "");
     if let Err(failure) = &ended
         && failure.node.is_some()
     {
         // The page shows the story until a node has ended it.
-        write_page(script, command, &failure.text, &folder, Vec::new())?;
+        write_page(story, command, &failure.text, &folder, Vec::new())?;
     }
     let findings = transcript::findings(&ended?);
-    write_page(script, command, "", &folder, Vec::new())?;
+    write_page(story, command, "", &folder, Vec::new())?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let run = files.parse();
-    let (mut text, mut stories) = (String::new(), Vec::new());
-    for item in items(script, &run) {
+    let (mut text, mut explanations) = (String::new(), Vec::new());
+    for item in items(story, &run) {
         match causes::tell(&run, Some(&item)) {
-            Ok(story) => {
-                text += &story.text(&run);
-                stories.push(story);
+            Ok(explanation) => {
+                text += &explanation.text(&run);
+                explanations.push(explanation);
             }
             Err(reason) => text += &fill(&reason),
         }
         text.push('\n');
     }
-    text += &describe_reads(script, &run);
-    if let Some(hidden) = run.describe_hidden_lines(&stories) {
+    text += &describe_reads(story, &run);
+    if let Some(hidden) = run.describe_hidden_lines(&explanations) {
         text += &fill(&hidden);
     }
     let between_nodes = run.messages.iter().filter(|each| each.link().is_some());
@@ -183,30 +183,30 @@ fn run_with(
         count => format!(", and {} to services", plural(count, "request")),
     };
     text += &format!("The nodes sent {messages}{requests}.\n");
-    let (verdict, passed) = check_expectation(script, &run, findings);
+    let (verdict, passed) = check_expectation(story, &run, findings);
     let page = folder.path.join("report.html");
     let text = format!("{text}{verdict}report: {}\n", page.display());
     Ok((text, passed))
 }
 
-/// Writes the page of a script, whose recording is in the folder.
+/// Writes the page of a story, whose recording is in the folder.
 fn write_page(
-    script: &TraceScript,
+    story: &Story,
     command: &str,
     note: &str,
     folder: &RunFolder,
     sentences: Vec<Sentence>,
 ) -> Result<(), Failure> {
     let files = Files::read(&folder.path).map_err(Failure::new)?;
-    let page = folder.add_links("", saved_page(script, command, note, files, sentences));
+    let page = folder.add_links("", saved_page(story, command, note, files, sentences));
     Ok(fs::write(folder.path.join("report.html"), page)?)
 }
 
-/// What the clients of a script gave to the nodes, as [`causes::tell`] knows it: first in the order of the
-/// script, and then the nodes that show something wrong.
-pub fn items(script: &TraceScript, run: &Recorded<'_>) -> Vec<String> {
-    let mut items = script.items();
-    let wrong = causes::stories(run).map(|stories| stories.find_wrong_items());
+/// What the clients of a story gave to the nodes, as [`causes::tell`] knows it: first in the order of the
+/// story, and then the nodes that show something wrong.
+pub fn items(story: &Story, run: &Recorded<'_>) -> Vec<String> {
+    let mut items = story.items();
+    let wrong = causes::explanations(run).map(|all| all.find_wrong_items());
     for item in wrong.unwrap_or_default() {
         if !items.contains(&item) {
             items.push(item);
@@ -215,12 +215,12 @@ pub fn items(script: &TraceScript, run: &Recorded<'_>) -> Vec<String> {
     items
 }
 
-/// What the reads of a script showed, one line for each.
-fn describe_reads(script: &TraceScript, run: &Recorded<'_>) -> String {
-    let steps = script.actions.iter();
+/// What the reads of a story showed, one line for each.
+fn describe_reads(story: &Story, run: &Recorded<'_>) -> String {
+    let steps = story.actions.iter();
     let count = steps.filter(|(_, action)| matches!(action, Action::Read(_)));
     let is_read = |each: &&Operation<'_>| ["read", "poll"].contains(&each.kind.as_str());
-    // The reads for the verdict come after those of the script.
+    // The reads for the verdict come after those of the story.
     let reads = run.operations.iter().filter(is_read).take(count.count());
     let lines = reads.map(|read| {
         let node = read.node.map_or("", |node| &run.nodes[node]);
@@ -235,28 +235,24 @@ fn describe_reads(script: &TraceScript, run: &Recorded<'_>) -> String {
 
 /// Returns the warnings about a story's run, followed by the verdict if it has `expect all`, and
 /// whether it passes. `checked` is what the workload's checker found.
-fn check_expectation(
-    script: &TraceScript,
-    run: &Recorded<'_>,
-    checked: Findings,
-) -> (String, bool) {
+fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (String, bool) {
     let labeled = |style, label: &str, text: &str| {
         fill(&format!("{label} {text}")).replacen(label, &paint(style, label), 1)
     };
-    let Findings { problems, warnings } = match script.expects_all {
-        true => judge(script, run, checked),
+    let Findings { problems, warnings } = match story.expects_all {
+        true => judge(story, run, checked),
         false => checked,
     };
     let warning = |text: &String| labeled(Style::Warning, "warning:", text);
     let warnings: String = warnings.iter().map(warning).collect();
-    if !script.expects_all {
+    if !story.expects_all {
         return (warnings, true);
     }
     if !problems.is_empty() {
         let verdict = labeled(Style::Fail, "FAIL:", &problems.join("; "));
         return (warnings + &verdict, false);
     }
-    let items = match script.workload {
+    let items = match story.workload {
         Name::Broadcast => "have all values",
         Name::Kafka => "have all messages",
         _ => "return the sum of all increments",
@@ -268,34 +264,34 @@ fn check_expectation(
     )
 }
 
-/// The options of a run with the steps of a script, whose files are in `folder`. Nodes that the testbed
+/// The options of a run with the steps of a story, whose files are in `folder`. Nodes that the testbed
 /// knows are in memory.
 ///
 /// # Errors
 ///
 /// If the program is one of the lesson's nodes, which have only broadcast.
-pub fn script_options(
-    script: &TraceScript,
+pub fn story_options(
+    story: &Story,
     program: Option<&Program>,
     folder: &Path,
 ) -> Result<Options, String> {
     if let Some(program) = program
         && is_in_memory(Some(program))
-        && script.workload != Name::Broadcast
+        && story.workload != Name::Broadcast
     {
-        let (program, workload) = (program.display(), script.workload.name());
+        let (program, workload) = (program.display(), story.workload.name());
         return Err(format!(
             "{program} only supports broadcast, but the story is for {workload}"
         ));
     }
-    let (begin, warm_up) = match script.is_warm {
-        true => (WARM_UP, transcript::warm_up(script)),
+    let (begin, warm_up) = match story.is_warm {
+        true => (WARM_UP, transcript::warm_up(story)),
         false => (Duration::ZERO, Vec::new()),
     };
-    let steps = script.actions.iter();
+    let steps = story.actions.iter();
     let steps = steps.map(|(at, action)| (begin + (*at - Instant::ZERO), action.clone()));
-    let options = transcript::options(script, warm_up.into_iter().chain(steps).collect());
-    let rest = match (options.script.last(), is_in_memory(program)) {
+    let options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
+    let rest = match (options.steps.last(), is_in_memory(program)) {
         (Some((_, Action::End)), _) => Duration::ZERO,
         (_, false) => REST,
         (_, true) => transcript::MAX_REST,
@@ -307,7 +303,7 @@ pub fn script_options(
         quiet: rest,
         bin: program.cloned(),
         virtual_time: is_in_memory(program),
-        node_args: hubcast_args(script, program, folder),
+        node_args: hubcast_args(story, program, folder),
         ..options
     })
 }
@@ -317,17 +313,17 @@ pub fn is_in_memory(program: Option<&Program>) -> bool {
     program.is_none_or(Program::is_built_in)
 }
 
-/// The settings of a script as arguments of hubcast. Other programs do not know them.
-fn hubcast_args(script: &TraceScript, program: Option<&Program>, folder: &Path) -> Vec<String> {
+/// The settings of a story as arguments of hubcast. Other programs do not know them.
+fn hubcast_args(story: &Story, program: Option<&Program>, folder: &Path) -> Vec<String> {
     if program.is_some_and(|program| program.kind != Kind::Hubcast) {
         return Vec::new();
     }
-    let within = script.within.as_millis().to_string();
+    let within = story.within.as_millis().to_string();
     let mut args = vec!["--within-ms".into(), within];
     if program.is_some() {
-        args.extend(["--workload".into(), script.workload.name().into()]);
+        args.extend(["--workload".into(), story.workload.name().into()]);
     }
-    if script.has_journals {
+    if story.has_journals {
         // In memory a journal needs only a name. There is no such folder.
         let journals = folder.join("data").display().to_string();
         args.extend(["--data-dir".into(), journals]);
@@ -335,11 +331,11 @@ fn hubcast_args(script: &TraceScript, program: Option<&Program>, folder: &Path) 
     args
 }
 
-/// Finds out what the words after `trace` mean: a script, a run with or without an item, or an item
+/// Finds out what the words after `trace` mean: a story, a run with or without an item, or an item
 /// of the newest run.
 fn find_subject(words: &[String]) -> Result<Subject, String> {
     let (first, item) = match words {
-        [] => return Ok(Subject::Script(read_script(None)?, None)),
+        [] => return Ok(Subject::Step(read_story(None)?, None)),
         [first, rest @ ..] => (first, rest.first()),
     };
     let path = caller::find_path(Path::new(first));
@@ -348,7 +344,7 @@ fn find_subject(words: &[String]) -> Result<Subject, String> {
     }
     if path.exists() || first.ends_with(".story") {
         let file = PathBuf::from(first);
-        return Ok(Subject::Script(read_script(Some(&file))?, Some(file)));
+        return Ok(Subject::Step(read_story(Some(&file))?, Some(file)));
     }
     let runs = caller::runs_folder();
     let Some(newest) = find_newest_run(&runs) else {
@@ -370,7 +366,7 @@ fn find_subject(words: &[String]) -> Result<Subject, String> {
         })
 }
 
-/// Tells the story of an item of the run in this folder. Without an item, it is that of the most
+/// Tells the trace of an item of the run in this folder. Without an item, it is that of the most
 /// frequent cause, or the most instructive one.
 fn tell(folder: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(folder)?;
@@ -404,10 +400,10 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
     runs.into_iter().max().map(|(_, run)| run)
 }
 
-/// Reads the script in a file, or the default one.
-pub fn read_script(file: Option<&Path>) -> Result<TraceScript, String> {
+/// Reads the story in a file, or the default one.
+pub fn read_story(file: Option<&Path>) -> Result<Story, String> {
     let Some(path) = file else {
-        return transcript::DEFAULT_SCRIPT
+        return transcript::DEFAULT_STORY
             .parse()
             .map_err(|bad| format!("the default story's {bad}"));
     };
@@ -415,20 +411,20 @@ pub fn read_script(file: Option<&Path>) -> Result<TraceScript, String> {
     let text = bytes.and_then(|bytes| text::decode(&bytes));
     let text =
         text.map_err(|error| format!("cannot read the story {}: {error}", describe_path(path)))?;
-    let script = text.parse::<TraceScript>();
-    script.map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
+    let story = text.parse::<Story>();
+    story.map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
 }
 
-/// Runs a script. Returns the text of the transcript and whether it has what the script expects, and
+/// Runs a story. Returns the text of the transcript and whether it has what the story expects, and
 /// writes the page.
-fn main(script: &TraceScript, command: &str) -> Result<(String, bool), Failure> {
+fn main(story: &Story, command: &str) -> Result<(String, bool), Failure> {
     let folder = RunFolder::new("trace", "trace")?;
-    let transcript = transcript::run_script(script, &folder.path)?;
-    let picture = picture::picture(script, &transcript);
+    let transcript = transcript::run_story(story, &folder.path)?;
+    let picture = picture::picture(story, &transcript);
     fs::write(folder.path.join("story.svg"), picture)?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
-    let (verdict, passed) = check_expectation(script, &files.parse(), transcript.findings);
-    write_page(script, command, "", &folder, transcript.sentences)?;
+    let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
+    write_page(story, command, "", &folder, transcript.sentences)?;
     folder.list_page("", &Listed::default())?;
     let page = folder.path.join("report.html");
     let text = format!("{}{verdict}report: {}\n", transcript.text, page.display());
@@ -441,9 +437,9 @@ mod tests {
 
     #[test]
     fn a_hubcast_process_has_the_journal_of_the_story() {
-        let script = "journal\n0 send n1 11".parse().expect("a script");
+        let story = "journal\n0 send n1 11".parse().expect("a story");
         let options =
-            |program| script_options(&script, Some(&Program::resolve(program)), Path::new("runs"));
+            |program| story_options(&story, Some(&Program::resolve(program)), Path::new("runs"));
         let args = options("target/release/hubcast")
             .expect("options")
             .node_args;

@@ -58,7 +58,7 @@ pub trait Host {
     /// Learns that a message waits until its node is up again.
     fn handle_delay(&mut self, _id: u64) {}
 
-    /// Learns that this step of the script is carried out next.
+    /// Learns that this step of the story is carried out next.
     fn handle_step(&mut self, _step: &Action) {}
 
     /// The values of a node, or the messages in its log. `None` if only the node itself can tell.
@@ -81,7 +81,7 @@ pub trait Host {
     /// Starts a node that was killed, with the same arguments.
     fn start(&mut self, node: usize) -> Result<(), Failure>;
 
-    /// Pauses a node (SIGSTOP). The nodes of a script are never paused.
+    /// Pauses a node (SIGSTOP). The nodes of a story are never paused.
     fn pause(&mut self, _node: usize) -> Result<(), Failure> {
         Ok(())
     }

@@ -18,7 +18,7 @@ const MAX_DROPPED: f64 = 0.01;
 pub fn require(result: &mut RunResult) {
     let options = &result.options;
     // A story states its own expectations.
-    if result.validity != Validity::Valid || !options.script.is_empty() {
+    if result.validity != Validity::Valid || !options.steps.is_empty() {
         return;
     }
     let mut gaps = result.counts.unread_nodes.clone();

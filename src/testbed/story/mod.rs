@@ -1,4 +1,4 @@
-//! The scripts that `./run.sh trace` runs. The usage page and the lesson call them *stories*. Each
+//! Story files: scripted scenarios for `trace`, `play` and `torture`. Each
 //! line is a setting or a step.
 //!
 //! ```text
@@ -9,7 +9,7 @@
 //! 500 broadcast n3 13
 //! ```
 //!
-//! `src/docs/stories.md` is the reference. People write scripts by hand, so every
+//! `src/docs/stories.md` is the reference. People write stories by hand, so every
 //! mistake is an error that names the line and the right form.
 
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ use hubcast::workload::Name;
 
 use crate::workloads::{Load, Operation, join_with_or};
 
-/// The workloads of scripts. The first one that has all requests of a script is its workload.
+/// The workloads of stories. The first one that has all requests of a story is its workload.
 const WORKLOADS: [Name; 5] = [
     Name::Broadcast,
     Name::Kafka,
@@ -48,7 +48,7 @@ const MAX_TIME: u64 = 600_000;
 /// The largest cluster in a story, which is that of challenges 3d and 3e.
 pub const MAX_NODES: usize = 25;
 
-/// A step of a script.
+/// A step of a story.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Action {
     /// A client sends this value to this node as a `broadcast`.
@@ -193,9 +193,9 @@ impl Action {
     }
 }
 
-/// A script for `./run.sh trace`.
+/// A story for `./run.sh trace`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TraceScript {
+pub struct Story {
     /// The workload of the clients' requests.
     pub workload: Name,
     /// The number of nodes.
@@ -214,11 +214,11 @@ pub struct TraceScript {
     pub expects_all: bool,
     /// The steps with their times, in ascending order.
     pub actions: Vec<(Instant, Action)>,
-    /// The text of the script.
+    /// The text of the story.
     pub text: String,
 }
 
-/// An error in a line of a script.
+/// An error in a line of a story.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadLine {
     /// The line's number, from 1 on.
@@ -233,11 +233,11 @@ impl fmt::Display for BadLine {
     }
 }
 
-impl FromStr for TraceScript {
+impl FromStr for Story {
     type Err = BadLine;
 
-    fn from_str(text: &str) -> Result<TraceScript, BadLine> {
-        let mut script = TraceScript {
+    fn from_str(text: &str) -> Result<Story, BadLine> {
+        let mut story = Story {
             workload: Name::Broadcast,
             nodes: 5,
             seed: None,
@@ -255,24 +255,24 @@ impl FromStr for TraceScript {
         };
         for (line, text) in (1..).zip(text.lines()) {
             let bad = |reason| BadLine { line, reason };
-            script.read_line(text, &mut state).map_err(bad)?;
-            script.workload = state.workloads[0];
-            if script.expects_all && script.workload == Name::Txn {
+            story.read_line(text, &mut state).map_err(bad)?;
+            story.workload = state.workloads[0];
+            if story.expects_all && story.workload == Name::Txn {
                 let reason = "'expect all' works with broadcast, send and add, but not with txn";
                 return Err(bad(reason.into()));
             }
-            if script.is_warm && !matches!(script.workload, Name::Broadcast | Name::Kafka) {
+            if story.is_warm && !matches!(story.workload, Name::Broadcast | Name::Kafka) {
                 return Err(bad("'warm' only works with broadcast or send".into()));
             }
         }
         // With a setting, it is a story of nodes to which nothing happens.
-        if script.actions.is_empty() && !state.has_settings {
+        if story.actions.is_empty() && !state.has_settings {
             return Err(BadLine {
                 line: text.lines().count().max(1),
                 reason: "the story has no events; add one, such as: 0 broadcast n1 11".into(),
             });
         }
-        Ok(script)
+        Ok(story)
     }
 }
 
@@ -288,8 +288,8 @@ struct State {
     is_over: bool,
 }
 
-impl TraceScript {
-    /// Whether the script uses the log, and not `broadcast`.
+impl Story {
+    /// Whether the story uses the log, and not `broadcast`.
     pub fn is_log(&self) -> bool {
         self.workload == Name::Kafka
     }
@@ -315,7 +315,7 @@ impl TraceScript {
         })
     }
 
-    /// Reads one line of the script.
+    /// Reads one line of the story.
     fn read_line(&mut self, text: &str, state: &mut State) -> Result<(), String> {
         let text = text.split('#').next().unwrap_or_default().trim();
         // Telephones and word processors begin a line with a capital letter.
@@ -603,18 +603,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_script_has_settings_comments_and_steps() {
+    fn a_story_has_settings_comments_and_steps() {
         let text = "# A story.\nnodes 3\n latency 50 # fast\nwithin 200\njournal\nwarm\n\n\
             0 broadcast n1 -11\n0 lose n0 n2\n20 cut n2\n20 cut n1 n0\n30 heal\n\
             40 kill n2\n50 start n2 # again\n60 say  Hear, hear!\n70 end";
-        let script: TraceScript = text.parse().expect("a script");
+        let story: Story = text.parse().expect("a story");
         assert_eq!(
-            (script.nodes, script.has_journals, script.is_warm),
+            (story.nodes, story.has_journals, story.is_warm),
             (3, true, true)
         );
-        assert_eq!(script.latency, Duration::from_millis(50));
-        assert_eq!(script.within, Duration::from_millis(200));
-        let steps = script.actions.iter();
+        assert_eq!(story.latency, Duration::from_millis(50));
+        assert_eq!(story.within, Duration::from_millis(200));
+        let steps = story.actions.iter();
         let actions: Vec<Action> = steps.map(|(_, action)| action.clone()).collect();
         let expected = [
             Action::Broadcast(1, -11),
@@ -628,15 +628,15 @@ mod tests {
             Action::End,
         ];
         assert_eq!(actions, expected);
-        assert_eq!(script.actions[6].0, Instant::from_millis(50));
+        assert_eq!(story.actions[6].0, Instant::from_millis(50));
     }
 
     #[test]
-    fn a_script_can_have_capital_letters_and_tabs() {
+    fn a_story_can_have_capital_letters_and_tabs() {
         let text = "Nodes\t3\n0 Broadcast\tN1  11\n5 SAY We say Hello.\nExpect all";
-        let script: TraceScript = text.parse().expect("a script");
-        assert!(script.nodes == 3 && script.expects_all);
-        let actions = script.actions.iter().map(|(_, action)| action.clone());
+        let story: Story = text.parse().expect("a story");
+        assert!(story.nodes == 3 && story.expects_all);
+        let actions = story.actions.iter().map(|(_, action)| action.clone());
         let said = Action::Say("We say Hello.".into());
         assert_eq!(
             actions.collect::<Vec<_>>(),
@@ -645,11 +645,11 @@ mod tests {
     }
 
     #[test]
-    fn a_script_can_be_without_a_step_and_can_expect_all_values() {
-        let script: TraceScript = "nodes 3".parse().expect("a script");
-        assert!(script.actions.is_empty() && !script.expects_all);
-        let script: TraceScript = "0 broadcast n1 11\nexpect all".parse().expect("a script");
-        assert!(script.actions.len() == 1 && script.expects_all);
+    fn a_story_can_be_without_a_step_and_can_expect_all_values() {
+        let story: Story = "nodes 3".parse().expect("a story");
+        assert!(story.actions.is_empty() && !story.expects_all);
+        let story: Story = "0 broadcast n1 11\nexpect all".parse().expect("a story");
+        assert!(story.actions.len() == 1 && story.expects_all);
     }
 
     #[test]
@@ -663,16 +663,16 @@ mod tests {
             ("0 txn n1 r 1 w 1 6", Name::Txn),
             ("workload pn-counter\n0 add n1 1", Name::PnCounter),
         ] {
-            let script: TraceScript = text.parse().expect(text);
-            assert_eq!(script.workload, workload, "{text}");
+            let story: Story = text.parse().expect(text);
+            assert_eq!(story.workload, workload, "{text}");
         }
     }
 
     #[test]
     fn cuts_and_losses_can_be_chosen_one_by_one() {
         let text = "nodes 3\n0 cut n1 n2 both\n0 cut n0\n1 heal n2 n1\n2 heal n0\n3 lose n0 n1 2";
-        let script: TraceScript = text.parse().expect("a script");
-        let directions = |index: usize| script.actions[index].1.directions(3);
+        let story: Story = text.parse().expect("a story");
+        let directions = |index: usize| story.actions[index].1.directions(3);
         assert_eq!(directions(0), [(1, 2), (2, 1)]);
         assert_eq!(directions(1), [(0, 1), (0, 2), (1, 0), (2, 0)]);
         assert_eq!(directions(2), directions(0));
@@ -760,7 +760,7 @@ mod tests {
                 "line 2: 'expect all' works with broadcast, send and add",
             ),
         ] {
-            let bad = text.parse::<TraceScript>().expect_err(text).to_string();
+            let bad = text.parse::<Story>().expect_err(text).to_string();
             assert!(bad.contains(message), "{text}: {bad}");
         }
     }

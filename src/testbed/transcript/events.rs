@@ -9,7 +9,7 @@ use crate::workloads::plural;
 impl Tracer<'_> {
     /// Adds a sentence for each log event of a node's turn that needs one.
     pub(super) fn describe_events(&mut self, node: usize, events: Vec<Event>) {
-        if self.script.is_log() {
+        if self.story.is_log() {
             return self.describe_log_events(node, &events);
         }
         for event in &events {
@@ -123,7 +123,7 @@ impl Tracer<'_> {
 
     /// Adds a sentence for each suspect whose next probe will now be earlier than before.
     fn describe_earlier_probes(&mut self, node: usize, events: &[Event]) {
-        for peer in (0..self.script.nodes).filter(|peer| *peer != node) {
+        for peer in (0..self.story.nodes).filter(|peer| *peer != node) {
             if !self.is_suspect(node, peer) {
                 self.next_probes.remove(&(node, peer));
                 continue;

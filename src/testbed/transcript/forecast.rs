@@ -11,8 +11,8 @@ impl Tracer<'_> {
     fn forecast_end(&self) -> Instant {
         self.simulation.cluster.now()
             + BACKOFF_CAP
-            + link::ack_delay(self.script.within)
-            + self.script.latency * 10
+            + link::ack_delay(self.story.within)
+            + self.story.latency * 10
     }
 
     /// The time at which a node will log an event for which `is_searched` is true, if it receives

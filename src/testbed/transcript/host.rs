@@ -74,7 +74,7 @@ impl Host for Tracer<'_> {
     }
 
     fn held_values(&self, node: usize) -> Option<Vec<i64>> {
-        Some(match (self.is_down(node), self.script.is_log()) {
+        Some(match (self.is_down(node), self.story.is_log()) {
             (true, _) => Vec::new(),
             (_, true) => self
                 .log(node)
@@ -101,7 +101,7 @@ impl Host for Tracer<'_> {
 }
 
 impl Tracer<'_> {
-    /// A node receives a line. The script has described the clients' requests, unless they had to wait.
+    /// A node receives a line. The story has described the clients' requests, unless they had to wait.
     /// The testbed's own requests are no part of the story.
     fn receive_line(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
         let json = Json::parse(line).unwrap_or(Json::Null);
@@ -150,10 +150,10 @@ impl Tracer<'_> {
             return;
         };
         let offset = body.get("offset").and_then(Json::as_int);
-        if !self.script.is_log() || offset.is_some() {
+        if !self.story.is_log() || offset.is_some() {
             self.accepted.insert(value);
         }
-        if self.script.is_log() {
+        if self.story.is_log() {
             let answer = match offset {
                 Some(offset) => format!("{value} has offset {offset}"),
                 None => body.text("text").unwrap_or("an error").into(),
@@ -165,7 +165,7 @@ impl Tracer<'_> {
 
     /// What a client sends: a value, or a message for the log.
     pub(super) fn item(&self) -> &'static str {
-        match self.script.is_log() {
+        match self.story.is_log() {
             true => "message",
             false => "value",
         }

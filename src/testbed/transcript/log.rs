@@ -1,4 +1,4 @@
-//! The transcript of a script that uses the log: the messages between the voters, the leader, and
+//! The transcript of a story that uses the log: the messages between the voters, the leader, and
 //! the offsets that clients get.
 //!
 //! The links' own messages, which have only acks or digests, are sent but not described.
@@ -42,7 +42,7 @@ impl Tracer<'_> {
 
     /// Describes the logs of all nodes, for the last sentence.
     pub(super) fn logs(&self) -> String {
-        let running: Vec<usize> = (0..self.script.nodes)
+        let running: Vec<usize> = (0..self.story.nodes)
             .filter(|node| !self.is_down(*node))
             .collect();
         let logs = running
@@ -50,7 +50,7 @@ impl Tracer<'_> {
             .map(|&node| self.log(node).collect::<Vec<_>>().join(" "));
         let logs: Vec<String> = logs.collect();
         if logs.windows(2).all(|pair| pair[0] == pair[1]) {
-            let nodes = match running.len() == self.script.nodes {
+            let nodes = match running.len() == self.story.nodes {
                 true => "all nodes",
                 false => "all running nodes",
             };

@@ -97,7 +97,7 @@ impl Tracer<'_> {
         line: &[u8],
         src: Option<usize>,
     ) -> Result<(), Failure> {
-        if self.script.is_log() {
+        if self.story.is_log() {
             let events = self.simulation.deliver(node, line)?;
             self.describe_log_events(node, &events);
             return Ok(());
@@ -151,7 +151,7 @@ impl Tracer<'_> {
 
     /// Describes a message from node `src` to another one. The network may lose it.
     pub(super) fn describe_sending(&mut self, id: u64, src: usize, line: &[u8], is_lost: bool) {
-        let Ok(mut packet) = read_packet(src, line, self.script.is_log()) else {
+        let Ok(mut packet) = read_packet(src, line, self.story.is_log()) else {
             let words = format!("n{src} sends an invalid message");
             return self.line(Tone::Loss, &[(src, 'x')], &words);
         };
@@ -234,7 +234,7 @@ impl Tracer<'_> {
             }
             _ => format!(
                 " (delayed ack: no message to n{dest} for {} s)",
-                link::ack_delay(self.script.within).as_secs_f64()
+                link::ack_delay(self.story.within).as_secs_f64()
             ),
         }
     }

@@ -1,6 +1,6 @@
-//! Runs a script with a few nodes, and describes each event: `./run.sh trace [FILE]`.
+//! Runs a story with a few nodes, and describes each event: `./run.sh trace [FILE]`.
 //!
-//! **The script.** A [script](crate::story) (on the usage page a *story*) has the clients'
+//! **The story.** A [story](crate::story) has the clients'
 //! requests and the faults. The nodes run in virtual time. They are the same as in every other run.
 //!
 //! **The transcript.** Each line has the time, a space-time diagram (one lane for each node, time
@@ -12,7 +12,7 @@
 //! forward. The forecast is right as long as the node receives nothing else. If a message changes
 //! it, another sentence reports the new time, with the reason.
 //!
-//! **The run.** The [engine](crate::run::engine) carries out the script, as it does with any program.
+//! **The run.** The [engine](crate::run::engine) carries out the story, as it does with any program.
 //! The trace is the [`Host`] of the nodes, and describes what they do. So it can look into each node
 //! before and after a turn.
 
@@ -44,15 +44,15 @@ use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::RunResult;
-use crate::story::{Action, TraceScript};
+use crate::story::{Action, Story};
 use crate::workloads::Operation;
 use crate::world::network::NetworkConfig;
 use packet::Packet;
 
-/// The script that is run if the user names none.
-pub const DEFAULT_SCRIPT: &str = include_str!("../story/default.story");
+/// The story that is run if the user names none.
+pub const DEFAULT_STORY: &str = include_str!("../story/default.story");
 
-/// How long nodes in memory continue after the last event of a script without an `end`, while they are
+/// How long nodes in memory continue after the last event of a story without an `end`, while they are
 /// still active. Without this limit, it would never end if a node stays cut off, because the others probe
 /// it forever.
 ///
@@ -71,7 +71,7 @@ const LEGEND: &str = "\
 /// The reason why a node has a turn.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Cause {
-    /// A client's request, or a step of the script.
+    /// A client's request, or a step of the story.
     Script,
     Timer,
     /// A neighbour's message.
@@ -81,7 +81,7 @@ enum Cause {
     },
 }
 
-/// The description of a run with a script.
+/// The description of a run with a story.
 #[derive(Debug, Default)]
 pub struct Transcript {
     /// The printed text.
@@ -133,7 +133,7 @@ pub enum Kind {
 
 /// The nodes of a run, which describe it. Pairs of nodes are (source, destination).
 struct Tracer<'a> {
-    script: &'a TraceScript,
+    story: &'a Story,
     simulation: Simulation,
     /// The nodes and lines of the next turns.
     arrivals: VecDeque<(usize, Vec<u8>)>,
@@ -163,48 +163,48 @@ struct Tracer<'a> {
     transcript: Transcript,
 }
 
-/// Whether the transcript can describe the requests of a script, and its end. It has no reads and no
-/// counters. Other scripts run in the [engine](crate::run::engine) alone.
-pub fn can_describe(script: &TraceScript) -> bool {
+/// Whether the transcript can describe the requests of a story, and its end. It has no reads and no
+/// counters. Other stories run in the [engine](crate::run::engine) alone.
+pub fn can_describe(story: &Story) -> bool {
     let is_read = |(_, action): &(Instant, Action)| matches!(action, Action::Read(_));
-    matches!(script.workload, Name::Broadcast | Name::Kafka) && !script.actions.iter().any(is_read)
+    matches!(story.workload, Name::Broadcast | Name::Kafka) && !story.actions.iter().any(is_read)
 }
 
-/// Runs a script, and returns the transcript.
+/// Runs a story, and returns the transcript.
 /// The recording, with the values of each node, is in `folder`.
 ///
 /// # Errors
 ///
 /// [`Failure`] if a file cannot be written.
-pub fn run_script(script: &TraceScript, folder: &Path) -> Result<Transcript, Failure> {
+pub fn run_story(story: &Story, folder: &Path) -> Result<Transcript, Failure> {
     let config = Config {
         log: Level::Debug,
-        within: script.within,
-        workload: script.workload,
+        within: story.within,
+        workload: story.workload,
         // In memory a journal needs only a name. There is no such folder.
-        data_dir: script.has_journals.then(|| "journals".into()),
+        data_dir: story.has_journals.then(|| "journals".into()),
         ..Config::default()
     };
-    let names = (0..script.nodes).map(cluster::name).collect();
+    let names = (0..story.nodes).map(cluster::name).collect();
     let mut simulation = Simulation::new(names, &config, None)?;
-    let earlier = warm_up(script);
-    if script.is_warm {
-        let mut options = options(script, earlier.clone());
+    let earlier = warm_up(story);
+    if story.is_warm {
+        let mut options = options(story, earlier.clone());
         options.time_limit = MAX_REST * 100;
         run(&options, &[], &mut simulation, Recording::create(folder)?)?;
     }
     let mut recording = Recording::create(folder)?;
     recording.has_values = true;
     simulation.begin_run(Some(folder))?;
-    let steps = script.actions.iter();
+    let steps = story.actions.iter();
     let steps = steps.map(|(at, action)| (*at - Instant::ZERO, action.clone()));
-    let mut options = options(script, steps.collect());
-    if !matches!(script.actions.last(), Some((_, Action::End))) {
+    let mut options = options(story, steps.collect());
+    if !matches!(story.actions.last(), Some((_, Action::End))) {
         options.time_limit += MAX_REST;
     }
     let mut tracer = Tracer {
         simulation,
-        script,
+        story,
         arrivals: VecDeque::new(),
         cut: BTreeSet::new(),
         cause: Cause::Script,
@@ -227,7 +227,7 @@ pub fn run_script(script: &TraceScript, folder: &Path) -> Result<Transcript, Fai
     Ok(tracer.transcript)
 }
 
-/// Runs the steps of a script in the engine, one event at a time. The nodes have already handled
+/// Runs the steps of a story in the engine, one event at a time. The nodes have already handled
 /// the `earlier` requests.
 fn run(
     options: &Options,
@@ -261,31 +261,31 @@ pub fn findings(result: &RunResult) -> Findings {
 
 /// The requests that precede a `warm` story, one per node; none for other stories. They avoid the
 /// story's own values, which would otherwise be everywhere before it starts.
-pub fn warm_up(script: &TraceScript) -> Vec<(Duration, Action)> {
-    let request = |(node, value)| match script.is_log() {
+pub fn warm_up(story: &Story) -> Vec<(Duration, Action)> {
+    let request = |(node, value)| match story.is_log() {
         true => (Duration::ZERO, Action::Send(node, value)),
         false => (Duration::ZERO, Action::Broadcast(node, value)),
     };
-    let unused = (1..).filter(|value| script.values().all(|used| used != *value));
-    let nodes = if script.is_warm { script.nodes } else { 0 };
+    let unused = (1..).filter(|value| story.values().all(|used| used != *value));
+    let nodes = if story.is_warm { story.nodes } else { 0 };
     (0..nodes).zip(unused).map(request).collect()
 }
 
 /// The options of a run that has these steps, and ends with the last one.
-pub fn options(script: &TraceScript, steps: Vec<(Duration, Action)>) -> Options {
+pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     let requests = |node: usize| {
         let is_own = |(_, action): &&(Duration, Action)| action.asked_node() == Some(node);
         steps.iter().filter(is_own).count()
     };
     // A client waits for an answer, so each request may need one of its own.
-    let clients = (0..script.nodes).map(requests).max();
+    let clients = (0..story.nodes).map(requests).max();
     let defaults = Options::new(Job::Workload);
     Options {
-        seed: script.seed.unwrap_or(defaults.seed),
-        workload: script.workload,
-        nodes: script.nodes,
+        seed: story.seed.unwrap_or(defaults.seed),
+        workload: story.workload,
+        nodes: story.nodes,
         network: NetworkConfig {
-            latency: script.latency,
+            latency: story.latency,
             ..NetworkConfig::default()
         },
         rate: 0.0,
@@ -293,7 +293,7 @@ pub fn options(script: &TraceScript, steps: Vec<(Duration, Action)>) -> Options 
         concurrency: Concurrency::EachNode(clients.unwrap_or_default().max(1)),
         virtual_time: true,
         accidents: Some(false),
-        script: steps,
+        steps,
         ..defaults
     }
 }
@@ -301,19 +301,19 @@ pub fn options(script: &TraceScript, steps: Vec<(Duration, Action)>) -> Options 
 impl Tracer<'_> {
     /// Adds the legend and the head of the diagram.
     fn describe_beginning(&mut self) {
-        let names: Vec<String> = (0..self.script.nodes).map(cluster::name).collect();
-        let leaves = match self.script.nodes {
+        let names: Vec<String> = (0..self.story.nodes).map(cluster::name).collect();
+        let leaves = match self.story.nodes {
             2 => "n1 is its leaf".into(),
             3 => "n1 and n2 are its leaves".into(),
             nodes => format!("n1 to n{} are its leaves", nodes - 1),
         };
-        let ms = self.script.latency.as_millis();
-        let rest = match self.script.is_log() {
+        let ms = self.story.latency.as_millis();
+        let rest = match self.story.is_log() {
             true => " and the leader of term 0".into(),
             false => format!(", {leaves}"),
         };
         let words = format!("n0 is the hub{rest}; latency {ms} ms");
-        if self.script.nodes > MAX_LANES {
+        if self.story.nodes > MAX_LANES {
             self.transcript.text = diagram::head([], &words);
             return;
         }
@@ -325,13 +325,13 @@ impl Tracer<'_> {
     /// Adds the last sentence: the reason for the end, and the values that each node has.
     fn describe_end(&mut self, options: &Options) {
         let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_waiting);
-        let reason = match options.script.last() {
+        let reason = match options.steps.last() {
             Some((_, Action::End)) => "the story ends",
             _ if is_idle => "the nodes are idle",
             _ => "the nodes are still active",
         };
         let messages = self.transcript.messages.len();
-        if self.script.is_log() {
+        if self.story.is_log() {
             let words = format!("{reason} after {messages} messages: {}", self.logs());
             return self.line(Tone::Bold, &[], &words);
         }
@@ -341,7 +341,7 @@ impl Tracer<'_> {
         };
         let accepted: Vec<i64> = self.accepted.iter().copied().collect();
         let (mut incomplete, mut lost) = (Vec::new(), accepted.clone());
-        for node in 0..self.script.nodes {
+        for node in 0..self.story.nodes {
             if self.is_down(node) {
                 incomplete.push(format!("n{node} is down"));
                 continue;
@@ -379,7 +379,7 @@ impl Tracer<'_> {
             .values()
     }
 
-    /// A printed time. Unit: seconds since the script's beginning.
+    /// A printed time. Unit: seconds since the story's beginning.
     fn clock(&self, at: Instant) -> f64 {
         (at - self.simulation.began).as_micros() as f64 / 1e6
     }
@@ -392,7 +392,7 @@ impl Tracer<'_> {
             message: self.subject,
             words: words.into(),
         };
-        self.transcript.text += &match self.script.nodes {
+        self.transcript.text += &match self.story.nodes {
             lanes @ ..=MAX_LANES => diagram::draw(lanes, &sentence, tone),
             _ => {
                 let unmarked = Sentence {
@@ -415,16 +415,16 @@ mod tests {
     use super::*;
     use crate::recording::writer::in_scratch_folder;
 
-    /// The sentences of the default script's transcript, one per line.
+    /// The sentences of the default story's transcript, one per line.
     fn default_text() -> String {
-        let script = DEFAULT_SCRIPT.parse().expect("a script");
-        let transcript = in_scratch_folder(|folder| run_script(&script, folder));
+        let story = DEFAULT_STORY.parse().expect("a story");
+        let transcript = in_scratch_folder(|folder| run_story(&story, folder));
         let sentences = transcript.expect("a run").sentences.into_iter();
         sentences.map(|sentence| sentence.words + "\n").collect()
     }
 
     #[test]
-    fn after_the_default_script_all_nodes_have_all_values_and_its_text_is_always_the_same() {
+    fn after_the_default_story_all_nodes_have_all_values_and_its_text_is_always_the_same() {
         let text = default_text();
         assert!(
             text.contains(" messages: all nodes have 11 12 13"),
@@ -434,7 +434,7 @@ mod tests {
     }
 
     #[test]
-    fn the_default_script_shows_batches_holes_probes_and_restarts() {
+    fn the_default_story_shows_batches_holes_probes_and_restarts() {
         let text = default_text();
         for part in [
             "n0 starts a batch, which departs at 2.794 s (in 194 ms)",

@@ -12,7 +12,7 @@ use std::ops::Range;
 
 use crate::causes::diagram::{Sentence, wrap};
 use crate::show::page::in_html;
-use crate::story::{Action, TraceScript};
+use crate::story::{Action, Story};
 use crate::transcript::{Transcript, Transfer};
 use hubcast::time::Instant;
 
@@ -64,10 +64,10 @@ struct Picture {
 }
 
 /// Draws the picture of a trace.
-pub fn picture(script: &TraceScript, transcript: &Transcript) -> String {
+pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
-    let pitch = PITCH.min(LANES / (script.nodes - 1));
-    let words_at = FIRST + pitch * (script.nodes - 1) + 72;
+    let pitch = PITCH.min(LANES / (story.nodes - 1));
+    let words_at = FIRST + pitch * (story.nodes - 1) + 72;
     let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for message in messages {
         let end = message.end.map(|(at, _)| at);
@@ -81,7 +81,7 @@ pub fn picture(script: &TraceScript, transcript: &Transcript) -> String {
         let row = rows.entry(sentence.at.as_micros()).or_default();
         row.extend(lines);
     }
-    let remarks = script.text.lines();
+    let remarks = story.text.lines();
     let remarks = remarks.map_while(|line| line.strip_prefix('#'));
     let title: Vec<&str> = remarks.map(str::trim).collect();
     let title = wrap(&title.join(" "), (WIDTH - 40) / 9);
@@ -100,7 +100,7 @@ pub fn picture(script: &TraceScript, transcript: &Transcript) -> String {
         );
     }
     let top = y;
-    for node in 0..script.nodes {
+    for node in 0..story.nodes {
         let name = format!("n{node}");
         picture.text(
             picture.lane(node),
@@ -110,7 +110,7 @@ pub fn picture(script: &TraceScript, transcript: &Transcript) -> String {
         );
     }
     y += LINE + 4;
-    let latency = (script.latency.as_micros() as u64).max(20_000);
+    let latency = (story.latency.as_micros() as u64).max(20_000);
     let mut before: Option<(u64, u64)> = None;
     for (&at, words) in &rows {
         if let Some((was, lines)) = before {
@@ -130,7 +130,7 @@ pub fn picture(script: &TraceScript, transcript: &Transcript) -> String {
         }
     }
     let bottom = y + LINE * before.map_or(1, |(_, lines)| lines.max(1));
-    picture.draw_lanes(script, top + 8, bottom);
+    picture.draw_lanes(story, top + 8, bottom);
     picture.draw_batch_waits(sentences);
     let labels = picture.draw_messages(messages, latency);
     picture.draw_marks(sentences);
@@ -202,21 +202,21 @@ impl Picture {
     }
 
     /// Draws the lanes. Bars behind them show the times of cuts, and those of nodes that were down.
-    fn draw_lanes(&mut self, script: &TraceScript, top: u64, bottom: u64) {
+    fn draw_lanes(&mut self, story: &Story, top: u64, bottom: u64) {
         let mut cut = BTreeSet::new();
-        for (index, (at, action)) in script.actions.iter().enumerate() {
-            action.change_cuts(script.nodes, &mut cut);
+        for (index, (at, action)) in story.actions.iter().enumerate() {
+            action.change_cuts(story.nodes, &mut cut);
             let begin = self.row(at.as_micros());
-            let mut later = script.actions[index + 1..].iter();
+            let mut later = story.actions[index + 1..].iter();
             let mut end = |is_end: &dyn Fn(&Action) -> bool| {
                 let end = later.find(|(_, action)| is_end(action));
                 end.map_or(bottom, |(at, _)| self.row(at.as_micros()))
             };
             match action {
-                action if !action.directions(script.nodes).is_empty() && !cut.is_empty() => {
+                action if !action.directions(story.nodes).is_empty() && !cut.is_empty() => {
                     // The next change continues this bar.
-                    let end = end(&|action| !action.directions(script.nodes).is_empty());
-                    (0..script.nodes)
+                    let end = end(&|action| !action.directions(story.nodes).is_empty());
+                    (0..story.nodes)
                         .for_each(|node| self.bar(node, begin..end, self.pitch, "#f8e9e3"));
                 }
                 Action::Kill(node) => {
@@ -226,7 +226,7 @@ impl Picture {
                 _ => {}
             }
         }
-        for node in 0..script.nodes {
+        for node in 0..story.nodes {
             let x = self.lane(node);
             self.line((x, top), (x, bottom), "stroke=\"#aab2ba\"");
         }
@@ -306,7 +306,7 @@ impl Picture {
         self.line((x - 5, y + 5), (x + 5, y - 5), &look);
     }
 
-    /// Draws the marks of requests, log events and steps of the script.
+    /// Draws the marks of requests, log events and steps of the story.
     fn draw_marks(&mut self, sentences: &[Sentence]) {
         for sentence in sentences.iter().filter(|each| each.message.is_none()) {
             let Some(node) = sentence.node() else {
@@ -357,15 +357,15 @@ impl Picture {
 mod tests {
     use super::*;
     use crate::recording::writer::in_scratch_folder;
-    use crate::transcript::run_script;
+    use crate::transcript::run_story;
 
     #[test]
-    fn text_of_the_script_is_escaped_in_the_picture() {
+    fn text_of_the_story_is_escaped_in_the_picture() {
         let text = "# A < B\n0 say <b> & </svg>";
-        let script: TraceScript = text.parse().expect("a script");
-        let transcript = in_scratch_folder(|folder| run_script(&script, folder));
+        let story: Story = text.parse().expect("a story");
+        let transcript = in_scratch_folder(|folder| run_story(&story, folder));
         let transcript = transcript.expect("a run");
-        let picture = picture(&script, &transcript);
+        let picture = picture(&story, &transcript);
         for part in [">A &lt; B</text>", ">&lt;b&gt; &amp; &lt;/svg&gt;</text>"] {
             assert!(picture.contains(part), "{part}: {picture}");
         }

@@ -1,10 +1,10 @@
-//! Describes the steps of the script: clients' requests and faults.
+//! Describes the steps of the story: clients' requests and faults.
 
 use super::{Tone, Tracer};
 use crate::story::Action;
 
 impl Tracer<'_> {
-    /// Describes a step of the script, which is carried out next.
+    /// Describes a step of the story, which is carried out next.
     pub(super) fn describe_step(&mut self, step: &Action) {
         let (node, words) = match step {
             Action::Broadcast(node, value) | Action::Send(node, value) => {
@@ -36,12 +36,12 @@ impl Tracer<'_> {
             }
             Action::Heal => {
                 let count = |node: usize| self.cut.iter().filter(|(src, _)| *src == node).count();
-                let node = (0..self.script.nodes).max_by_key(|node| count(*node));
+                let node = (0..self.story.nodes).max_by_key(|node| count(*node));
                 let words = "HEAL: all links are restored; the nodes are not notified";
                 (node.unwrap_or_default(), words.into())
             }
             Action::Kill(node) => {
-                let journal = match self.script.has_journals {
+                let journal = match self.story.has_journals {
                     true => ", but not its journal",
                     false => "",
                 };
@@ -50,13 +50,13 @@ impl Tracer<'_> {
             }
             Action::Start(node) => (*node, format!("START: n{node} restarts")),
         };
-        step.change_cuts(self.script.nodes, &mut self.cut);
+        step.change_cuts(self.story.nodes, &mut self.cut);
         self.line(Tone::Bold, &[(node, '#')], &words);
     }
 
     fn describe_request(&mut self, node: usize, value: i64) {
         let (item, is_down) = (self.item(), self.is_down(node));
-        let answer = match (self.script.is_log(), is_down) {
+        let answer = match (self.story.is_log(), is_down) {
             (true, true) => format!(" for the log; n{node} is down and does not reply"),
             (true, false) => " for the log".into(),
             (false, true) => format!("; n{node} is down and does not reply"),

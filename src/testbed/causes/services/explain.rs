@@ -14,7 +14,7 @@ const LONG: usize = 60;
 /// The number of elements of a long list that are shown.
 const MAX_END: usize = 4;
 
-/// The maximum number of requests that a story tells for an operation. If there are more, it tells the
+/// The maximum number of requests that an explanation tells for an operation. If there are more, it tells the
 /// last ones.
 const MAX_CALLS: usize = 6;
 

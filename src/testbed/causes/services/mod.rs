@@ -1,6 +1,6 @@
 //! What the nodes asked Maelstrom's key-value services, and which changes they lost there.
 //!
-//! The protocol of these services is known. So a story can say more about them than about the messages
+//! The protocol of these services is known. So an explanation can say more about them than about the messages
 //! between nodes. It knows which value a node has read, which newer one there was, and whose change it
 //! wrote over.
 

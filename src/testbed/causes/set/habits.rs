@@ -16,7 +16,7 @@ const MAX_READS: usize = 60;
 /// The number of cases after which a habit counts as proven.
 const PROOFS: usize = 3;
 
-/// The habits of the nodes. Each one is found when a story needs it for the first time.
+/// The habits of the nodes. Each one is found when an explanation needs it for the first time.
 #[derive(Debug, Default)]
 pub(super) struct Habits {
     lost: OnceCell<Option<usize>>,

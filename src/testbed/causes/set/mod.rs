@@ -1,4 +1,4 @@
-//! The stories of the values of `broadcast` and `g-set`: how a value spread from node to node, and
+//! The explanations of the values of `broadcast` and `g-set`: how a value spread from node to node, and
 //! why a node lacks it in the end.
 
 pub mod bill;
@@ -18,7 +18,7 @@ use hubcast::time::Instant;
 use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::words::{duration, list, seconds};
-use super::{Stories, Story};
+use super::{Explainer, Explanation};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, read_pair};
 use crate::workloads::{Mark, plural};
 use habits::Habits;
@@ -77,14 +77,14 @@ struct Drop {
     end: Option<String>,
 }
 
-/// The end of a story.
+/// The end of an explanation.
 #[derive(Default)]
 struct Conclusion {
-    /// See [`Story::mistake`].
+    /// See [`Explanation::mistake`].
     mistake: Option<&'static str>,
-    /// See [`Story::conclusion`].
+    /// See [`Explanation::conclusion`].
     text: String,
-    /// See [`Story::nodes`].
+    /// See [`Explanation::nodes`].
     nodes: Vec<usize>,
 }
 
@@ -188,7 +188,7 @@ pub fn read_shown(operation: &Operation<'_>) -> Option<IntervalSet> {
     Some(shown)
 }
 
-impl Stories for Values<'_> {
+impl Explainer for Values<'_> {
     /// The value that took longest to reach its last node.
     fn find_example(&self) -> Option<String> {
         let ways = (0..self.items.len()).map(|index| self.way(index));
@@ -202,7 +202,7 @@ impl Stories for Values<'_> {
         items.zip(messages).collect()
     }
 
-    fn tell(&self, item: &str) -> Result<Story, String> {
+    fn tell(&self, item: &str) -> Result<Explanation, String> {
         let find = |number| self.items.binary_search_by_key(&number, |item| item.number);
         let Some(index) = item.parse().ok().and_then(|number| find(number).ok()) else {
             let sent = match &self.items[..] {
@@ -218,7 +218,7 @@ impl Stories for Values<'_> {
         sentences.extend(way.describe_drops());
         sentences.extend(way.describe_last_reads());
         let (number, conclusion) = (way.item.number.to_string(), way.conclude());
-        Ok(Story {
+        Ok(Explanation {
             title: format!("value {number}"),
             word: Some(number.clone()),
             item: number,

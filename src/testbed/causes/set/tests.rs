@@ -1,4 +1,4 @@
-//! Causes of lost values. The recordings are in the short form of [the other stories](super::super::tests).
+//! Causes of lost values. The recordings are in the short form of [the other explanations](super::super::tests).
 
 use std::fs;
 
@@ -6,7 +6,7 @@ use crate::causes::tests::{conclusion, files};
 use crate::causes::{causes, tell};
 use crate::recording::writer::in_scratch_folder;
 
-/// Checks the end of the story of the value 6.
+/// Checks the end of the explanation of the value 6.
 fn check(recording: &str, expected: &str) {
     assert_eq!(conclusion(recording), expected, "{recording}");
 }
@@ -252,14 +252,18 @@ fn a_node_that_falls_silent_has_the_error_in_its_log() {
         fs::write(logs.join("n0.times"), "0 101000\n28 101000\n59 800000\n").expect("its times");
         let mut files = files(text);
         files.folder = folder.into();
-        let story = tell(&files.parse(), Some("6")).expect("a story");
+        let explanation = tell(&files.parse(), Some("6")).expect("a story");
         let error = "At 0.101 s n0 wrote into its log: RuntimeError: Set changed size";
-        assert!(story.conclusion.ends_with(error), "{}", story.conclusion);
+        assert!(
+            explanation.conclusion.ends_with(error),
+            "{}",
+            explanation.conclusion
+        );
     });
 }
 
 #[test]
-fn what_nodes_write_on_stderr_is_in_the_story_of_a_value_or_counted_with_its_file() {
+fn what_nodes_write_on_stderr_is_in_the_explanation_of_a_value_or_counted_with_its_file() {
     in_scratch_folder(|folder| {
         let text = r#"
             100 c0 n0 broadcast 5
@@ -275,8 +279,8 @@ fn what_nodes_write_on_stderr_is_in_the_story_of_a_value_or_counted_with_its_fil
             fs::write(logs.join("n1.log"), log).expect("a log");
             fs::write(logs.join("n1.times"), times).expect("its times");
             let run = files.parse();
-            let story = tell(&run, Some("5")).expect("a story");
-            run.describe_hidden_lines(&[story])
+            let explanation = tell(&run, Some("5")).expect("a story");
+            run.describe_hidden_lines(&[explanation])
         };
         assert_eq!(describe("got 5\n", "0 101000\n"), None);
         let hidden = format!(

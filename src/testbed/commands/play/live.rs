@@ -12,7 +12,7 @@ use hubcast::time::Instant;
 
 use super::story::Sent;
 use super::{parse_story, read_loss, story, string};
-use crate::commands::trace::script_options;
+use crate::commands::trace::story_options;
 use crate::nodes::processes::Processes;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, cluster, locked, read_log, signals};
@@ -254,7 +254,7 @@ impl Game {
 
     fn run_once(&self, story: &str, program: &Program) -> Result<(), Failure> {
         let script = parse_story(story).map_err(Failure::new)?;
-        let options = script_options(&script, Some(program), &self.folder);
+        let options = story_options(&script, Some(program), &self.folder);
         let mut options = options.map_err(Failure::new)?;
         options.time_limit = MAX_TIME;
         options.concurrency = Concurrency::EachNode(9);

@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::string;
 use crate::causes::diagram::Sentence;
-use crate::commands::trace::script_options;
+use crate::commands::trace::story_options;
 use crate::nodes::Failure;
 use crate::nodes::program::Program;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::run_virtual;
-use crate::story::TraceScript;
+use crate::story::Story;
 use crate::transcript;
 
 /// A folder for the files of one run, which is removed with this value.
@@ -51,19 +51,19 @@ impl MemoryRun {
     /// # Errors
     ///
     /// If the story uses what the node lacks, if the node fails, or if the files cannot be written.
-    pub fn new(script: &TraceScript, program: Option<&Program>) -> Result<MemoryRun, String> {
+    pub fn new(story: &Story, program: Option<&Program>) -> Result<MemoryRun, String> {
         let named = |error: io::Error| format!("cannot record the run: {error}");
         let folder = Scratch::new().map_err(named)?;
         let failed = |failure: Failure| failure.to_string();
         let sentences = match program {
-            None if transcript::can_describe(script) => {
-                let transcript = transcript::run_script(script, &folder.0);
+            None if transcript::can_describe(story) => {
+                let transcript = transcript::run_story(story, &folder.0);
                 transcript.map_err(failed)?.sentences
             }
             program => {
                 let mut recording = Recording::create(&folder.0).map_err(named)?;
                 recording.has_values = true;
-                let options = script_options(script, program, &folder.0)?;
+                let options = story_options(story, program, &folder.0)?;
                 let run = run_virtual(&options, recording, None, false);
                 run.map_err(failed)?;
                 Vec::new()

@@ -34,7 +34,7 @@ use std::time::Duration;
 use hubcast::config::UsageError;
 
 use super::serve::http::{self, Body, Request, Response, Status};
-use super::trace::{is_in_memory, items, read_script, script_options};
+use super::trace::{is_in_memory, items, read_story, story_options};
 use super::{is_interactive, job, print};
 use crate::args::Given;
 use crate::args::caller;
@@ -44,7 +44,7 @@ use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
 use crate::recording::reader::Files;
 use crate::store::RunFolder;
-use crate::story::{BadLine, TraceScript};
+use crate::story::{BadLine, Story};
 use live::Live;
 use memory::MemoryRun;
 
@@ -94,7 +94,7 @@ impl Play {
 pub fn main(options: &Play) -> Result<(), Failure> {
     let has_processes = !is_in_memory(options.bin.as_ref());
     let story = match &options.file {
-        Some(file) => read_script(Some(file)).map_err(Failure::usage)?.text,
+        Some(file) => read_story(Some(file)).map_err(Failure::usage)?.text,
         None => {
             let begin = if has_processes { BEGIN_LIVE } else { BEGIN };
             let name = options.workload.as_ref();
@@ -103,7 +103,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         }
     };
     parse_story(&story)
-        .and_then(|script| script_options(&script, options.bin.as_ref(), Path::new("")))
+        .and_then(|script| story_options(&script, options.bin.as_ref(), Path::new("")))
         .map_err(Failure::usage)?;
     if has_processes {
         job::find_program(options.bin.as_deref())?;
@@ -155,7 +155,7 @@ const MAX_SAVED: usize = 4_000_000;
 /// The page of a story that has been run, with its recording: it needs no server. `command` runs the story
 /// again, and `note` is what the page says first.
 pub fn saved_page(
-    script: &TraceScript,
+    script: &Story,
     command: &str,
     note: &str,
     mut files: Files,
@@ -344,7 +344,7 @@ fn read_loss(step: &str) -> Option<u64> {
     step.strip_prefix("lose ")?.parse().ok()
 }
 
-fn parse_story(text: &str) -> Result<TraceScript, String> {
+fn parse_story(text: &str) -> Result<Story, String> {
     text.parse().map_err(|bad: BadLine| bad.to_string())
 }
 

@@ -15,7 +15,7 @@ use crate::nodes::{Failure, signals, with_path};
 use crate::show::report::Layout;
 use crate::store;
 use crate::terminal::{self, Style, paint};
-use crate::torture::stories::{self, SILENCE, Story};
+use crate::torture::stories::{self, BuiltIn, SILENCE};
 
 /// The silence before the final reads of a replay, if the first play's reads were incomplete. The
 /// nodes are not polled meanwhile, because that would refresh their view of `seq-kv`.
@@ -52,7 +52,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
             "torture --bin needs -w broadcast, g-counter, pn-counter or kafka",
         ));
     };
-    let options = trace::script_options(&first.script, Some(program), Path::new(""));
+    let options = trace::story_options(&first.parsed, Some(program), Path::new(""));
     if !options.map_err(Failure::usage)?.virtual_time {
         job::find_program(Some(program))?;
     }
@@ -72,7 +72,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     match torture(&player, &stories) {
         Ok(Some((verdict, story, finding))) => {
             let file = folder.join(format!("{}.story", story.name));
-            fs::write(&file, &story.script.text).map_err(with_path(&file))?;
+            fs::write(&file, &story.parsed.text).map_err(with_path(&file))?;
             print(&describe_story(story, &finding, &file, &bin));
             print(&describe_verdict(verdict, story, &finding));
             Ok(verdict == Verdict::Late)
@@ -101,8 +101,8 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
 /// the story with the worst verdict, if any failed.
 fn torture<'a>(
     player: &Player<'_>,
-    stories: &'a [Story],
-) -> Result<Option<(Verdict, &'a Story, Finding)>, Failure> {
+    stories: &'a [BuiltIn],
+) -> Result<Option<(Verdict, &'a BuiltIn, Finding)>, Failure> {
     let mut findings = player.play_all("running", stories)?.into_iter();
     let mut failed = Vec::new();
     print("\n");
@@ -157,13 +157,13 @@ fn torture<'a>(
 }
 
 /// How often a failed story is replayed: as often as fits side by side, up to [`MAX_REPLAYS`].
-fn count_replays(story: &Story) -> usize {
-    (MAX_NODES / story.script.nodes).min(MAX_REPLAYS)
+fn count_replays(story: &BuiltIn) -> usize {
+    (MAX_NODES / story.parsed.nodes).min(MAX_REPLAYS)
 }
 
 /// The story, what happened in it, and the commands that play its saved `file` again.
-fn describe_story(story: &Story, finding: &Finding, file: &Path, bin: &str) -> String {
-    let lines = story.script.text.lines();
+fn describe_story(story: &BuiltIn, finding: &Finding, file: &Path, bin: &str) -> String {
+    let lines = story.parsed.text.lines();
     let listing: String = lines.map(|line| format!("  {line}\n")).collect();
     let details = match finding.details.trim_end() {
         "" => String::new(),
@@ -178,7 +178,7 @@ fn describe_story(story: &Story, finding: &Finding, file: &Path, bin: &str) -> S
     )
 }
 
-fn describe_verdict(verdict: Verdict, story: &Story, finding: &Finding) -> String {
+fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> String {
     let what = format!(
         "in '{}' ({}), {}",
         story.name,
@@ -190,8 +190,8 @@ fn describe_verdict(verdict: Verdict, story: &Story, finding: &Finding) -> Strin
     match verdict {
         Verdict::Broken(count) => {
             let mut text = format!("{what}. It failed again in {count} of {replays} replays.");
-            let is_slow = story.script.latency >= Duration::from_millis(100);
-            if is_slow && story.script.workload == Name::Broadcast {
+            let is_slow = story.parsed.latency >= Duration::from_millis(100);
+            if is_slow && story.parsed.workload == Name::Broadcast {
                 text += " This story has 100 ms of latency, which among the challenges only 3d and \
                          3e have.";
             }

@@ -19,7 +19,7 @@ use crate::recording::writer::Recording;
 use crate::run::result::RunResult;
 use crate::run::{run, run_virtual};
 use crate::terminal;
-use crate::torture::stories::Story;
+use crate::torture::stories::BuiltIn;
 use crate::transcript::findings;
 
 /// The most nodes that run at once. Each needs four open files, and macOS allows 256.
@@ -69,13 +69,13 @@ impl Player<'_> {
     pub fn play_all(
         &self,
         label: &str,
-        stories: &[Story],
+        stories: &[BuiltIn],
     ) -> Result<Vec<Option<Finding>>, Failure> {
         let mut waiting: Vec<usize> = (0..stories.len()).collect();
         waiting.sort_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
         let mut waiting = VecDeque::from(waiting);
         let mut findings: Vec<Option<Finding>> = stories.iter().map(|_| None).collect();
-        let longest = stories.iter().map(Story::duration).max();
+        let longest = stories.iter().map(BuiltIn::duration).max();
         let show_progress = terminal::is_interactive(&io::stderr());
         let started = Instant::now();
         let ended = thread::scope(|scope| {
@@ -84,7 +84,7 @@ impl Player<'_> {
                 let is_ready = running
                     .iter()
                     .all(|play| play.has_begun.load(Ordering::Relaxed));
-                let nodes = |index: usize| stories[index].script.nodes;
+                let nodes = |index: usize| stories[index].parsed.nodes;
                 let busy: usize = running.iter().map(|play| nodes(play.index)).sum();
                 for play in running.extract_if(.., |play| play.thread.is_finished()) {
                     findings[play.index] = play.thread.join().expect("a play does not panic")?;
@@ -130,11 +130,11 @@ impl Player<'_> {
     /// Plays one story, and sets `has_begun` once its nodes are set up.
     fn play(
         &self,
-        story: &Story,
+        story: &BuiltIn,
         folder: &Path,
         has_begun: &Arc<AtomicBool>,
     ) -> Result<Option<Finding>, Failure> {
-        let options = trace::script_options(&story.script, Some(self.program), folder)
+        let options = trace::story_options(&story.parsed, Some(self.program), folder)
             .map_err(Failure::usage)?;
         let mut starts = 0;
         loop {
@@ -175,10 +175,10 @@ impl Finding {
 }
 
 /// Checks the recording of a story as `expect all` does.
-fn check(story: &Story, result: &RunResult, folder: &Path) -> Result<Option<Finding>, Failure> {
+fn check(story: &BuiltIn, result: &RunResult, folder: &Path) -> Result<Option<Finding>, Failure> {
     let files = Files::read(folder).map_err(Failure::new)?;
     let run = files.parse();
-    let problems = ending::judge(&story.script, &run, findings(result)).problems;
+    let problems = ending::judge(&story.parsed, &run, findings(result)).problems;
     if problems.is_empty() {
         return Ok(None);
     }

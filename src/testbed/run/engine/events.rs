@@ -20,10 +20,10 @@ pub enum Event {
     ClientTimeout { client: usize, msg_id: i64 },
     /// A fault begins or ends.
     Nemesis,
-    /// The story of the script begins.
+    /// The story of the story begins.
     BeginOfStory,
-    /// A step of the script is due.
-    Script(Action),
+    /// A step of the story is due.
+    Step(Action),
     /// `play` polls the nodes.
     Poll,
     /// The observer reads from the nodes after the end of this fault.
@@ -107,7 +107,7 @@ impl Engine<'_> {
                 }
             }
             Event::BeginOfStory => self.recording.record_begin(now)?,
-            Event::Script(action) => {
+            Event::Step(action) => {
                 self.host.handle_step(&action);
                 let at = (due - self.load_start).saturating_sub(self.options.warm_up);
                 self.perform(now, at, action)?;

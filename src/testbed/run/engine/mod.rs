@@ -26,8 +26,8 @@ mod observations;
 pub mod orders;
 mod phases;
 mod progress;
-mod script;
 mod snapshots;
+mod story;
 mod turns;
 
 use std::collections::BTreeMap;

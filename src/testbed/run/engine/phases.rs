@@ -45,15 +45,15 @@ impl Engine<'_> {
         let now = self.host.now();
         (self.phase, self.load_start) = (Phase::Load, now);
         let is_empty = |(_, action): &(Duration, Action)| matches!(action, Action::Say(_));
-        self.waits_for_order = self.orders.is_some() && self.options.script.iter().all(is_empty);
+        self.waits_for_order = self.orders.is_some() && self.options.steps.iter().all(is_empty);
         if !self.waits_for_order {
             self.schedule(now + self.options.warm_up, Event::BeginOfStory);
         }
         self.next_crash = self.load.crashes().map(|_| now);
         let pause = self.draw_operation_pause();
         self.schedule(now + pause, Event::NextOperation);
-        for (at, action) in &self.options.script {
-            self.schedule(now + *at, Event::Script(action.clone()));
+        for (at, action) in &self.options.steps {
+            self.schedule(now + *at, Event::Step(action.clone()));
         }
         self.schedule(now + self.options.time_limit, Event::EndOfLoad);
         if !self.options.nemesis.is_empty() {
@@ -75,7 +75,7 @@ impl Engine<'_> {
 
     /// Whether nothing can happen any more during the load.
     pub(super) fn is_over(&self) -> bool {
-        let is_awaited = |event: &Event| matches!(event, Event::Deliver(_) | Event::Script(_));
+        let is_awaited = |event: &Event| matches!(event, Event::Deliver(_) | Event::Step(_));
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.values().any(is_awaited)
     }
 

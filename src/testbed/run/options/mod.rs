@@ -134,10 +134,10 @@ pub struct Options {
     pub stall: Duration,
     /// The mean time from the end of a node's stall to its next one.
     pub stall_every: Duration,
-    /// The steps of a script, each with its time after the beginning of the load. They replace the
+    /// The steps of a story, each with its time after the beginning of the load. They replace the
     /// random operations and faults.
-    pub script: Vec<(Duration, Action)>,
-    /// When the story of the script begins, after the beginning of the load. The steps before warm the
+    pub steps: Vec<(Duration, Action)>,
+    /// When the story of the story begins, after the beginning of the load. The steps before warm the
     /// cluster up.
     pub warm_up: Duration,
     /// The time without load before the final reads.
@@ -221,7 +221,7 @@ impl Options {
             has_decisive_partitions: false,
             stall: Duration::ZERO,
             stall_every: STALL_EVERY,
-            script: Vec::new(),
+            steps: Vec::new(),
             warm_up: Duration::ZERO,
             quiet: Duration::from_secs(10),
             seed: DEFAULT_SEED,

@@ -148,7 +148,7 @@ impl RunResult {
         let seconds = self.options.time_limit.as_secs_f64();
         let begun = self.counts.ops as f64 / seconds;
         let wanted = self.options.rate;
-        let is_script = !self.options.script.is_empty();
+        let is_story = !self.options.steps.is_empty();
         let why = match self.counts.timeouts {
             0 => {
                 let median = self.client_latency().map(|[median, _]| median.as_millis());
@@ -163,7 +163,7 @@ impl RunResult {
                 plural(count as usize, "response")
             ),
         };
-        (!is_script && begun > 0.0 && begun < wanted * FEW_OPERATIONS).then(|| {
+        (!is_story && begun > 0.0 && begun < wanted * FEW_OPERATIONS).then(|| {
             format!("the clients managed only {begun:.0} of the requested {wanted} ops/s: {why}")
         })
     }

@@ -18,9 +18,9 @@
 //! A node fills with the result of its reads.
 
 mod data;
+mod explanations;
 mod lines;
 mod pack;
-mod stories;
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader};
@@ -65,7 +65,7 @@ const SCRIPT: &str = script!(
 ///
 /// An error of the file system.
 pub fn write(result: &RunResult, folder: &Path) -> io::Result<()> {
-    let stories = stories::members(result, folder);
+    let stories = explanations::members(result, folder);
     fs::write(folder.join("report.html"), page(result, folder, stories)?)
 }
 

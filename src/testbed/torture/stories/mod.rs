@@ -8,7 +8,7 @@ use std::time::Duration;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::story::{Action, TraceScript};
+use crate::story::{Action, Story};
 
 /// The silence before the final reads of every built-in story. It is the same as Maelstrom's.
 pub const SILENCE: Duration = Duration::from_secs(10);
@@ -24,15 +24,15 @@ macro_rules! files {
 
 /// A built-in story.
 #[derive(Clone, Debug)]
-pub struct Story {
+pub struct BuiltIn {
     /// The file's name, without `.story`. Variants with different seeds share it.
     pub name: &'static str,
     /// The parsed file.
-    pub script: TraceScript,
+    pub parsed: Story,
 }
 
 /// The stories for a workload, simplest first. Empty if it has none.
-pub fn for_workload(workload: Name) -> Vec<Story> {
+pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
     let files: &[(&str, &str)] = match workload {
         Name::Broadcast => files!("broadcast": "one", "twice", "each", "stream", "away", "unheard"),
         Name::GCounter | Name::PnCounter => {
@@ -49,40 +49,40 @@ pub fn for_workload(workload: Name) -> Vec<Story> {
                 .replace("add n1 ", "add n1 -"),
             Name::GCounter => text.to_owned(),
             _ => {
-                stories.push(Story::parse(name, text));
+                stories.push(BuiltIn::parse(name, text));
                 continue;
             }
         };
         stories.extend(COUNTER_SEEDS.map(|seed| {
             let setting = format!("\nseed {seed}\nnodes ");
-            Story::parse(name, &text.replace("\nnodes ", &setting))
+            BuiltIn::parse(name, &text.replace("\nnodes ", &setting))
         }));
     }
     stories
 }
 
-impl Story {
-    fn parse(name: &'static str, text: &str) -> Story {
-        let script = text.parse().expect("a test parses every built-in story");
-        Story { name, script }
+impl BuiltIn {
+    fn parse(name: &'static str, text: &str) -> BuiltIn {
+        let parsed = text.parse().expect("a test parses every built-in story");
+        BuiltIn { name, parsed }
     }
 
     /// The time from the first event to the final reads.
     pub fn duration(&self) -> Duration {
-        let last = self.script.actions.last();
+        let last = self.parsed.actions.last();
         last.map_or(Duration::ZERO, |(at, _)| *at - Instant::ZERO)
     }
 
     /// This story with `silence` before its final reads instead of [`SILENCE`].
-    pub fn with_silence(&self, silence: Duration) -> Story {
+    pub fn with_silence(&self, silence: Duration) -> BuiltIn {
         let [old, new] = [self.duration(), self.duration() - SILENCE + silence]
             .map(|time| format!("\n{} end\n", time.as_millis()));
-        Story::parse(self.name, &self.script.text.replace(&old, &new))
+        BuiltIn::parse(self.name, &self.parsed.text.replace(&old, &new))
     }
 
     /// What the network does to the nodes, in a few words.
     pub fn class(&self) -> &'static str {
-        let mut actions = self.script.actions.iter();
+        let mut actions = self.parsed.actions.iter();
         let fault = actions.find_map(|(_, action)| match action {
             Action::Isolate(_) => Some("partition"),
             Action::Cut(..) => Some("dropped messages"),
@@ -107,13 +107,13 @@ mod tests {
             let stories = for_workload(workload);
             assert_eq!(stories.len(), count);
             for (index, story) in stories.iter().enumerate() {
-                assert_eq!(story.script.workload, workload);
-                assert!(story.script.expects_all);
-                assert!(stories[..index].iter().all(|it| it.script != story.script));
-                assert!(story.script.text.lines().all(|line| line.len() <= 78));
+                assert_eq!(story.parsed.workload, workload);
+                assert!(story.parsed.expects_all);
+                assert!(stories[..index].iter().all(|it| it.parsed != story.parsed));
+                assert!(story.parsed.text.lines().all(|line| line.len() <= 78));
                 let patient = story.with_silence(6 * SILENCE);
                 for (story, silence) in [(story, SILENCE), (&patient, 6 * SILENCE)] {
-                    let [.., (last, _), (end, Action::End)] = &story.script.actions[..] else {
+                    let [.., (last, _), (end, Action::End)] = &story.parsed.actions[..] else {
                         panic!("{story:?}");
                     };
                     assert_eq!(*end - *last, silence, "{story:?}");

@@ -1,4 +1,4 @@
-//! The stories of the run's items, and the messages that carry each item, for any node.
+//! The explanations of the run's items, and the messages that carry each item, for any node.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -6,23 +6,23 @@ use std::path::Path;
 use super::data::{Member, list, string, texts};
 use super::pack::pack;
 use super::sentence_json;
-use crate::causes::{self, Stories};
+use crate::causes::{self, Explainer};
 use crate::recording::reader::{Files, Recorded};
 use crate::run::result::RunResult;
 
-/// The maximum length of the stories, before they are packed. Unit: bytes. All of the standard run have
+/// The maximum length of the explanations, before they are packed. Unit: bytes. All of the standard run have
 /// room.
-const MAX_STORIES: usize = 400_000;
+const MAX_EXPLANATIONS: usize = 400_000;
 
-/// The maximum length of a recording with stories. Unit: bytes. To read a longer one takes seconds.
+/// The maximum length of a recording with explanations. Unit: bytes. To read a longer one takes seconds.
 const MAX_RECORDING: usize = 30_000_000;
 
 /// The suffix that turns a node's name into the item for its last read. The name alone is ambiguous:
 /// if the node has left requests unanswered, it leads to those. `recording.js` uses the same suffix.
 const LAST_READ: &str = ":read";
 
-/// The stories, and the messages of each item. There are none if the recording is too long, or if its
-/// workload has no stories.
+/// The explanations, and the messages of each item. There are none if the recording is too long, or if its
+/// workload has no explanations.
 pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
     let Ok(files) = Files::read(folder) else {
         return Vec::new();
@@ -31,7 +31,7 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
         return Vec::new();
     }
     let run = files.parse();
-    let Ok(all) = causes::stories(&run) else {
+    let Ok(all) = causes::explanations(&run) else {
         return Vec::new();
     };
     let packed = |json: &str| string(&pack(json));
@@ -39,9 +39,9 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
     if wrong.is_empty() && !result.causes.is_empty() {
         wrong = all.find_wrong_items();
     }
-    let stories = tell(&*all, &run, &wanted(result, &wrong));
+    let explanations = tell(&*all, &run, &wanted(result, &wrong));
     let mut members = vec![
-        ("stories", packed(&stories)),
+        ("stories", packed(&explanations)),
         ("wrong_items", texts(&wrong)),
     ];
     // The page knows the fields of hubcast's messages.
@@ -52,7 +52,7 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
 }
 
 /// The items that a reader will pick: first those with a problem, then the slowest ones. A node to
-/// which `seq-kv` has shown an old state has a story of its own.
+/// which `seq-kv` has shown an old state has an explanation of its own.
 fn wanted(result: &RunResult, wrong: &[String]) -> Vec<String> {
     let causes = result.causes.iter().map(|cause| cause.item.clone());
     let mut stable: Vec<_> = result.verdict.stable.iter().collect();
@@ -66,41 +66,49 @@ fn wanted(result: &RunResult, wrong: &[String]) -> Vec<String> {
     items.filter(|item| seen.insert(item.clone())).collect()
 }
 
-/// Tells the stories of these items, as long as there is room. Each has its item, its title, its
+/// Tells the explanations of these items, as long as there is room. Each has its item, its title, its
 /// conclusion, and its sentences.
-fn tell(all: &dyn Stories, run: &Recorded<'_>, items: &[String]) -> String {
+fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
     let (mut told, mut length) = (Vec::new(), 0);
     let silent = causes::silent_nodes(run);
     for item in items {
-        let silent = silent.iter().find(|story| story.item == *item).cloned();
+        let silent = silent
+            .iter()
+            .find(|explanation| explanation.item == *item)
+            .cloned();
         let subject = item.strip_suffix(LAST_READ).unwrap_or(item);
-        let Some(mut story) = silent.or_else(|| all.tell(subject).ok()) else {
+        let Some(mut explanation) = silent.or_else(|| all.tell(subject).ok()) else {
             continue;
         };
         if subject != item {
-            story.item.clone_from(item);
+            explanation.item.clone_from(item);
         }
-        story.sentences.sort_by_key(|sentence| sentence.at);
-        let start = story.sentences.first().map(|sentence| sentence.at);
-        let sentences = story.sentences.iter().map(|sentence| {
+        explanation.sentences.sort_by_key(|sentence| sentence.at);
+        let start = explanation.sentences.first().map(|sentence| sentence.at);
+        let sentences = explanation.sentences.iter().map(|sentence| {
             let message = sentence.message.map(|index| line_of(run, index));
             sentence_json(sentence, message)
         });
-        let texts = [&story.item, &story.title, &story.conclusion].map(|text| string(text));
-        let story = format!("[{},{}]", texts.join(","), list(sentences));
-        length += story.len();
-        if length > MAX_STORIES {
+        let texts = [
+            &explanation.item,
+            &explanation.title,
+            &explanation.conclusion,
+        ]
+        .map(|text| string(text));
+        let explanation = format!("[{},{}]", texts.join(","), list(sentences));
+        length += explanation.len();
+        if length > MAX_EXPLANATIONS {
             break;
         }
-        told.push((start, story));
+        told.push((start, explanation));
     }
     // In the order of time, numbers differ less, so the packed text is shorter.
     told.sort();
-    list(told.into_iter().map(|(_, story)| story))
+    list(told.into_iter().map(|(_, explanation)| explanation))
 }
 
 /// For each item its text, and the messages that carry it.
-fn carriers(all: &dyn Stories, run: &Recorded<'_>) -> String {
+fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> String {
     let items = all.carriers().into_iter();
     list(items.map(|(item, messages)| {
         let lines = messages

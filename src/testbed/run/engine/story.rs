@@ -1,4 +1,4 @@
-//! Performs the steps of a [script](crate::story), which replace the random load and faults.
+//! Performs the steps of a [story](crate::story), which replace the random load and faults.
 
 use std::time::Duration;
 
