@@ -1,6 +1,6 @@
 //! The answers of the nodes to the clients.
 
-use super::clients::{Client, Request, write_fields};
+use super::requests::{Client, Request, write_fields};
 use super::{Engine, Phase};
 use crate::nodes::Failure;
 use crate::workloads::Operation;

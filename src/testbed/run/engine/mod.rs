@@ -13,7 +13,7 @@
 //! The file `phases.rs` has the details.
 
 mod answers;
-mod clients;
+
 mod effects;
 mod events;
 mod explanations;
@@ -26,6 +26,7 @@ mod observations;
 pub mod orders;
 mod phases;
 mod progress;
+mod requests;
 mod snapshots;
 mod story;
 mod turns;
@@ -45,7 +46,6 @@ use crate::world::nemesis::Nemesis;
 use crate::world::network::Network;
 use crate::world::rng::Rng;
 use crate::world::services::{self, Services};
-use clients::{Client, Request};
 use effects::Effects;
 use events::Event;
 use faults::{NodeSlot, State};
@@ -53,6 +53,7 @@ use hubcast::time::Instant;
 use inbox::Inbox;
 use lines::Outputs;
 use orders::Orders;
+use requests::{Client, Request};
 
 /// How long a client waits for an answer, as in Maelstrom.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -1,9 +1,9 @@
 //! Delivers the messages of nodes to other nodes, to services and to clients.
 
-use super::clients::write_fields;
 use super::events::{Event, Packet};
 use super::inbox::Arrival;
 use super::lines::malformed;
+use super::requests::write_fields;
 use super::{Engine, Phase};
 use crate::nodes::{Failure, cluster};
 use crate::world::services;

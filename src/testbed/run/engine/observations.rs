@@ -1,9 +1,9 @@
 //! The observer's reads after and during faults, and the nodes' answers to them.
 
 use super::Engine;
-use super::clients::write_fields;
 use super::events::Event;
 use super::faults::State;
+use super::requests::write_fields;
 use crate::nodes::{Failure, cluster};
 use crate::run::spread;
 use hubcast::json::Json;

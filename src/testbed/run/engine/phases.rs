@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
-use super::clients::{Client, Request};
 use super::events::Event;
+use super::requests::{Client, Request};
 use super::{Engine, NodeSlot, Phase, State};
 use crate::nodes::Failure;
 use crate::story::Action;

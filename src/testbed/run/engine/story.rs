@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::clients::Request;
+use super::requests::Request;
 use super::{Engine, State};
 use crate::nodes::Failure;
 use crate::story::Action;
