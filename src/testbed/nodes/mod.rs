@@ -123,32 +123,48 @@ pub struct Failure {
     pub node: Option<usize>,
     /// The reason. If a node caused the failure, the text continues the node's name.
     pub text: String,
-    /// Whether the command line is the reason, so that nothing has begun.
-    pub is_usage: bool,
+    pub kind: FailureKind,
+}
+
+/// The failures that callers tell apart.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailureKind {
+    /// The command line is wrong, so nothing was run.
+    Usage,
+    /// A node exited.
+    Died,
+    /// A node did not reply to `init` or `topology` in time.
+    NoReply,
+    /// A node wrote a line that is not a message.
+    MalformedLine,
+    /// The user ended a session of `play`.
+    SessionEnded,
+    Other,
 }
 
 impl Failure {
-    /// The text of the failure of a node that has ended.
-    pub const DIED: &'static str = "died";
-
-    /// The beginning of the text of a failure because of a missing answer.
-    pub const NO_ANSWER: &'static str = "did not reply";
-
     /// A failure that no node caused.
     pub fn new(text: impl Into<String>) -> Failure {
         Failure {
             node: None,
             text: text.into(),
-            is_usage: false,
+            kind: FailureKind::Other,
         }
     }
 
     /// A failure because the command line names something that is not there.
     pub fn usage(text: impl Into<String>) -> Failure {
-        Failure {
-            is_usage: true,
-            ..Failure::new(text)
-        }
+        Failure::new(text).with_kind(FailureKind::Usage)
+    }
+
+    /// The failure of a node that has exited.
+    pub fn died(node: usize) -> Failure {
+        Failure::of(node, "died").with_kind(FailureKind::Died)
+    }
+
+    /// The same failure, of this kind.
+    pub fn with_kind(self, kind: FailureKind) -> Failure {
+        Failure { kind, ..self }
     }
 
     /// A failure that a node caused. The text continues the node's name: "n3" + " wrote ...".

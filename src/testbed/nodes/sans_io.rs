@@ -65,7 +65,7 @@ impl Cluster {
         let lines = lines.map(|line| (node, line[..line.len() - 1].to_owned()));
         self.output.extend(lines);
         match program.has_exited() {
-            true => Err(Failure::of(node, Failure::DIED)),
+            true => Err(Failure::died(node)),
             false => Ok(()),
         }
     }

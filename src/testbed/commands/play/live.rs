@@ -15,10 +15,10 @@ use super::{parse_story, read_loss, story, string};
 use crate::commands::trace::story_options;
 use crate::nodes::processes::Processes;
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, cluster, locked, read_log, signals};
+use crate::nodes::{Failure, FailureKind, cluster, locked, read_log, signals};
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
-use crate::run::engine::orders::{self, Answer, Order, Orders};
+use crate::run::engine::orders::{Answer, Order, Orders};
 use crate::run::options::Concurrency;
 use crate::run::run_live;
 use crate::story::MAX_NODES;
@@ -215,8 +215,8 @@ impl Game {
         let mut story = story.to_owned();
         loop {
             let failure = match self.run_once(&story, program) {
-                Ok(()) => "a session cannot last longer than a day".into(),
-                Err(failure) => failure.to_string(),
+                Ok(()) => Failure::new("a session cannot last longer than a day"),
+                Err(failure) => failure,
             };
             self.end_run(failure);
             story = loop {
@@ -236,20 +236,19 @@ impl Game {
     }
 
     /// Drops the orders that the run has not carried out.
-    fn end_run(&self, failure: String) {
+    fn end_run(&self, failure: Failure) {
         let mut shared = locked(&self.shared);
         shared.is_running = false;
-        if failure != orders::ENDED {
-            let is_last = |(order, _): &(Order, Answer)| matches!(order, Order::End);
-            while let Ok(order) = self.orders.try_recv()
-                && !is_last(&order)
-            {}
+        if failure.kind == FailureKind::SessionEnded {
+            // The next run follows at once.
+            shared.failure.clear();
+            return;
         }
-        // The next run follows an ordered end at once.
-        shared.failure = match failure == orders::ENDED {
-            true => String::new(),
-            false => failure,
-        };
+        let is_last = |(order, _): &(Order, Answer)| matches!(order, Order::End);
+        while let Ok(order) = self.orders.try_recv()
+            && !is_last(&order)
+        {}
+        shared.failure = failure.text;
     }
 
     fn run_once(&self, story: &str, program: &Program) -> Result<(), Failure> {

@@ -11,7 +11,7 @@ use crate::args::caller::{self, quote};
 use crate::causes::diagram::fill;
 use crate::commands::{job, print, trace};
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, signals, with_path};
+use crate::nodes::{Failure, FailureKind, signals, with_path};
 use crate::show::report::Layout;
 use crate::store;
 use crate::terminal::{self, Style, paint};
@@ -84,8 +84,8 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
         }
         Err(failure) if failure.node.is_some() => {
             print(&format!("\n{}", Finding::abort(&failure).details));
-            let reason = failure.text.lines().next().unwrap_or_default();
-            print(&if reason.contains(Failure::NO_ANSWER) {
+
+            print(&if failure.kind == FailureKind::NoReply {
                 let text = "a story could not be played, because its setup timed out every time";
                 labeled(Style::Warning, "INCONCLUSIVE", text)
             } else {

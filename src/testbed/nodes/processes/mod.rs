@@ -28,7 +28,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::Duration;
 
-use super::{Failure, Host, NodeLog, describe_path, locked, log_path};
+use super::{Failure, FailureKind, Host, NodeLog, describe_path, locked, log_path};
 use crate::nodes::signals;
 use crate::nodes::stalls::{Stall, Watch, describe_waits};
 pub use hints::build_hint;
@@ -204,15 +204,13 @@ impl Host for Processes {
                         "wrote a malformed line: more than {} bytes",
                         stdio::MAX_LINE
                     );
-                    return Err(Failure::of(index, text));
+                    return Err(Failure::of(index, text).with_kind(FailureKind::MalformedLine));
                 }
                 Ok((EventKind::Closed, index)) => {
-                    let node = &mut self.nodes[index];
-                    let text = match node.end() {
-                        End::Exited(_) => "died",
-                        End::Killed => "closed its stdout",
-                    };
-                    return Err(Failure::of(index, text));
+                    return Err(match self.nodes[index].end() {
+                        End::Exited(_) => Failure::died(index),
+                        End::Killed => Failure::of(index, "closed its stdout"),
+                    });
                 }
                 Err(RecvTimeoutError::Timeout) if self.now() >= until => return Ok(None),
                 Err(RecvTimeoutError::Timeout) => {}

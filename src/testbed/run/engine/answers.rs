@@ -1,6 +1,7 @@
 //! The answers of the nodes to the clients.
 
-use super::requests::{Client, Request, write_fields};
+use super::clients::Request;
+use super::requests::write_fields;
 use super::{Engine, Phase};
 use crate::nodes::Failure;
 use crate::workloads::Operation;
@@ -22,7 +23,7 @@ impl Engine<'_> {
             self.add_link_counters(src, body);
             return Ok(());
         }
-        let (clients, nodes) = (self.clients.len(), self.node_ids.len());
+
         let name = &self.node_ids[src];
         let Some(in_reply_to) = body
             .get("in_reply_to")
@@ -39,24 +40,24 @@ impl Engine<'_> {
             self.note_unmatched_reply(client, text);
             return Ok(());
         };
-        if client == clients + src && self.is_story() {
-            self.open_polls.remove(&src);
+        if client == self.clients.observer_of(src) && self.is_story() {
+            self.observations.open_polls.remove(&src);
             return self.record_snapshot(now, src, body);
         }
-        if client == clients + src {
+        if client == self.clients.observer_of(src) {
             self.handle_observation(now, src, in_reply_to, body);
             return Ok(());
         }
-        if client == clients + nodes + src {
+        if client == self.clients.restarter_of(src) {
             return self.handle_second_init_ok(now, src, in_reply_to, body);
         }
-        if client >= clients {
+        if client >= self.clients.len() {
             self.counts.problems.add_stricter(format!(
                 "{name} replied to c{client}, which never sent it a request"
             ));
             return Ok(());
         }
-        let expected = self.node_of(client);
+        let expected = self.clients.node_of(client);
         if expected != src {
             // Maelstrom's clients look at the number alone, not at the sender.
             let expected = &self.node_ids[expected];
@@ -69,7 +70,7 @@ impl Engine<'_> {
             self.note_unmatched_reply(client, text);
             return Ok(());
         }
-        match self.clients[client].end_request(in_reply_to) {
+        match self.clients.end_request(client, in_reply_to) {
             Some(request) => self.handle_answer(now, client, request, body),
             None => {
                 // The client has abandoned the request, or this is a second answer.
@@ -83,8 +84,8 @@ impl Engine<'_> {
 
     /// Notes a reply that the client cannot match with its request.
     fn note_unmatched_reply(&mut self, client: usize, text: String) {
-        if let Some(client) = self.clients.get_mut(client) {
-            client.unmatched = Some(text.clone());
+        if client < self.clients.len() {
+            self.clients[client].unmatched = Some(text.clone());
         }
         self.counts.problems.add_useless_reply(text);
     }
@@ -102,21 +103,19 @@ impl Engine<'_> {
             return;
         }
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
-        for client in (src..self.clients.len()).step_by(self.node_ids.len()) {
-            let Client {
-                waiting,
-                last_msg_id,
-                ..
-            } = &self.clients[client];
-            let is_request = |request: &Request| self.kind(request) == kind;
-            if waiting.as_ref().is_some_and(is_request) && in_reply_to == Some(*last_msg_id) {
-                let (name, dest) = (&self.node_ids[src], self.server_name(dest));
-                let text = format!(
-                    "{name} sent its {kind}_ok to {dest}, but the request came \
-                                    from c{client}"
-                );
-                self.note_unmatched_reply(client, text);
-            }
+        let waiting: Vec<usize> = self
+            .clients
+            .pending_at(src)
+            .filter(|&(client, request)| {
+                self.kind(request) == kind && in_reply_to == Some(self.clients[client].last_msg_id)
+            })
+            .map(|(client, _)| client)
+            .collect();
+        for client in waiting {
+            let (name, dest) = (&self.node_ids[src], self.transport.name(dest));
+            let text =
+                format!("{name} sent its {kind}_ok to {dest}, but the request came from c{client}");
+            self.note_unmatched_reply(client, text);
         }
     }
 
@@ -130,7 +129,7 @@ impl Engine<'_> {
         request_time: Instant,
         body: &Json<'_>,
     ) {
-        if !self.slots[node].was_up_since(request_time) {
+        if !self.faults.slots[node].was_up_since(request_time) {
             // A node that was paused or down could not answer earlier. Maelstrom pauses no nodes.
             return;
         }
@@ -158,7 +157,7 @@ impl Engine<'_> {
     fn add_link_counters(&mut self, src: usize, body: &Json<'_>) {
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
         if in_reply_to
-            .and_then(|id| self.clients[src].end_request(id))
+            .and_then(|id| self.clients.end_request(src, id))
             .is_none()
         {
             return;
@@ -212,14 +211,14 @@ impl Engine<'_> {
             Request::Topology if is_ok => {
                 if let Some(why) = refusal(body, &[]) {
                     let text = format!("{why}: {body}; Maelstrom rejects this and aborts the run");
-                    return Err(Failure::of(self.node_of(client), text));
+                    return Err(Failure::of(self.clients.node_of(client), text));
                 }
             }
             // Maelstrom checks only the type of an `init_ok`.
             _ if is_ok => {}
             _ => {
                 let text = unexpected(body, request_kind);
-                return Err(Failure::of(self.node_of(client), text));
+                return Err(Failure::of(self.clients.node_of(client), text));
             }
         }
         self.begin_waiting_operation()
@@ -241,7 +240,7 @@ impl Engine<'_> {
         body: &Json<'_>,
         is_ok: bool,
     ) {
-        operation.ended = self.create_mark(now);
+        operation.ended = self.clients.create_mark(now);
         let kind = self.load.kinds()[operation.kind];
         let taken = match is_ok {
             true => self.load.handle_ok(&operation, body),
@@ -280,7 +279,7 @@ impl Engine<'_> {
         mut operation: Operation,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        operation.ended = self.create_mark(now);
+        operation.ended = self.clients.create_mark(now);
         let taken = match refusal(body, self.load.answer_fields(operation.kind)) {
             Some(why) => Err(why),
             None => self.load.handle_ok(&operation, body),
@@ -308,7 +307,10 @@ impl Engine<'_> {
         let counts = &mut self.counts.kinds[operation.kind];
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
-        if let (Some(spread), Some(value)) = (&mut self.spread, self.load.added_value(operation)) {
+        if let (Some(spread), Some(value)) = (
+            &mut self.observations.spread,
+            self.load.added_value(operation),
+        ) {
             spread.add_value(now, client % self.node_ids.len(), value);
         }
         let name = format!("c{client}");
@@ -319,7 +321,7 @@ impl Engine<'_> {
         })?;
         // Built-in nodes are recorded after every message anyway.
         match self.is_story() && !self.options.virtual_time {
-            true => self.record_snapshot(now, self.node_of(client), body),
+            true => self.record_snapshot(now, self.clients.node_of(client), body),
             false => Ok(()),
         }
     }

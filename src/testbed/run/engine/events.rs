@@ -1,5 +1,7 @@
 //! The queue of events, and the handling of each event.
 
+use std::collections::BTreeMap;
+
 use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::nodes::Failure;
 use crate::story::Action;
@@ -20,7 +22,7 @@ pub enum Event {
     ClientTimeout { client: usize, msg_id: i64 },
     /// A fault begins or ends.
     Nemesis,
-    /// The story of the story begins.
+    /// The story begins.
     BeginOfStory,
     /// A step of the story is due.
     Step(Action),
@@ -54,17 +56,55 @@ pub struct Packet {
     pub line: Vec<u8>,
 }
 
-impl Engine<'_> {
-    /// Queues an event. Events with the same time happen in the order in which they were queued.
-    pub(super) fn schedule(&mut self, time: Instant, event: Event) {
-        self.queued += 1;
-        self.queue.insert((time, self.queued), event);
+/// The events to come. Those with the same time happen in the order in which they were scheduled.
+#[derive(Debug, Default)]
+pub struct Queue {
+    events: BTreeMap<(Instant, u64), Event>,
+    scheduled: u64,
+}
+
+impl Queue {
+    pub fn schedule(&mut self, time: Instant, event: Event) {
+        self.scheduled += 1;
+        self.events.insert((time, self.scheduled), event);
     }
 
+    /// When the first event is due.
+    pub fn next_time(&self) -> Option<Instant> {
+        self.events.keys().next().map(|&(time, _)| time)
+    }
+
+    /// Removes the first event, and returns it with the time when it is due.
+    fn pop(&mut self) -> Option<(Instant, Event)> {
+        self.events
+            .pop_first()
+            .map(|((time, _), event)| (time, event))
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &Event> {
+        self.events.values()
+    }
+
+    /// Cancels the delivery of the packet with this `id`, if it is still in flight.
+    pub fn remove_packet(&mut self, id: u64) -> Option<Packet> {
+        let (&key, _) = self
+            .events
+            .iter()
+            .find(|(_, event)| matches!(event, Event::Deliver(packet) if packet.id == id))?;
+        match self.events.remove(&key)? {
+            Event::Deliver(packet) => Some(packet),
+            _ => None,
+        }
+    }
+}
+
+impl Engine<'_> {
     /// Handles all events that are due.
     pub(super) fn handle_due_events(&mut self) -> Result<(), Failure> {
-        while let Some(((due, _), _)) = self.queue.first_key_value()
-            && *due <= self.host.now()
+        while self
+            .queue
+            .next_time()
+            .is_some_and(|due| due <= self.host.now())
         {
             self.handle_next_event()?;
         }
@@ -73,8 +113,8 @@ impl Engine<'_> {
 
     /// Handles the first event of the queue.
     pub(super) fn handle_next_event(&mut self) -> Result<(), Failure> {
-        match self.queue.pop_first() {
-            Some(((due, _), event)) => self.handle_event(due, event),
+        match self.queue.pop() {
+            Some((due, event)) => self.handle_event(due, event),
             None => Ok(()),
         }
     }
@@ -85,14 +125,16 @@ impl Engine<'_> {
         let now = self.host.now();
         match event {
             Event::Deliver(packet) => {
-                self.effects.handle_arrival(packet.src, packet.dest);
+                self.transport
+                    .effects
+                    .handle_arrival(packet.src, packet.dest);
                 self.deliver(now, packet)?;
             }
             Event::LeaveInbox(packet) => self.leave_inbox(now, packet)?,
             Event::WakeInbox(server) => self.wake_inbox(now, server)?,
             Event::NextOperation => {
                 if self.phase == Phase::Load {
-                    self.is_operation_due = true;
+                    self.clients.is_operation_due = true;
                     self.begin_due_operation(due)?;
                 }
             }
@@ -101,8 +143,8 @@ impl Engine<'_> {
             }
             Event::Nemesis => {
                 if self.phase == Phase::Load {
-                    let pause = self.nemesis.draw_pause();
-                    self.schedule(due + pause, Event::Nemesis);
+                    let pause = self.faults.nemesis.draw_pause();
+                    self.queue.schedule(due + pause, Event::Nemesis);
                     self.handle_fault_step(now)?;
                 }
             }
@@ -116,7 +158,7 @@ impl Engine<'_> {
             Event::ObserveRecovery { fault } | Event::ObserveSpread { fault }
                 if !self.may_observe() =>
             {
-                self.stop_observing(fault);
+                self.observations.give_up(fault, &mut self.counts.faults);
             }
             Event::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
             Event::ObserveSpread { fault } => self.observe_spread(now, fault)?,
@@ -128,12 +170,13 @@ impl Engine<'_> {
             Event::EndOfLoad => self.end_load(now)?,
             Event::FinalRequests => self.begin_final_phase(now)?,
             Event::NextFinalRequest(client) => {
-                self.clients[client].is_pausing = false;
+                self.clients.resume(client);
                 self.begin_final_request(client)?;
             }
             Event::Progress => {
                 // This event only wakes the loop, which draws the line.
-                self.schedule(now + PROGRESS_INTERVAL, Event::Progress);
+                self.queue
+                    .schedule(now + PROGRESS_INTERVAL, Event::Progress);
             }
         }
         Ok(())

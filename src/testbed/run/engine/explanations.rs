@@ -2,9 +2,9 @@
 
 use std::io;
 
+use super::Engine;
 use super::faults::{NodeSlot, State};
-use super::{Engine, MALFORMED};
-use crate::nodes::Failure;
+use crate::nodes::{Failure, FailureKind};
 use crate::workloads::{MAX_NAMED, Verdict, plural};
 use crate::world::services::key_in_words;
 use hubcast::json::Json;
@@ -17,17 +17,17 @@ impl Engine<'_> {
         let Some(node) = failure.node else {
             return failure;
         };
-        let owes = failure.text.starts_with(Failure::NO_ANSWER);
+        let owes = failure.kind == FailureKind::NoReply;
         let end = self.host.exit_report(node, owes);
         // Nothing may follow a quoted line, or it would look like part of the node's output.
         let has_quote = failure.text.contains('\n');
         let separator = if has_quote { "\n" } else { "; " };
         let mut text = format!("{} {}{separator}{end}", self.node_ids[node], failure.text);
-        if failure.text.starts_with(MALFORMED) {
+        if failure.kind == FailureKind::MalformedLine {
             text += "\nMaelstrom stops reading a node's output after a malformed line";
         }
-        let last_line = &self.slots[node].last_line;
-        if failure.text == Failure::DIED && !last_line.is_empty() {
+        let last_line = &self.faults.slots[node].last_line;
+        if failure.kind == FailureKind::Died && !last_line.is_empty() {
             let last_line = clip(&String::from_utf8_lossy(last_line));
             text += &format!("\nthe last message sent to it was {last_line}");
         }
@@ -39,7 +39,7 @@ impl Engine<'_> {
         {
             text += &format!("\nthe first problem before that: {first}");
         }
-        Failure::of(node, text)
+        Failure { text, ..failure }
     }
 
     /// Ends the input of the nodes, and records the answers that they send only then. They had waited in
@@ -58,9 +58,9 @@ impl Engine<'_> {
                 .get("body")
                 .and_then(|body| body.get("in_reply_to"))
                 .is_some();
-            if is_answer && dest.is_some_and(|dest| !self.node_index.contains_key(dest)) {
-                self.message_ids += 1;
-                self.recording.record_send(now, self.message_ids, &line)?;
+            if is_answer && dest.is_some_and(|dest| self.transport.find(dest).is_none()) {
+                self.recording
+                    .record_send(now, self.transport.next_id(), &line)?;
             }
         }
         Ok(())
@@ -73,7 +73,7 @@ impl Engine<'_> {
             Some(value) => value.to_string(),
             None => "nothing".into(),
         };
-        for (name, key, old) in self.services.old_answers().take(MAX_NAMED) {
+        for (name, key, old) in self.transport.services.old_answers().take(MAX_NAMED) {
             let cause = format!(
                 "seq-kv may return stale values: request {} from {name} saw {} as {} when the \
                  latest value was {}",
@@ -82,7 +82,7 @@ impl Engine<'_> {
                 key_in_words(key),
                 text_of(&old.newest)
             );
-            let is_asked_by = |client| self.node_ids[self.node_of(client)] == name;
+            let is_asked_by = |client| self.node_ids[self.clients.node_of(client)] == name;
             if verdict.problems.add_cause(is_asked_by, &cause) {
                 let request = old.request.as_int().map(|id| (name.to_owned(), id));
                 verdict.old_answers.extend(request);
@@ -99,7 +99,7 @@ impl Engine<'_> {
             state,
             early_requests,
             ..
-        } = &self.slots[node];
+        } = &self.faults.slots[node];
         if *state != State::Starting || *early_requests == 0 {
             return String::new();
         }

@@ -11,10 +11,12 @@ use std::time::Duration;
 use super::answers::unexpected;
 use super::events::{Event, Packet};
 use super::{Engine, INIT_TIMEOUT};
-use crate::nodes::{Failure, cluster};
+use crate::nodes::{Failure, FailureKind, cluster};
+use crate::run::options::Options;
 use crate::run::result::Fault;
-use crate::run::spread::{self, Spread};
-use crate::world::nemesis::{FaultStart, FaultStep, Tool, separates_nodes};
+use crate::run::spread;
+use crate::world::nemesis::{FaultStart, FaultStep, Nemesis, Tool, separates_nodes};
+use crate::world::rng::Rng;
 use hubcast::json::{Json, encode_str};
 use hubcast::time::Instant;
 
@@ -66,7 +68,7 @@ struct KeptLine {
 
 impl NodeSlot {
     /// The slot of a node that was started with the run.
-    pub fn new() -> NodeSlot {
+    fn new() -> NodeSlot {
         NodeSlot {
             state: State::Up,
             incarnation: 1,
@@ -82,13 +84,63 @@ impl NodeSlot {
     pub fn was_up_since(&self, time: Instant) -> bool {
         self.state == State::Up && self.up_since <= time
     }
+
+    /// Whether this incarnation is still expected to reply to its `init`.
+    fn awaits_init_ok(&self, incarnation: i64) -> bool {
+        self.state == State::Starting && self.incarnation == incarnation
+    }
+
+    /// Notes that the node was restarted. Returns its new incarnation.
+    fn restart(&mut self) -> i64 {
+        self.state = State::Starting;
+        (self.has_init, self.early_requests) = (false, 0);
+        self.incarnation += 1;
+        self.incarnation
+    }
+
+    /// Notes that the node is up again. Returns the messages that were kept for it.
+    fn come_up(&mut self, now: Instant) -> Vec<KeptLine> {
+        (self.state, self.up_since) = (State::Up, now);
+        std::mem::take(&mut self.kept)
+    }
+}
+
+/// The nemesis, and the state in which it has left each node.
+#[derive(Debug)]
+pub struct Faults {
+    pub nemesis: Nemesis,
+    pub slots: Vec<NodeSlot>,
+    start_rng: Rng,
+}
+
+impl Faults {
+    pub fn new(options: &Options) -> Faults {
+        Faults {
+            nemesis: options.create_nemesis(options.seed),
+            slots: (0..options.nodes).map(|_| NodeSlot::new()).collect(),
+            start_rng: Rng::new(options.seed, "starts"),
+        }
+    }
+
+    pub fn is_up(&self, node: usize) -> bool {
+        self.slots[node].state == State::Up
+    }
+
+    pub fn is_down(&self, node: usize) -> bool {
+        self.slots[node].state == State::Down
+    }
+
+    /// Draws the time from a node's restart to its `init`.
+    fn draw_init_delay(&mut self) -> Duration {
+        INIT_DELAY.mul_f64(self.start_rng.fraction())
+    }
 }
 
 impl Engine<'_> {
     /// Begins or ends a fault, whichever is the nemesis' next step.
     pub(super) fn handle_fault_step(&mut self, now: Instant) -> Result<(), Failure> {
-        self.end_turn();
-        match self.nemesis.next_step(self.options.nodes) {
+        self.clients.end_turn();
+        match self.faults.nemesis.next_step(self.options.nodes) {
             FaultStep::Begin(fault) => self.begin_fault(now, fault),
             FaultStep::End(tool) => self.end_fault(now, tool),
         }
@@ -96,45 +148,39 @@ impl Engine<'_> {
 
     /// Ends all faults.
     pub(super) fn end_faults(&mut self, now: Instant) -> Result<(), Failure> {
-        while let Some(tool) = self.nemesis.end_oldest() {
+        while let Some(tool) = self.faults.nemesis.end_oldest() {
             self.end_fault(now, tool)?;
         }
         Ok(())
     }
 
     pub(super) fn begin_fault(&mut self, now: Instant, fault: FaultStart) -> Result<(), Failure> {
-        // The measurement of the last recovery ends here, also if it is not complete.
-        if let Some(fault) = self.recovering.take() {
-            self.counts.faults[fault].was_interrupted = true;
-        }
-        self.observer.stop();
-        self.end_spread(now);
+        self.observations.interrupt(now, &mut self.counts.faults);
         let (tool, kind) = (fault.tool(), fault.kind());
         let nodes = match fault {
             FaultStart::Partition(_, directions) => {
                 self.recording.record_cut(now, kind, &directions)?;
-                self.network.cut(&directions);
+
                 self.counts.separations +=
                     usize::from(separates_nodes(self.options.nodes, &directions));
-                self.cut = directions;
+                self.transport.cut(directions);
                 Vec::new()
             }
             FaultStart::Kill(_, nodes) => {
                 for &node in &nodes {
                     self.host.kill(node)?;
-                    self.slots[node].state = State::Down;
-                    // The streams of its next incarnation begin at offset 0.
-                    self.stream_ends.retain(|(src, _), _| *src != node);
+                    self.faults.slots[node].state = State::Down;
+                    self.transport.reset_streams(node);
                 }
                 self.recording
                     .record_node_event(now, "kill", kind, &nodes)?;
                 nodes
             }
             FaultStart::Pause(_, mut nodes) => {
-                nodes.retain(|&node| self.slots[node].state == State::Up);
+                nodes.retain(|&node| self.faults.is_up(node));
                 for &node in &nodes {
                     self.host.pause(node)?;
-                    self.slots[node].state = State::Paused;
+                    self.faults.slots[node].state = State::Paused;
                 }
                 self.recording
                     .record_node_event(now, "pause", kind, &nodes)?;
@@ -154,21 +200,14 @@ impl Engine<'_> {
             is_unobservable: false,
         });
         let fault = self.counts.faults.len() - 1;
-        self.spread = Some(Spread::new(fault));
-        self.schedule(now + spread::DETECTION_TIME, Event::ObserveSpread { fault });
+        self.observations.begin_spread(fault);
+        self.queue
+            .schedule(now + spread::DETECTION_TIME, Event::ObserveSpread { fault });
         Ok(())
     }
 
-    /// Ends the measurement of the spread during the last fault.
-    fn end_spread(&mut self, now: Instant) {
-        if let Some(spread) = self.spread.take() {
-            let fault = &mut self.counts.faults[spread.fault];
-            (fault.accepted, fault.spread_times) = spread.end(now);
-        }
-    }
-
     pub(super) fn end_fault(&mut self, now: Instant, tool: Tool) -> Result<(), Failure> {
-        self.end_spread(now);
+        self.observations.end_spread(now, &mut self.counts.faults);
         let mut faults = self.counts.faults.iter();
         let open = faults.rposition(|fault| fault.tool == tool && fault.end.is_none());
         let Some(index) = open else {
@@ -180,7 +219,7 @@ impl Engine<'_> {
         match tool {
             Tool::Partition => {
                 self.recording.record_heal(now)?;
-                self.network.heal(&std::mem::take(&mut self.cut));
+                self.transport.heal();
             }
             Tool::Kill => {
                 for &node in &nodes {
@@ -194,18 +233,18 @@ impl Engine<'_> {
                     .record_node_event(now, "resume", kind, &nodes)?;
                 for &node in &nodes {
                     // The node may have been killed meanwhile.
-                    if self.slots[node].state == State::Paused {
+                    if self.faults.slots[node].state == State::Paused {
                         self.host.resume(node)?;
                         self.deliver_kept(now, node)?;
                     }
                 }
             }
         }
-        if self.nemesis.is_idle() {
+        if self.faults.nemesis.is_idle() {
             if let Some(count) = self.load.require_accepted() {
-                self.observer.begin(count);
-                self.recovering = Some(index);
-                self.schedule(now, Event::ObserveRecovery { fault: index });
+                self.observations.begin_recovery(index, count);
+                self.queue
+                    .schedule(now, Event::ObserveRecovery { fault: index });
             } else {
                 self.counts.faults[index].is_unobservable = true;
             }
@@ -218,17 +257,14 @@ impl Engine<'_> {
     pub(super) fn restart(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
         self.host.start(node)?;
         // Maelstrom reads the output of a new process with a new thread.
-        self.ignored_nodes.remove(&node);
-        let slot = &mut self.slots[node];
-        slot.state = State::Starting;
-        slot.incarnation += 1;
-        (slot.has_init, slot.early_requests) = (false, 0);
-        let incarnation = slot.incarnation;
+        self.outputs.ignored.remove(&node);
+        let incarnation = self.faults.slots[node].restart();
         if self.is_described {
             return self.send_second_init(now, node, incarnation);
         }
-        let delay = INIT_DELAY.mul_f64(self.start_rng.fraction());
-        self.schedule(now + delay, Event::Init { node, incarnation });
+        let delay = self.faults.draw_init_delay();
+        self.queue
+            .schedule(now + delay, Event::Init { node, incarnation });
         Ok(())
     }
 
@@ -239,35 +275,35 @@ impl Engine<'_> {
         node: usize,
         incarnation: i64,
     ) -> Result<(), Failure> {
-        let slot = &mut self.slots[node];
-        if slot.state != State::Starting || slot.incarnation != incarnation {
+        let slot = &mut self.faults.slots[node];
+        if !slot.awaits_init_ok(incarnation) {
             return Ok(());
         }
         slot.has_init = true;
-        let client = format!("c{}", self.clients.len() + self.node_ids.len() + node);
+        let client = format!("c{}", self.clients.restarter_of(node));
         let line = cluster::line(&client, &self.node_ids[node], |body| {
             body.word("type", "init");
             body.int("msg_id", incarnation);
             body.text("node_id", &self.node_ids[node]);
             body.list("node_ids", &self.node_ids, |id, out| encode_str(id, out));
         });
-        self.schedule(now + INIT_TIMEOUT, Event::InitTimeout { node, incarnation });
+        self.queue
+            .schedule(now + INIT_TIMEOUT, Event::InitTimeout { node, incarnation });
         self.log_send(now, &line);
         self.write_to(node, &line)
     }
 
     /// Returns the failure of a restarted node that has not answered its `init` in time.
     pub(super) fn handle_init_timeout(&self, node: usize, incarnation: i64) -> Result<(), Failure> {
-        let slot = &self.slots[node];
-        if slot.state == State::Starting && slot.incarnation == incarnation {
+        if self.faults.slots[node].awaits_init_ok(incarnation) {
             // The node may have answered when its output was no longer read.
-            let reason = self.ignored_nodes.get(&node);
+            let reason = self.outputs.ignored.get(&node);
             let reason = reason.map_or(String::new(), |reason| format!(": {reason}"));
             let text = format!(
                 "did not reply to its second init within {} s{reason}",
                 INIT_TIMEOUT.as_secs()
             );
-            return Err(Failure::of(node, text));
+            return Err(Failure::of(node, text).with_kind(FailureKind::NoReply));
         }
         Ok(())
     }
@@ -280,8 +316,7 @@ impl Engine<'_> {
         in_reply_to: i64,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        let slot = &self.slots[node];
-        if slot.state != State::Starting || slot.incarnation != in_reply_to {
+        if !self.faults.slots[node].awaits_init_ok(in_reply_to) {
             return Ok(());
         }
         if body.get("type").and_then(Json::as_str) != Some("init_ok") {
@@ -292,9 +327,7 @@ impl Engine<'_> {
 
     /// A node is up again, and gets the messages that were kept for it.
     fn deliver_kept(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
-        self.slots[node].state = State::Up;
-        self.slots[node].up_since = now;
-        for KeptLine { packet, line } in std::mem::take(&mut self.slots[node].kept) {
+        for KeptLine { packet, line } in self.faults.slots[node].come_up(now) {
             self.deliver_line(now, node, packet, line)?;
         }
         Ok(())
@@ -309,7 +342,7 @@ impl Engine<'_> {
         packet: Option<u64>,
         line: Vec<u8>,
     ) -> Result<(), Failure> {
-        let slot = &mut self.slots[node];
+        let slot = &mut self.faults.slots[node];
         let is_early = slot.state == State::Starting && packet.is_none();
         slot.early_requests += usize::from(is_early && !slot.has_init);
         if slot.state == State::Up || is_early {
@@ -340,7 +373,7 @@ impl Engine<'_> {
     }
 
     pub(super) fn deliver(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
-        if self.network.is_cut(packet.src, packet.dest) {
+        if self.transport.network.is_cut(packet.src, packet.dest) {
             return self.drop_packet(now, packet);
         }
         self.handle_arrival(now, packet)
@@ -348,20 +381,20 @@ impl Engine<'_> {
 
     /// A partition drops a packet.
     pub(super) fn drop_packet(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
-        self.bytes_in_transit -= packet.line.len();
+        self.transport.release(&packet);
         self.drop_message(now, packet.id, "partition")
     }
 
     /// A packet has reached its destination: a service, or the inbox of a node.
     pub(super) fn handle_arrival(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
-        if packet.dest >= self.node_ids.len() {
-            self.bytes_in_transit -= packet.line.len();
+        if self.transport.is_service(packet.dest) {
+            self.transport.release(&packet);
             return self.answer_as_service(now, packet);
         }
-        match self.network.take_inbox_turn(now, packet.dest) {
+        match self.transport.network.take_inbox_turn(now, packet.dest) {
             // The packet goes through the queue even if its turn is now. If the real clock is late,
             // other events may be due before it.
-            Some(turn) => self.schedule(turn, Event::LeaveInbox(packet)),
+            Some(turn) => self.queue.schedule(turn, Event::LeaveInbox(packet)),
             None => self.leave_inbox(now, packet)?,
         }
         Ok(())
@@ -369,7 +402,7 @@ impl Engine<'_> {
 
     /// The inbox of a node delivers a packet.
     pub(super) fn leave_inbox(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
-        self.bytes_in_transit -= packet.line.len();
+        self.transport.release(&packet);
         self.deliver_line(now, packet.dest, Some(packet.id), packet.line)
     }
 }

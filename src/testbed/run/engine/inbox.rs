@@ -32,6 +32,25 @@ pub struct Inbox {
     waiting: BTreeMap<(Instant, u64), Arrival>,
     /// The message that the thread will deliver when it wakes up.
     next: Option<Arrival>,
+    /// How many messages have entered the inbox.
+    received: u64,
+}
+
+impl Inbox {
+    fn push(&mut self, due: Instant, arrival: Arrival) {
+        self.received += 1;
+        self.waiting.insert((due, self.received), arrival);
+    }
+
+    /// Takes the message that is due first, unless the thread is already waiting for another.
+    fn pop_if_idle(&mut self) -> Option<(Instant, Arrival)> {
+        if self.next.is_some() {
+            return None;
+        }
+        self.waiting
+            .pop_first()
+            .map(|((due, _), arrival)| (due, arrival))
+    }
 }
 
 impl Engine<'_> {
@@ -43,32 +62,28 @@ impl Engine<'_> {
         due: Instant,
         arrival: Arrival,
     ) -> Result<(), Failure> {
-        self.queued += 1;
-        let waiting = &mut self.inboxes[server].waiting;
-        waiting.insert((due, self.queued), arrival);
+        self.transport.inboxes[server].push(due, arrival);
         self.take_next(now, server)
     }
 
     /// Lets the thread of an idle inbox take the next message.
     fn take_next(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
-        while self.inboxes[server].next.is_none()
-            && let Some(((due, _), arrival)) = self.inboxes[server].waiting.pop_first()
-        {
+        while let Some((due, arrival)) = self.transport.inboxes[server].pop_if_idle() {
             if let Arrival::Packet(packet) = &arrival
-                && self.network.is_cut(packet.src, packet.dest)
+                && self.transport.network.is_cut(packet.src, packet.dest)
             {
                 self.drop_packet(now, packet.clone())?;
                 continue;
             }
-            self.inboxes[server].next = Some(arrival);
-            self.schedule(due.max(now), Event::WakeInbox(server));
+            self.transport.inboxes[server].next = Some(arrival);
+            self.queue.schedule(due.max(now), Event::WakeInbox(server));
         }
         Ok(())
     }
 
     /// The thread of an inbox wakes up and delivers its message.
     pub(super) fn wake_inbox(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
-        match self.inboxes[server].next.take() {
+        match self.transport.inboxes[server].next.take() {
             Some(Arrival::Request(line)) => self.deliver_line(now, server, None, line)?,
             Some(Arrival::Packet(packet)) => self.handle_arrival(now, packet)?,
             None => {}

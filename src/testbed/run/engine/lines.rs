@@ -7,11 +7,11 @@
 //! than the verdict.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::answers::is_integer;
-use super::{Engine, MALFORMED, Phase};
-use crate::nodes::Failure;
+use super::{Engine, Phase};
+use crate::nodes::{Failure, FailureKind};
 use crate::run::options::Job;
 use hubcast::json::{Json, JsonError};
 use hubcast::message::{clip, likely_cause};
@@ -27,22 +27,24 @@ pub struct Outputs {
     blank: BTreeSet<usize>,
     /// The nodes that have written two messages on one line.
     doubled: BTreeSet<usize>,
+    /// The nodes whose output Maelstrom would no longer read, each with a sentence that says why.
+    pub ignored: BTreeMap<usize, String>,
 }
 
 /// The failure for a line that is not a message. The offending line is quoted on a line of its own.
 pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
     let start = String::from_utf8_lossy(&line[..line.len().min(200)]);
-    let mut text = format!("{MALFORMED}: {what}");
+    let mut text = format!("wrote a malformed line: {what}");
     if !start.trim().is_empty() {
         text += &format!("\nthe line was: {}", start.trim_end());
     }
-    Failure::of(node, text)
+    Failure::of(node, text).with_kind(FailureKind::MalformedLine)
 }
 
 impl Engine<'_> {
     /// Handles a line that a node has written.
     pub(super) fn handle_line(&mut self, src: usize, line: &[u8]) -> Result<(), Failure> {
-        if self.ignored_nodes.contains_key(&src) {
+        if self.outputs.ignored.contains_key(&src) {
             return Ok(());
         }
         let now = self.host.now();
@@ -59,7 +61,7 @@ impl Engine<'_> {
     /// Whether the run goes on as in Maelstrom, without the node that has written this.
     fn goes_on_without(&self, failure: &Failure) -> bool {
         let has_begun = !matches!(self.phase, Phase::Init | Phase::Topology);
-        let is_malformed = failure.text.starts_with(MALFORMED);
+        let is_malformed = failure.kind == FailureKind::MalformedLine;
         is_malformed && has_begun && self.options.job == Job::Test && self.options.has_accidents()
     }
 
@@ -72,7 +74,7 @@ impl Engine<'_> {
         );
         // The report lists these one per line.
         self.counts.unread_nodes.push(text.replace('\n', "; "));
-        self.ignored_nodes.insert(node, text);
+        self.outputs.ignored.insert(node, text);
     }
 
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {

@@ -1,38 +1,93 @@
 //! The observer's reads after and during faults, and the nodes' answers to them.
 
+use std::collections::BTreeMap;
+
 use super::Engine;
 use super::events::Event;
-use super::faults::State;
+
 use super::requests::write_fields;
 use crate::nodes::{Failure, cluster};
-use crate::run::spread;
+use crate::run::observer::Observer;
+use crate::run::result::Fault;
+use crate::run::spread::{self, Spread};
 use hubcast::json::Json;
 use hubcast::time::Instant;
+
+/// What the observer is measuring. Faults are identified by their index in the run's list of faults.
+#[derive(Debug)]
+pub struct Observations {
+    pub observer: Observer,
+    /// The spread of values during the last fault, until a fault begins or ends.
+    pub spread: Option<Spread>,
+    /// When each node was sent the poll that it has yet to answer.
+    pub open_polls: BTreeMap<usize, Instant>,
+    /// The last fault, while the nodes recover from it.
+    recovering: Option<usize>,
+}
+
+impl Observations {
+    pub fn new(nodes: usize) -> Observations {
+        Observations {
+            observer: Observer::new(nodes),
+            spread: None,
+            open_polls: BTreeMap::new(),
+            recovering: None,
+        }
+    }
+
+    /// Starts measuring the spread of values during a fault.
+    pub fn begin_spread(&mut self, fault: usize) {
+        self.spread = Some(Spread::new(fault));
+    }
+
+    /// Stops measuring the spread, and stores the result with its fault.
+    pub fn end_spread(&mut self, now: Instant, faults: &mut [Fault]) {
+        if let Some(spread) = self.spread.take() {
+            let fault = &mut faults[spread.fault];
+            (fault.accepted, fault.spread_times) = spread.end(now);
+        }
+    }
+
+    /// Starts measuring the recovery from a fault. It ends when every node has `required` values.
+    pub fn begin_recovery(&mut self, fault: usize, required: usize) {
+        self.observer.begin(required);
+        self.recovering = Some(fault);
+    }
+
+    /// Ends all measurements, complete or not, because another fault begins.
+    pub fn interrupt(&mut self, now: Instant, faults: &mut [Fault]) {
+        if let Some(fault) = self.recovering.take() {
+            faults[fault].was_interrupted = true;
+        }
+        self.observer.stop();
+        self.end_spread(now, faults);
+    }
+
+    /// Gives up measuring the spread during this fault, and the recovery from it.
+    pub fn give_up(&mut self, fault: usize, faults: &mut [Fault]) {
+        self.observer.stop();
+        self.spread = None;
+        faults[fault].is_unobservable = true;
+        self.recovering.take_if(|recovering| *recovering == fault);
+    }
+}
 
 impl Engine<'_> {
     /// Whether the observer may poll the nodes. It may not in a story, nor once a node has used
     /// `seq-kv`: polling would refresh a stale view, and so hide it from the checker.
     pub(super) fn may_observe(&self) -> bool {
-        !self.is_story() && self.message_counts[self.node_index["seq-kv"]] == 0
-    }
-
-    /// Gives up measuring the spread during this fault, and the recovery from it.
-    pub(super) fn stop_observing(&mut self, fault: usize) {
-        self.observer.stop();
-        self.spread = None;
-        self.counts.faults[fault].is_unobservable = true;
-        self.recovering.take_if(|recovering| *recovering == fault);
+        !self.is_story() && !self.transport.was_used("seq-kv")
     }
 
     /// Reads from the nodes that have not shown all required values since the end of this fault.
     pub(super) fn observe_recovery(&mut self, now: Instant, fault: usize) -> Result<(), Failure> {
         // After another fault, its own events continue.
-        if self.recovering != Some(fault) || !self.observer.is_active() {
+        if self.observations.recovering != Some(fault) || !self.observations.observer.is_active() {
             return Ok(());
         }
         self.send_reads(now, |_| true)?;
-        self.schedule(
-            self.observer.next_time(now),
+        self.queue.schedule(
+            self.observations.observer.next_time(now),
             Event::ObserveRecovery { fault },
         );
         Ok(())
@@ -40,20 +95,29 @@ impl Engine<'_> {
 
     /// Reads from the nodes that have not shown all values accepted during this fault.
     pub(super) fn observe_spread(&mut self, now: Instant, fault: usize) -> Result<(), Failure> {
-        let Some(mut spread) = self.spread.take_if(|spread| spread.fault == fault) else {
+        let Some(mut spread) = self
+            .observations
+            .spread
+            .take_if(|spread| spread.fault == fault)
+        else {
             return Ok(());
         };
         if spread.components.is_empty() {
-            let up = (0..self.slots.len()).filter(|&node| self.slots[node].state == State::Up);
-            let is_open = |src, dest| !self.network.is_cut(src, dest);
+            let up = (0..self.node_ids.len()).filter(|&node| self.faults.is_up(node));
+            let is_open = |src, dest| !self.transport.network.is_cut(src, dest);
             spread.components = spread::components(up.collect(), is_open);
-            self.observer
+            self.observations
+                .observer
                 .begin(self.load.require_accepted().unwrap_or(0));
         }
         self.send_reads(now, |node| spread.is_missing_at(node))?;
-        self.spread = Some(spread);
-        let next = self.observer.next_time(now).max(now + spread::MIN_PAUSE);
-        self.schedule(next, Event::ObserveSpread { fault });
+        self.observations.spread = Some(spread);
+        let next = self
+            .observations
+            .observer
+            .next_time(now)
+            .max(now + spread::MIN_PAUSE);
+        self.queue.schedule(next, Event::ObserveSpread { fault });
         Ok(())
     }
 
@@ -62,7 +126,7 @@ impl Engine<'_> {
     fn send_reads(&mut self, now: Instant, wanted: impl Fn(usize) -> bool) -> Result<(), Failure> {
         let (kind, fields) = self.load.recovery_request();
         let read = |(node, id): (usize, i64)| {
-            let observer = format!("c{}", self.clients.len() + node);
+            let observer = format!("c{}", self.clients.observer_of(node));
             let line = cluster::line(&observer, &self.node_ids[node], |body| {
                 body.word("type", kind);
                 body.int("msg_id", id);
@@ -70,7 +134,7 @@ impl Engine<'_> {
             });
             (node, line)
         };
-        let reads = self.observer.next_reads(wanted).into_iter();
+        let reads = self.observations.observer.next_reads(wanted).into_iter();
         for (node, line) in reads.map(read).collect::<Vec<_>>() {
             self.log_send(now, &line);
             self.deliver_line(now, node, None, line)?;
@@ -86,15 +150,20 @@ impl Engine<'_> {
         in_reply_to: i64,
         body: &Json<'_>,
     ) {
-        if let Some(spread) = &mut self.spread {
-            self.observer.handle_answer(node, in_reply_to, None);
+        if let Some(spread) = &mut self.observations.spread {
+            self.observations
+                .observer
+                .handle_answer(node, in_reply_to, None);
             spread.handle_read(now, node, self.load.shown_values(body).unwrap_or_default());
             return;
         }
         let has_all = self.load.has_required(body);
-        if self.recovering.is_some()
-            && self.observer.handle_answer(node, in_reply_to, has_all)
-            && let Some(fault) = self.recovering.take()
+        if self.observations.recovering.is_some()
+            && self
+                .observations
+                .observer
+                .handle_answer(node, in_reply_to, has_all)
+            && let Some(fault) = self.observations.recovering.take()
         {
             let fault = &mut self.counts.faults[fault];
             fault.recovery = fault.end.map(|end| now - end);

@@ -3,17 +3,13 @@
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::Duration;
 
-use super::events::Event;
-use super::{Engine, Phase, State};
-use crate::nodes::Failure;
+use super::{Engine, Phase};
+use crate::nodes::{Failure, FailureKind};
 use crate::story::Action;
 use hubcast::time::Instant;
 
 /// How often a run looks for orders.
 pub const INTERVAL: Duration = Duration::from_millis(10);
-
-/// The failure of a run that has ended as ordered.
-pub const ENDED: &str = "the session ends";
 
 /// What a person orders.
 #[derive(Debug)]
@@ -58,7 +54,11 @@ impl Engine<'_> {
                 }
                 Order::Lose(_) => {}
                 Order::Read => self.read_from_nodes()?,
-                Order::End => return Err(Failure::new(ENDED)),
+                Order::End => {
+                    return Err(
+                        Failure::new("the session ended").with_kind(FailureKind::SessionEnded)
+                    );
+                }
             }
             let _ = answer.send(answered);
         }
@@ -70,7 +70,7 @@ impl Engine<'_> {
     pub(super) fn read_from_nodes(&mut self) -> Result<(), Failure> {
         let nodes = self.node_ids.len();
         for node in 0..nodes {
-            if self.slots[node].state != State::Down {
+            if !self.faults.is_down(node) {
                 let client = self.clients.len() - nodes + node;
                 self.send_step(client, &Action::Read(node))?;
             }
@@ -80,14 +80,10 @@ impl Engine<'_> {
 
     /// Loses a message. Returns whether it was still on its way.
     fn lose(&mut self, now: Instant, id: u64) -> Result<bool, Failure> {
-        let is_lost = |event: &Event| matches!(event, Event::Deliver(packet) if packet.id == id);
-        let lost = self.queue.iter().find(|(_, event)| is_lost(event));
-        let Some(key) = lost.map(|(key, _)| *key) else {
+        let Some(packet) = self.queue.remove_packet(id) else {
             return Ok(false);
         };
-        if let Some(Event::Deliver(packet)) = self.queue.remove(&key) {
-            self.bytes_in_transit -= packet.line.len();
-        }
+        self.transport.release(&packet);
         self.recording.record_drop(now, id, "loss")?;
         // The page reads the recording next.
         self.recording.flush()?;

@@ -7,9 +7,9 @@
 
 use std::time::Duration;
 
+use super::clients::Request;
 use super::events::Event;
-use super::requests::{Client, Request};
-use super::{Engine, NodeSlot, Phase, State};
+use super::{Engine, Phase};
 use crate::nodes::Failure;
 use crate::story::Action;
 use hubcast::time::Instant;
@@ -47,18 +47,20 @@ impl Engine<'_> {
         let is_empty = |(_, action): &(Duration, Action)| matches!(action, Action::Say(_));
         self.waits_for_order = self.orders.is_some() && self.options.steps.iter().all(is_empty);
         if !self.waits_for_order {
-            self.schedule(now + self.options.warm_up, Event::BeginOfStory);
+            self.queue
+                .schedule(now + self.options.warm_up, Event::BeginOfStory);
         }
-        self.next_crash = self.load.crashes().map(|_| now);
-        let pause = self.draw_operation_pause();
-        self.schedule(now + pause, Event::NextOperation);
+        self.clients.next_crash = self.load.crashes().map(|_| now);
+        let pause = self.clients.draw_pause(self.options);
+        self.queue.schedule(now + pause, Event::NextOperation);
         for (at, action) in &self.options.steps {
-            self.schedule(now + *at, Event::Step(action.clone()));
+            self.queue.schedule(now + *at, Event::Step(action.clone()));
         }
-        self.schedule(now + self.options.time_limit, Event::EndOfLoad);
+        self.queue
+            .schedule(now + self.options.time_limit, Event::EndOfLoad);
         if !self.options.nemesis.is_empty() {
             // As in Maelstrom, the first fault begins with the load.
-            self.schedule(now, Event::Nemesis);
+            self.queue.schedule(now, Event::Nemesis);
         }
     }
 
@@ -66,24 +68,25 @@ impl Engine<'_> {
     pub(super) fn end_load(&mut self, now: Instant) -> Result<(), Failure> {
         self.phase = Phase::Quiet;
         self.recording.record_end(now)?;
-        self.is_operation_due = false;
+        self.clients.is_operation_due = false;
         self.end_faults(now)?;
-        self.final_start = now + self.quiet_time();
-        self.schedule(self.final_start, Event::FinalRequests);
+        self.clients.final_start = now + self.quiet_time();
+        self.queue
+            .schedule(self.clients.final_start, Event::FinalRequests);
         Ok(())
     }
 
     /// Whether nothing can happen any more during the load.
     pub(super) fn is_over(&self) -> bool {
         let is_awaited = |event: &Event| matches!(event, Event::Deliver(_) | Event::Step(_));
-        self.phase == Phase::Load && self.host.is_idle() && !self.queue.values().any(is_awaited)
+        self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_awaited)
     }
 
     /// Ends a run that was described. Its verdict needs a last read from each running node.
     pub(super) fn end_story(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Final;
         self.recording.record_end(self.host.now())?;
-        (self.clients.iter_mut()).for_each(|client| client.waiting = None);
+        self.clients.cancel_requests(|_| true);
         match self.is_story() {
             true => self.read_from_nodes(),
             false => Ok(()),
@@ -101,17 +104,18 @@ impl Engine<'_> {
     /// Begins the final requests, unless operations of the load still wait for their answers. These
     /// time out soon.
     pub(super) fn begin_final_phase(&mut self, now: Instant) -> Result<(), Failure> {
-        if !self.is_idle() {
-            self.schedule(now + END_CHECK_INTERVAL, Event::FinalRequests);
+        if !self.clients.is_idle() {
+            self.queue
+                .schedule(now + END_CHECK_INTERVAL, Event::FinalRequests);
             return Ok(());
         }
-        (self.phase, self.final_start) = (Phase::Final, now);
-        self.observer.stop();
+        (self.phase, self.clients.final_start) = (Phase::Final, now);
+        self.observations.observer.stop();
         if self.has_final_phase() {
             for client in 0..self.options.clients() {
                 // A story reads each running node once. A second read could refresh a stale view.
-                let is_running = |slot: &NodeSlot| slot.state != State::Down;
-                if !self.is_story() || self.slots.get(client).is_some_and(is_running) {
+                let is_running = client < self.options.nodes && !self.faults.is_down(client);
+                if !self.is_story() || is_running {
                     self.begin_final_request(client)?;
                 }
             }
@@ -159,7 +163,7 @@ impl Engine<'_> {
         match failure.node {
             Some(node) if matches!(self.phase, Phase::Extra | Phase::Stats) => {
                 // The testbed no longer waits for this node's answer.
-                self.clients[node].waiting = None;
+                self.clients.cancel_requests(|client| client == node);
                 Ok(())
             }
             _ => Err(failure),
@@ -169,11 +173,5 @@ impl Engine<'_> {
     /// Whether a quiet time and final requests follow the load. The testbed's own rules need them.
     fn has_final_phase(&self) -> bool {
         self.load.has_final_phase() || self.options.is_strict()
-    }
-
-    /// Whether no client waits for an answer, or for the time of its next final request.
-    pub(super) fn is_idle(&self) -> bool {
-        let is_client_idle = |client: &Client| client.waiting.is_none() && !client.is_pausing;
-        self.clients.iter().all(is_client_idle)
     }
 }

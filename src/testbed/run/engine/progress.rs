@@ -4,15 +4,49 @@ use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::terminal;
 use crate::workloads::plural;
 
+/// Whether and when the progress line is drawn.
+#[derive(Debug)]
+pub struct Progress {
+    pub is_shown: bool,
+    /// When it was last drawn. This is the machine's clock, because a virtual clock may stand still
+    /// for minutes.
+    drawn: Option<std::time::Instant>,
+}
+
+impl Progress {
+    pub fn new(is_shown: bool) -> Progress {
+        Progress {
+            is_shown,
+            drawn: None,
+        }
+    }
+
+    /// Whether it is time to redraw the line. If so, the next interval starts.
+    fn take_due(&mut self) -> bool {
+        let is_due = self.is_shown
+            && self
+                .drawn
+                .is_none_or(|drawn| drawn.elapsed() >= PROGRESS_INTERVAL);
+        if is_due {
+            self.drawn = Some(std::time::Instant::now());
+        }
+        is_due
+    }
+
+    /// Erases the line, if it was drawn.
+    pub fn clear(&self) {
+        if self.drawn.is_some() {
+            terminal::clear_progress();
+        }
+    }
+}
+
 impl Engine<'_> {
-    /// Redraws the progress line if it is due. The machine's clock decides, because a virtual
-    /// clock may stand still for minutes.
+    /// Redraws the progress line if it is due.
     pub(super) fn draw_progress(&mut self) {
-        let is_old = |drawn: std::time::Instant| drawn.elapsed() >= PROGRESS_INTERVAL;
-        if !self.show_progress || !self.progress_drawn.is_none_or(is_old) {
+        if !self.progress.take_due() {
             return;
         }
-        self.progress_drawn = Some(std::time::Instant::now());
         let label = match self.phase {
             Phase::Init | Phase::Topology => {
                 let nodes = plural(self.node_ids.len(), "node");

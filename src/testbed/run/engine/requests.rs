@@ -1,63 +1,18 @@
-//! The clients: the requests that they send, and their timeouts.
+//! Sends the clients' requests, and handles their timeouts.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::clients::Request;
 use super::events::Event;
 use super::inbox::Arrival;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
-use crate::nodes::{Failure, cluster};
+use crate::nodes::{Failure, FailureKind, cluster};
 use crate::workloads::{LocalEnd, Operation};
 use hubcast::json::{Json, Object, encode_str};
 use hubcast::time::Instant;
 
 /// How long the testbed waits for an answer to `stats`. Not every node answers this request.
 const STATS_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// A client's request.
-#[derive(Debug)]
-pub enum Request {
-    Init,
-    Topology,
-    /// An operation of the load, or the first request of it.
-    Operation(Operation),
-    /// A further request of an operation. Behind it are the operation itself, and the answer to its
-    /// first request.
-    Further(Operation, Operation, Json<'static>),
-    /// A request for the checks of this testbed, which Maelstrom does not send.
-    Extra(Operation),
-    /// A request for the links' counters, which the report shows. It belongs to no workload.
-    Stats,
-}
-
-/// A client. It sends one request after the other, always to the same node: client `c` to node `c`
-/// modulo the number of nodes.
-///
-/// Every node has at least one, to send it `init` and `topology`. Only the first `--concurrency`
-/// clients run operations.
-#[derive(Debug, Default)]
-pub struct Client {
-    /// The `msg_id` of the last request.
-    pub last_msg_id: i64,
-    /// The last request, until it is answered or abandoned.
-    pub waiting: Option<Request>,
-    /// How many final requests of the load the client has begun.
-    pub final_requests: usize,
-    /// Whether the client waits until it may repeat its final request.
-    pub is_pausing: bool,
-    /// The last reply that cannot be the answer to the request, with the reason.
-    pub unmatched: Option<String>,
-    /// The requests that Maelstrom's clients have abandoned, with the time of each request.
-    pub abandoned: BTreeMap<i64, Instant>,
-}
-
-impl Client {
-    /// Returns the request `msg_id` if the client waits for its answer. Now it does not.
-    pub fn end_request(&mut self, msg_id: i64) -> Option<Request> {
-        let is_last = msg_id == self.last_msg_id;
-        self.waiting.take_if(|_| is_last)
-    }
-}
 
 impl Engine<'_> {
     /// The first client of each node sends this request.
@@ -94,26 +49,10 @@ impl Engine<'_> {
                 false => Ok(()),
             };
         };
-        let now = self.host.now();
-        let pause = repetition.pause.mul_f64(2.0 * self.client_rng.fraction());
-        let next = now.max(request.begun.time + pause);
-        if next < self.final_start + repetition.limit {
-            self.clients[client].is_pausing = true;
-            self.schedule(next, Event::NextFinalRequest(client));
+        if let Some(next) = self.clients.pause(request, &repetition, self.host.now()) {
+            self.queue.schedule(next, Event::NextFinalRequest(client));
         }
         Ok(())
-    }
-
-    /// If a client crashes now, returns the kind of this operation and draws the time of the next
-    /// crash.
-    fn take_due_crash(&mut self) -> Option<usize> {
-        let crashes = self.load.crashes()?;
-        let now = self.host.now();
-        self.next_crash.filter(|next| *next <= now)?;
-        let mean = crashes.interval / self.options.clients() as u32;
-        let pause = mean.mul_f64(2.0 * self.client_rng.fraction());
-        self.next_crash = Some(now + pause);
-        Some(crashes.kind)
     }
 
     /// Counts and records an operation that sends no request.
@@ -148,37 +87,25 @@ impl Engine<'_> {
     /// While all clients are busy, one operation waits, and no further ones become due. So a slow
     /// node gets fewer operations, not the same number later.
     pub(super) fn begin_due_operation(&mut self, due: Instant) -> Result<(), Failure> {
-        if !self.is_operation_due {
+        if !self.clients.take_due_operation() {
             return Ok(());
         }
-        let workers = &self.clients[..self.options.clients()];
-        if workers.iter().all(|client| client.waiting.is_some()) {
-            return Ok(());
-        }
-        self.is_operation_due = false;
-        let pause = self.draw_operation_pause();
-        self.schedule(due + pause, Event::NextOperation);
-        let client = self.choose_client();
+        let pause = self.clients.draw_pause(self.options);
+        self.queue.schedule(due + pause, Event::NextOperation);
+        let client = self.clients.choose(self.options.job, &*self.load);
         self.counts.last_op = Some(self.host.now());
-        let operation = match self.take_due_crash() {
+        let operation = match self.clients.take_due_crash(&*self.load, self.host.now()) {
             Some(kind) => Operation {
                 kind,
                 local_end: Some(LocalEnd::Crash),
                 ..Operation::default()
             },
-            None => self.load.next_operation(client, &mut self.client_rng),
+            None => self.load.next_operation(client, &mut self.clients.rng),
         };
         if operation.local_end.is_some() {
             return self.complete_locally(client, &operation);
         }
         self.send_request(client, Request::Operation(operation))
-    }
-
-    /// Draws the time from one operation to the next. With a rate of 0 it is longer than the load.
-    pub(super) fn draw_operation_pause(&mut self) -> Duration {
-        let seconds = self.client_rng.fraction() * 2.0 / self.options.rate;
-        let never = self.options.time_limit * 2;
-        Duration::try_from_secs_f64(seconds).map_or(never, |pause| pause.min(never))
     }
 
     /// Begins the operation that has waited for a free client, if there is one.
@@ -194,7 +121,7 @@ impl Engine<'_> {
         mut request: Request,
     ) -> Result<(), Failure> {
         self.draw_progress();
-        let (now, node) = (self.host.now(), self.node_of(client));
+        let (now, node) = (self.host.now(), self.clients.node_of(client));
         if let Request::Operation(operation)
         | Request::Further(operation, ..)
         | Request::Extra(operation) = &mut request
@@ -204,7 +131,7 @@ impl Engine<'_> {
             // Of a story that was described, nothing follows the last reads.
             let is_final = matches!(self.phase, Phase::Final | Phase::Extra);
             operation.is_final = is_final && !self.is_described;
-            operation.begun = self.create_mark(now);
+            operation.begun = self.clients.create_mark(now);
         }
         let name = format!("c{client}");
         let kind = self.kind(&request);
@@ -231,9 +158,9 @@ impl Engine<'_> {
             }
             Request::Stats => STATS_TIMEOUT,
         };
-        self.clients[client].last_msg_id += 1;
-        let msg_id = self.clients[client].last_msg_id;
-        self.schedule(now + timeout, Event::ClientTimeout { client, msg_id });
+        let msg_id = self.clients[client].last_msg_id + 1;
+        self.queue
+            .schedule(now + timeout, Event::ClientTimeout { client, msg_id });
         let line = cluster::line(&name, &self.node_ids[node], |body| {
             body.word("type", kind);
             body.int("msg_id", msg_id);
@@ -253,10 +180,9 @@ impl Engine<'_> {
         });
         let is_maelstroms = !matches!(request, Request::Extra(_) | Request::Stats);
         self.counts.client_messages += u64::from(is_maelstroms);
-        self.clients[client].waiting = Some(request);
-        self.clients[client].unmatched = None;
-        self.message_ids += 1;
-        self.recording.record_send(now, self.message_ids, &line)?;
+        self.clients.begin_request(client, msg_id, request);
+        let id = self.transport.next_id();
+        self.recording.record_send(now, id, &line)?;
         self.log_send(now, &line);
         if self.options.has_accidents() {
             return self.put_in_inbox(now, node, now, Arrival::Request(line));
@@ -295,8 +221,8 @@ impl Engine<'_> {
         client: usize,
         msg_id: i64,
     ) -> Result<(), Failure> {
-        let node = self.node_of(client);
-        let Some(request) = self.clients[client].end_request(msg_id) else {
+        let node = self.clients.node_of(client);
+        let Some(request) = self.clients.end_request(client, msg_id) else {
             return Ok(());
         };
         let kind = self.kind(&request);
@@ -325,7 +251,7 @@ impl Engine<'_> {
                     "did not reply to {kind} within {} s{why}",
                     timeout.as_secs()
                 );
-                return Err(Failure::of(node, text));
+                return Err(Failure::of(node, text).with_kind(FailureKind::NoReply));
             }
         };
         self.counts.timeouts += 1;

@@ -10,7 +10,7 @@
 use std::time::Duration;
 
 use super::events::Event;
-use super::{CLIENT_TIMEOUT, Engine, Phase, State};
+use super::{CLIENT_TIMEOUT, Engine, Phase};
 use crate::nodes::{Failure, cluster};
 use crate::story::Action;
 use hubcast::json::Json;
@@ -23,7 +23,7 @@ impl Engine<'_> {
     /// Takes the first snapshot of each node, and starts the polling in `play`.
     pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
         if self.orders.is_some() {
-            self.schedule(self.host.now(), Event::Poll);
+            self.queue.schedule(self.host.now(), Event::Poll);
         } else if self.is_story() && !self.options.virtual_time {
             self.recording.record_unpolled(self.host.now())?;
         }
@@ -41,14 +41,14 @@ impl Engine<'_> {
 
     /// Polls each running node, unless it may still answer the previous poll.
     pub(super) fn poll(&mut self, now: Instant) -> Result<(), Failure> {
-        self.schedule(now + POLL_INTERVAL, Event::Poll);
+        self.queue.schedule(now + POLL_INTERVAL, Event::Poll);
         for node in 0..self.node_ids.len() {
-            let sent = self.open_polls.get(&node);
+            let sent = self.observations.open_polls.get(&node);
             let is_due = sent.is_none_or(|&sent| {
-                now >= sent + CLIENT_TIMEOUT || !self.slots[node].was_up_since(sent)
+                now >= sent + CLIENT_TIMEOUT || !self.faults.slots[node].was_up_since(sent)
             });
-            if is_due && self.slots[node].state == State::Up {
-                self.open_polls.insert(node, now);
+            if is_due && self.faults.is_up(node) {
+                self.observations.open_polls.insert(node, now);
                 self.request_snapshot(node)?;
             }
         }
@@ -59,8 +59,8 @@ impl Engine<'_> {
         let Some((kind, fields)) = Action::Read(node).request(self.options.workload) else {
             return Ok(());
         };
-        let msg_id = self.observer.next_msg_id();
-        let observer = format!("c{}", self.clients.len() + node);
+        let msg_id = self.observations.observer.next_msg_id();
+        let observer = format!("c{}", self.clients.observer_of(node));
         let line = cluster::line(&observer, &self.node_ids[node], |body| {
             body.word("type", kind);
             body.int("msg_id", msg_id);

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::requests::Request;
-use super::{Engine, State};
+use super::Engine;
+use super::clients::Request;
 use crate::nodes::Failure;
 use crate::story::Action;
 use crate::world::nemesis::{FaultStart, Kind, Tool, Victims};
@@ -18,11 +18,9 @@ impl Engine<'_> {
         action: Action,
     ) -> Result<(), Failure> {
         let nodes = self.node_ids.len();
-        self.effects.add(at, &action, nodes);
+        self.transport.effects.add(at, &action, nodes);
         if let Some(node) = action.asked_node() {
-            let own = (node..self.clients.len()).step_by(nodes);
-            let mut free = own.filter(|client| self.clients[*client].waiting.is_none());
-            return match free.next() {
+            return match self.clients.free_client_of(node) {
                 Some(client) => self.send_step(client, &action),
                 None => Ok(()),
             };
@@ -35,7 +33,7 @@ impl Engine<'_> {
             | Action::HealNode(_)
             | Action::HealLink(..) => self.change_cuts(now, Kind::One, &action),
             Action::Kill(node) => self.begin_fault(now, FaultStart::Kill(Victims::One, vec![node])),
-            Action::Start(node) if self.slots[node].state == State::Down => {
+            Action::Start(node) if self.faults.is_down(node) => {
                 self.restart(now, node)?;
                 Ok(self
                     .recording
@@ -56,9 +54,9 @@ impl Engine<'_> {
     /// Cuts or heals some directions. There is one partition at a time, so the present one ends, and
     /// the next one has what is cut now.
     fn change_cuts(&mut self, now: Instant, kind: Kind, action: &Action) -> Result<(), Failure> {
-        let mut cut = self.cut.iter().copied().collect();
+        let mut cut = self.transport.partition().iter().copied().collect();
         action.change_cuts(self.node_ids.len(), &mut cut);
-        if !self.cut.is_empty() {
+        if !self.transport.partition().is_empty() {
             self.end_fault(now, Tool::Partition)?;
         }
         if cut.is_empty() {

@@ -1,0 +1,258 @@
+//! The state of the clients: who is waiting for a reply, and who starts the next operation.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Index, IndexMut};
+use std::time::Duration;
+
+use crate::run::options::{Job, Options};
+use crate::workloads::{Load, Mark, Operation, Repetition};
+use crate::world::rng::Rng;
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+/// A client's request.
+#[derive(Debug)]
+pub enum Request {
+    Init,
+    Topology,
+    /// An operation of the load, or the first request of it.
+    Operation(Operation),
+    /// A further request of an operation. Behind it are the operation itself, and the answer to its
+    /// first request.
+    Further(Operation, Operation, Json<'static>),
+    /// A request for the checks of this testbed, which Maelstrom does not send.
+    Extra(Operation),
+    /// A request for the links' counters, which the report shows. It belongs to no workload.
+    Stats,
+}
+
+/// A client. It sends one request at a time, always to the same node.
+#[derive(Debug, Default)]
+pub struct Client {
+    /// The `msg_id` of the last request.
+    pub last_msg_id: i64,
+    /// How many final requests of the load the client has begun.
+    pub final_requests: usize,
+    /// The last reply that did not match the pending request, with the reason.
+    pub unmatched: Option<String>,
+    /// When each request was sent that Maelstrom's client would have abandoned, by `msg_id`.
+    pub abandoned: BTreeMap<i64, Instant>,
+}
+
+/// All clients of a run. Every node has at least one, to send it `init` and `topology`.
+///
+/// Two more names per node follow theirs: one for the observer, and one that sends `init` after a
+/// restart.
+#[derive(Debug)]
+pub struct Clients {
+    all: Vec<Client>,
+    nodes: usize,
+    /// How many of the clients run operations: `--concurrency`.
+    workers: usize,
+    /// Each client's request, until it is answered or abandoned.
+    pending: BTreeMap<usize, Request>,
+    /// The clients that are waiting to repeat their final request.
+    paused: BTreeSet<usize>,
+    /// Whose turn it is to start an operation. The nemesis comes after the last worker.
+    turn: usize,
+    /// How many times an operation has started or ended.
+    marks: u64,
+    pub rng: Rng,
+    /// When the next client crashes; `None` if the load has no crashes.
+    pub next_crash: Option<Instant>,
+    /// When the final requests begin.
+    pub final_start: Instant,
+    /// Whether an operation is due and is waiting for a free client.
+    pub is_operation_due: bool,
+}
+
+impl Clients {
+    pub fn new(options: &Options) -> Clients {
+        let count = options.clients().max(options.nodes);
+        Clients {
+            all: (0..count).map(|_| Client::default()).collect(),
+            nodes: options.nodes,
+            workers: options.clients(),
+            pending: BTreeMap::new(),
+            paused: BTreeSet::new(),
+            turn: 0,
+            marks: 0,
+            rng: Rng::new(options.seed, "clients"),
+            next_crash: None,
+            final_start: Instant::ZERO,
+            is_operation_due: false,
+        }
+    }
+
+    /// The number of ordinary clients.
+    pub fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    /// The node to which a client sends its requests.
+    pub fn node_of(&self, client: usize) -> usize {
+        client % self.nodes
+    }
+
+    /// The client through which the observer reads from this node.
+    pub fn observer_of(&self, node: usize) -> usize {
+        self.len() + node
+    }
+
+    /// The client that sends `init` to this node after a restart.
+    pub fn restarter_of(&self, node: usize) -> usize {
+        self.len() + self.nodes + node
+    }
+
+    /// The index of the client with this name, of any kind.
+    pub fn find(&self, name: &str) -> Option<usize> {
+        let index = name.strip_prefix('c')?.parse().ok()?;
+        (index < self.len() + 2 * self.nodes).then_some(index)
+    }
+
+    /// Creates the next position in the history.
+    pub fn create_mark(&mut self, time: Instant) -> Mark {
+        self.marks += 1;
+        Mark {
+            index: self.marks,
+            time,
+        }
+    }
+
+    /// Notes that a client has sent a request and is waiting for the reply.
+    pub fn begin_request(&mut self, client: usize, msg_id: i64, request: Request) {
+        self[client].last_msg_id = msg_id;
+        self[client].unmatched = None;
+        self.pending.insert(client, request);
+    }
+
+    /// Takes the client's pending request, if it has this `msg_id`.
+    pub fn end_request(&mut self, client: usize, msg_id: i64) -> Option<Request> {
+        if self[client].last_msg_id != msg_id {
+            return None;
+        }
+        self.pending.remove(&client)
+    }
+
+    /// Stops waiting for the replies to the `selected` clients.
+    pub fn cancel_requests(&mut self, selected: impl Fn(usize) -> bool) {
+        self.pending.retain(|&client, _| !selected(client));
+    }
+
+    /// The pending requests to a node, with their clients.
+    pub fn pending_at(&self, node: usize) -> impl Iterator<Item = (usize, &Request)> {
+        self.pending
+            .iter()
+            .map(|(&client, request)| (client, request))
+            .filter(move |&(client, _)| self.node_of(client) == node)
+    }
+
+    /// The first client of this node that has no pending request.
+    pub fn free_client_of(&self, node: usize) -> Option<usize> {
+        (node..self.len())
+            .step_by(self.nodes)
+            .find(|&client| self.is_free(client))
+    }
+
+    fn is_free(&self, client: usize) -> bool {
+        !self.pending.contains_key(&client)
+    }
+
+    /// Whether no client is waiting for a reply, or to repeat its final request.
+    pub fn is_idle(&self) -> bool {
+        self.pending.is_empty() && self.paused.is_empty()
+    }
+
+    /// Pauses the client of a final request, and returns when it may repeat the request. Returns
+    /// `None` if that would be past the limit.
+    pub fn pause(
+        &mut self,
+        request: &Operation,
+        repetition: &Repetition,
+        now: Instant,
+    ) -> Option<Instant> {
+        let pause = repetition.pause.mul_f64(2.0 * self.rng.fraction());
+        let next = now.max(request.begun.time + pause);
+        if next >= self.final_start + repetition.limit {
+            return None;
+        }
+        self.paused.insert(request.client);
+        Some(next)
+    }
+
+    /// Ends a client's [pause](Self::pause).
+    pub fn resume(&mut self, client: usize) {
+        self.paused.remove(&client);
+    }
+
+    /// Whether an operation is due and a worker is free for it. If so, it is no longer due.
+    pub fn take_due_operation(&mut self) -> bool {
+        let can_start =
+            self.is_operation_due && (0..self.workers).any(|client| self.is_free(client));
+        self.is_operation_due &= !can_start;
+        can_start
+    }
+
+    /// If a client crashes now, returns the kind of that operation and draws the next crash.
+    pub fn take_due_crash(&mut self, load: &dyn Load, now: Instant) -> Option<usize> {
+        let crashes = load.crashes()?;
+        self.next_crash.filter(|next| *next <= now)?;
+        let mean = crashes.interval / self.workers as u32;
+        self.next_crash = Some(now + mean.mul_f64(2.0 * self.rng.fraction()));
+        Some(crashes.kind)
+    }
+
+    /// Draws the time from one operation to the next. With a rate of 0 it is longer than the load.
+    pub fn draw_pause(&mut self, options: &Options) -> Duration {
+        let seconds = self.rng.fraction() * 2.0 / options.rate;
+        let never = options.time_limit * 2;
+        Duration::try_from_secs_f64(seconds).map_or(never, |pause| pause.min(never))
+    }
+
+    /// Chooses the worker that starts the next operation. At least one must be free.
+    ///
+    /// Normally the choice is random, so all nodes get the same load. `test` follows Jepsen 0.3.7,
+    /// where clients take turns. If everyone from the current position on is busy, the first free
+    /// client goes, so client 0 and its node do more than their share. With few clients this changes
+    /// the number of messages.
+    pub fn choose(&mut self, job: Job, load: &dyn Load) -> usize {
+        let mut free: Vec<usize> = (0..self.workers)
+            .filter(|&client| self.is_free(client))
+            .collect();
+        if job != Job::Test {
+            return free[self.rng.below(free.len() as u64) as usize];
+        }
+        // The next operation belongs to a group of clients that has a free member.
+        let eligible: Vec<usize> = (0..self.workers)
+            .filter(|&client| {
+                free.iter()
+                    .any(|&free| load.part(free) == load.part(client))
+            })
+            .collect();
+        let drawn = eligible[self.rng.below(eligible.len() as u64) as usize];
+        free.retain(|&client| load.part(client) == load.part(drawn));
+        let next = free.iter().find(|&&client| client >= self.turn);
+        let client = *next.unwrap_or(&free[0]);
+        self.end_turn();
+        client
+    }
+
+    /// Passes the turn to the next worker, or to the nemesis after the last one.
+    pub fn end_turn(&mut self) {
+        self.turn = (self.turn + 1) % (self.workers + 1);
+    }
+}
+
+impl Index<usize> for Clients {
+    type Output = Client;
+
+    fn index(&self, client: usize) -> &Client {
+        &self.all[client]
+    }
+}
+
+impl IndexMut<usize> for Clients {
+    fn index_mut(&mut self, client: usize) -> &mut Client {
+        &mut self.all[client]
+    }
+}

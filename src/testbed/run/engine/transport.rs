@@ -1,0 +1,180 @@
+//! The state of the network between the servers. A *server* is a node or a service; the indices of
+//! the services follow those of the nodes.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::effects::Effects;
+use super::events::Packet;
+use super::inbox::Inbox;
+use crate::run::options::Options;
+use crate::run::result::Counts;
+use crate::world::network::Network;
+use crate::world::services::{self, Services};
+use hubcast::json::Json;
+
+/// The most bytes that may be in flight between servers.
+///
+/// A thousand nodes with a latency of one second need a few MB. A node that exceeds the limit is in
+/// a loop, and the run ends before it fills the machine's memory.
+pub const MAX_IN_FLIGHT: usize = 256 << 20;
+
+/// The servers' addresses, the links between them, and the messages on those links.
+#[derive(Debug)]
+pub struct Transport {
+    pub network: Network,
+    pub services: Services,
+    /// The faults of a story that have not dropped a message yet.
+    pub effects: Effects,
+    /// One for each server. They are used only with Maelstrom's quirks.
+    pub inboxes: Vec<Inbox>,
+    nodes: usize,
+    names: Vec<String>,
+    indices: BTreeMap<String, usize>,
+    /// The directions in which the current partition drops messages.
+    partition: Vec<(usize, usize)>,
+    /// The last message's `id` in the recording.
+    last_id: u64,
+    /// How many lines the nodes have received.
+    delivered_lines: i64,
+    bytes_in_flight: usize,
+    /// For each (source, destination), one past the highest offset sent.
+    stream_ends: BTreeMap<(usize, usize), u64>,
+    /// How many messages each server has exchanged with the others.
+    message_counts: Vec<u64>,
+}
+
+impl Transport {
+    pub fn new(options: &Options) -> Transport {
+        let mut names = options.node_ids();
+        names.extend(services::NAMES.map(String::from));
+        let mut services = Services::new(options.seed);
+        if options.has_accidents() {
+            services.disable_monotonic_reads();
+        }
+        Transport {
+            network: Network::new(names.len(), options.network, options.seed),
+            services,
+            effects: Effects::default(),
+            inboxes: names.iter().map(|_| Inbox::default()).collect(),
+            nodes: options.nodes,
+            indices: names.iter().cloned().zip(0..).collect(),
+            partition: Vec::new(),
+            last_id: 0,
+            delivered_lines: 0,
+            bytes_in_flight: 0,
+            stream_ends: BTreeMap::new(),
+            message_counts: vec![0; names.len()],
+            names,
+        }
+    }
+
+    /// The index of the server with this name.
+    pub fn find(&self, name: &str) -> Option<usize> {
+        self.indices.get(name).copied()
+    }
+
+    pub fn name(&self, server: usize) -> &str {
+        &self.names[server]
+    }
+
+    pub fn is_service(&self, server: usize) -> bool {
+        server >= self.nodes
+    }
+
+    /// Whether the server with this name has sent or received a message.
+    pub fn was_used(&self, name: &str) -> bool {
+        self.find(name)
+            .is_some_and(|server| self.message_counts[server] > 0)
+    }
+
+    /// Assigns the next message its `id` in the recording.
+    pub fn next_id(&mut self) -> u64 {
+        self.last_id += 1;
+        self.last_id
+    }
+
+    /// Adds an `id` to the envelope of a line for a node, as Maelstrom does.
+    pub fn number_line(&mut self, line: &[u8]) -> Vec<u8> {
+        self.delivered_lines += 1;
+        let start = line
+            .iter()
+            .position(|&byte| byte == b'{')
+            .map_or(0, |at| at + 1);
+        let mut numbered = format!("{{\"id\":{},", self.delivered_lines).into_bytes();
+        numbered.extend_from_slice(&line[start..]);
+        numbered
+    }
+
+    /// The directions in which the current partition drops messages.
+    pub fn partition(&self) -> &[(usize, usize)] {
+        &self.partition
+    }
+
+    /// Starts a partition.
+    pub fn cut(&mut self, directions: Vec<(usize, usize)>) {
+        self.network.cut(&directions);
+        self.partition = directions;
+    }
+
+    /// Ends the current partition.
+    pub fn heal(&mut self) {
+        self.network.heal(&std::mem::take(&mut self.partition));
+    }
+
+    /// Puts a packet in flight, and draws the delay of each copy: none if it is dropped, two if it is
+    /// duplicated.
+    pub fn send(&mut self, packet: &Packet) -> [Option<Duration>; 2] {
+        let delays = self.network.send();
+        if self.effects.loses(packet.src, packet.dest) {
+            return [None; 2];
+        }
+        self.bytes_in_flight += packet.line.len() * delays.iter().flatten().count();
+        delays
+    }
+
+    /// Notes that one copy of a packet was delivered or dropped.
+    pub fn release(&mut self, packet: &Packet) {
+        self.bytes_in_flight -= packet.line.len();
+    }
+
+    /// Whether more than [`MAX_IN_FLIGHT`] bytes are in flight.
+    pub fn is_overloaded(&self) -> bool {
+        self.bytes_in_flight > MAX_IN_FLIGHT
+    }
+
+    /// Forgets the streams of a killed node. Those of its next incarnation start at offset 0.
+    pub fn reset_streams(&mut self, node: usize) {
+        self.stream_ends.retain(|(src, _), _| *src != node);
+    }
+
+    /// Adds a message between servers to the `counts`.
+    pub fn count(&mut self, src: usize, dest: usize, body: &Json<'_>, counts: &mut Counts) {
+        for server in [src, dest] {
+            self.message_counts[server] += 1;
+            if !self.is_service(server) {
+                counts.busiest_node = counts.busiest_node.max(self.message_counts[server]);
+            }
+        }
+        let server = &mut counts.server;
+        server.total += 1;
+        match body.get("type").and_then(Json::as_str) {
+            Some("ack") => server.ack += 1,
+            Some("sync") => server.sync += 1,
+            Some("delta") => {
+                server.delta += 1;
+                let values = body.get("values").and_then(Json::as_array).unwrap_or(&[]);
+                // A `delta` of another program may have different fields.
+                let offset = body.get("offset").and_then(Json::as_int);
+                if let Some(Ok(offset)) = offset.map(u64::try_from) {
+                    let high = self.stream_ends.entry((src, dest)).or_default();
+                    let end = offset.saturating_add(values.len() as u64);
+                    server.retransmitted += u64::from(end <= *high);
+                    *high = (*high).max(end);
+                }
+            }
+            // Other types are those of other programs. They count only in the total.
+            _ => {}
+        }
+    }
+}
