@@ -398,9 +398,8 @@ impl<I: Item> Link<I> {
     /// Returns false, and drops the item, if this node waits for the neighbour's digest. The
     /// digest will show whether the neighbour lacks the item.
     pub fn push(&mut self, item: I) -> bool {
-        if self.is_suspect() && self.unacked() >= MAX_ITEMS {
-            // One probe cannot carry more items. A digest will replace the queue when the
-            // neighbour answers.
+        if self.is_suspect() && self.unacked() >= self.suspect_queue_limit() {
+            // A digest will replace the queue when the neighbour answers.
             self.probe_before_sync();
         }
         let is_accepted = !self.needs_digest();
@@ -408,6 +407,19 @@ impl<I: Item> Link<I> {
             self.outgoing.queue.push_back(item);
         }
         is_accepted
+    }
+
+    /// The maximum number of items to queue for a suspect neighbour: what one probe can carry.
+    ///
+    /// A ping has a much shorter timeout than items do, so on a slow network it often expires
+    /// although the neighbour is fine. Dropping the queue would then stall the stream for several
+    /// round trips, so the link keeps a whole window.
+    fn suspect_queue_limit(&self) -> usize {
+        if self.is_pinging {
+            WINDOW as usize
+        } else {
+            MAX_ITEMS
+        }
     }
 
     /// Lets the present batch depart: all items in the queue may be sent.

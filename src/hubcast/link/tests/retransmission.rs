@@ -13,6 +13,20 @@ scripts! {
                = retransmitted 2
     "
 
+    fn an_overdue_ping_does_not_drop_a_long_queue(measured) "
+        0      ping                              > ack 0 probe
+        210                                      > ack 0 probe = suspect
+        250    send 100-2099
+        300    < ack 100 echo 210                > delta 100-2099 = healthy; trip 90
+    "
+
+    fn an_overdue_ping_drops_a_queue_that_exceeds_the_window(measured) "
+        0      ping                              > ack 0 probe
+        210                                      > ack 0 probe = suspect
+        250    push 100-16483
+               refuse 16484                      > ack 0 probe
+    "
+
     fn after_a_loss_the_next_delta_repeats_the_items_in_flight(after_loss) "
         500    send 101-102                      > delta 101-102
         700    send 103                          > delta 101-103
