@@ -63,6 +63,7 @@ impl<I: Item> Gossip<I> {
     /// Finds out which neighbours are unsettled, and tells the others whether to watch. Runs at the
     /// end of each turn.
     pub(super) fn update_watch(&mut self) {
+        self.end_watch_below_recovered_hubs();
         let mut has_lost_guard = false;
         for &index in &self.touched {
             let neighbour = &self.neighbours[index];
@@ -108,6 +109,27 @@ impl<I: Item> Gossip<I> {
         for index in asked.filter(is_wrong).collect::<Vec<_>>() {
             self.neighbours[index].link.ack_soon(self.now);
             self.touched.insert(index);
+        }
+    }
+
+    /// Stops watching over the children of each suspect hub that has just answered. After a long
+    /// outage the next ping, which would also end the watch, is minutes away.
+    fn end_watch_below_recovered_hubs(&mut self) {
+        let (tree, backups) = self.neighbours.split_at_mut(self.in_tree);
+        let recovered: Vec<usize> = (self.touched.range(..self.in_tree))
+            .filter(|&&index| self.suspects.contains(&index) && !tree[index].link.is_suspect())
+            .map(|&index| tree[index].position)
+            .collect();
+        if recovered.is_empty() {
+            return;
+        }
+        for (index, neighbour) in (self.in_tree..).zip(backups) {
+            let hub = tree::place(self.ids.len(), self.hubs, neighbour.position).parent;
+            // An open link has other reasons for a watch, which ends when the link closes.
+            if !neighbour.kind.is_open() && hub.is_some_and(|hub| recovered.contains(&hub)) {
+                neighbour.link.end_watch();
+                self.touched.insert(index);
+            }
         }
     }
 

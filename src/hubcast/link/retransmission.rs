@@ -200,8 +200,13 @@ impl<I: Item> Link<I> {
             self.watch_at = Some(now + self.watch_delay());
         } else if segment.ack >= self.outgoing.una {
             // A late segment, from before the last ack, does not end the watch.
-            (self.watch_at, self.watch_pings) = (None, 0);
+            self.end_watch();
         }
+    }
+
+    /// Stops watching over the neighbour without waiting for a segment from it.
+    pub fn end_watch(&mut self) {
+        (self.watch_at, self.watch_pings) = (None, 0);
     }
 
     /// Begins to watch over the neighbour without a segment from it, unless this node does already.

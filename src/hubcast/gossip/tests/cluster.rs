@@ -153,6 +153,11 @@ impl Cluster {
         self.losses.push((src, dest));
     }
 
+    /// Cancels the losses that have not happened yet.
+    pub fn heal(&mut self) {
+        self.losses.clear();
+    }
+
     /// A node dies. Its messages in transit still arrive.
     pub fn kill(&mut self, node: usize) {
         self.nodes[node] = None;

@@ -117,3 +117,16 @@ fn leaves_notice_the_death_of_a_hub_that_only_they_could_reach() {
     cluster.run(secs(60));
     assert!(cluster.is_settled());
 }
+
+#[test]
+fn the_watch_over_the_leaves_of_a_hub_ends_when_that_hub_answers_again() {
+    let mut cluster = Cluster::warm(6, 2, 0);
+    (0..10_000).for_each(|_| cluster.lose_next(0, 1));
+    cluster.broadcast(0, 1);
+    let pings = ping_times(0, 3, &cluster.run(secs(170)));
+    assert!(pings.len() > 4, "the root watches over n3: {pings:?}");
+    cluster.heal();
+    cluster.run(secs(15));
+    assert!(cluster.is_settled());
+    assert_eq!(cluster.next_event(), None);
+}
