@@ -14,7 +14,7 @@
 //!    hub answers, the node leaves its backup hub. If the backup hub stops first, it searches again.
 //!
 //! One timeout shows that a hub does not answer. If its round trip was never measured, either two
-//! are required or one after a ping ([`is_unreachable`](Link::is_unreachable)).
+//! are required or one after a ping ([`is_unreachable`](link::Link::is_unreachable)).
 //!
 //! For example, n0 is the hub of 25 nodes and does not answer. Then n5 probes n1, after that n2
 //! and n3, then n4, and at last n6 to n24.
@@ -28,7 +28,11 @@
 //! from. Some items arrive twice, over two routes. That is harmless, because merging is
 //! idempotent.
 
-use super::*;
+use super::neighbours::Neighbours;
+use crate::event::{Event, Events, SyncCause};
+use crate::link::{self, Segment};
+use crate::time::Instant;
+use crate::workload::Item;
 
 /// The purpose of the link to a neighbour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -138,105 +142,55 @@ impl Need {
     }
 }
 
-impl<I: Item> Gossip<I> {
-    /// Returns the index of the neighbour called `name`. Any other node of the cluster is added
-    /// as a neighbour with a closed backup link.
-    pub(super) fn find_or_add_neighbour(&mut self, name: &str) -> Result<usize, String> {
-        if let Some(&index) = self.index.get(name) {
-            return Ok(index);
-        }
-        let position = self.position(name);
-        let position = position.ok_or("not a peer in this cluster")?;
-        let first = self.neighbours.first();
-        let first = first.ok_or("this node has no neighbours in the tree")?;
-        let mut link = Link::new(first.link.epochs().0, link::ack_delay(self.within));
-        // The round trip to another neighbour is the best estimate before the first sample.
-        link.set_round_trip_estimate(first.link.round_trip());
-        let index = self.neighbours.len();
-        self.index.insert(name.to_owned(), index);
-        self.neighbours.push(Neighbour {
-            id: name.to_owned(),
-            position,
-            is_parent: position < self.own_position,
-            kind: LinkKind::Backup(BackupLink::default()),
-            link,
-            delayed: Vec::new(),
-            sync_cause: None,
-            timer: None,
-        });
-        Ok(index)
+/// This node's search for a backup hub, and its role as one.
+#[derive(Clone, Debug, Default)]
+pub(super) struct BackupHubs {
+    /// Whether this node needs a backup hub, because its own hub does not answer.
+    needs_backup: bool,
+    /// Whether this node is the backup hub of a later node.
+    is_backup_hub: bool,
+    /// When the search for a backup hub continues; `None` if there is no search.
+    search_at: Option<Instant>,
+    /// The position up to which the search has probed all nodes.
+    searched: usize,
+}
+
+impl BackupHubs {
+    /// Whether this node needs a backup hub, because its own hub does not answer.
+    pub(super) fn needs_backup(&self) -> bool {
+        self.needs_backup
     }
 
-    /// Opens or closes a backup link after a segment has arrived on it. Does nothing on a tree
-    /// link.
-    ///
-    /// A neighbour that begins to need the link, or an earlier node that probes, may have lost the
-    /// same hub. So this node then pings its own hub.
-    pub(super) fn update_backup_link(
-        &mut self,
-        from: usize,
-        segment: &Segment<I>,
-        has_restarted: bool,
-        events: &mut Events,
-    ) {
-        let neighbour = &mut self.neighbours[from];
-        let LinkKind::Backup(backup) = &mut neighbour.kind else {
-            return;
-        };
-        let link = &mut neighbour.link;
-        let was_open = backup.is_open();
-        if has_restarted {
-            // A new incarnation starts again with version 0.
-            backup.peer_need = Need::default();
-        }
-        let is_new_need = backup.peer_need.update(segment.need);
-        // Only a segment for this incarnation can answer its probe.
-        let is_answer = link.is_for_this_incarnation(segment);
-        backup.is_alerting &= !is_answer;
-        if backup.is_opening && is_answer {
-            backup.is_opening = false;
-            backup.own_need.begin();
-            events.push(Event::StandIn(neighbour.id.clone()));
-        }
-        let is_open = backup.is_open();
-        if is_open && !was_open {
-            // Both ends exchange digests first.
-            link.request_digest();
-            neighbour.sync_cause.get_or_insert(SyncCause::NewLink);
-        } else if was_open && !is_open {
-            link.close();
-        } else if !is_open && !backup.is_opening && !backup.is_alerting {
-            // A closed link answers probes, and keeps no state for anything else.
-            link.close();
-            if !segment.missing.is_empty() {
-                // At the neighbour's end the link is still open, and waits for items.
-                link.ack_immediately();
-            }
-        } else if !is_open && !link.is_suspect() {
-            // A late segment for an earlier incarnation has replaced the probe by a digest, which a
-            // closed link does not send.
-            link.probe_before_sync();
-        }
-        let is_alert = !was_open && segment.probe && neighbour.position < self.own_position;
-        if (is_new_need || is_alert) && self.parent().is_some() {
-            self.neighbours[0].link.ping();
-            self.touched.insert(0);
-        }
+    /// Whether this node is a backup hub that has neither a hub nor a backup hub of its own.
+    pub(super) fn is_acting_hub(&self) -> bool {
+        self.is_backup_hub && self.search_at.is_some()
+    }
+
+    /// When the search for a backup hub continues.
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.search_at
     }
 
     /// Searches for a backup hub while this node needs one, and releases the links that it does
     /// not need. Runs at the end of each turn.
-    pub(super) fn maintain_backup_links(&mut self, now: Instant) {
-        let needs_backup = self.parent().is_some() && self.neighbours[0].link.is_unreachable();
+    pub(super) fn update(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        let needs_backup = neighbours
+            .parent()
+            .is_some_and(|hub| hub.link.is_unreachable());
         let is_search_due = self.search_at.is_some_and(|at| at <= now);
-        let is_any_touched = self.touched.range(self.in_tree..).next().is_some();
+        let is_any_touched = neighbours
+            .touched()
+            .range(neighbours.backup_indices())
+            .next()
+            .is_some();
         if needs_backup == self.needs_backup && !is_search_due && !is_any_touched {
             return;
         }
         self.needs_backup = needs_backup;
 
-        let backup_hub = self.backup_hub();
-        for (index, neighbour) in self.neighbours.iter_mut().enumerate().skip(self.in_tree) {
+        let backup_hub = find_backup_hub(neighbours);
+        for index in neighbours.backup_indices() {
+            let neighbour = &mut neighbours[index];
             let LinkKind::Backup(backup) = &mut neighbour.kind else {
                 continue;
             };
@@ -266,53 +220,33 @@ impl<I: Item> Gossip<I> {
             } else {
                 continue;
             }
-            self.touched.insert(index);
+            neighbours.touch(index);
         }
 
         if let Some(hub) = backup_hub.filter(|_| needs_backup) {
             // The link may be open only at this end, because the news of its end was lost.
-            self.neighbours[hub].link.begin_watch(now);
-            self.touched.insert(hub);
+            neighbours.touch(hub).link.begin_watch(now);
         }
 
         let was_backup_hub = self.is_backup_hub;
-        self.is_backup_hub = self.is_needed_by_later_node();
+        self.is_backup_hub = is_needed_by_later_node(neighbours);
         if self.is_backup_hub && !was_backup_hub {
-            self.alert_later_nodes();
+            self.alert_later_nodes(neighbours);
         }
 
         if !needs_backup || backup_hub.is_some() {
             self.search_at = None;
         } else if self.search_at.is_none_or(|at| at <= now) {
-            self.continue_search(now);
+            self.continue_search(now, neighbours);
         }
-    }
-
-    /// The neighbour that serves as this node's backup hub: an earlier node that answers on an
-    /// open link.
-    fn backup_hub(&self) -> Option<usize> {
-        (self.in_tree..self.neighbours.len()).find(|&index| {
-            let neighbour = &self.neighbours[index];
-            let is_earlier = neighbour.position < self.own_position;
-            is_earlier && neighbour.kind.is_open() && !neighbour.link.is_suspect()
-        })
-    }
-
-    /// Whether a later node uses this one as its backup hub.
-    fn is_needed_by_later_node(&self) -> bool {
-        self.neighbours[self.in_tree..].iter().any(|neighbour| {
-            let is_later = neighbour.position > self.own_position;
-            is_later && neighbour.kind.is_needed_by_peer()
-        })
     }
 
     /// Probes all later nodes until they answer, so that they check whether their own hub answers.
     /// If this node needs a backup hub itself, it opens backup links to them.
-    pub(super) fn alert_later_nodes(&mut self) {
-        for position in self.own_position + 1..self.ids.len() {
-            let index = self.index.get(&self.ids[position]);
-            if index.is_none_or(|&index| !self.neighbours[index].kind.is_open()) {
-                self.open_backup_link(position);
+    pub(super) fn alert_later_nodes(&self, neighbours: &mut Neighbours<impl Item>) {
+        for position in neighbours.own_position() + 1..neighbours.ids().len() {
+            if neighbours.at(position).is_none_or(|n| !n.kind.is_open()) {
+                self.open_link(position, neighbours);
             }
         }
     }
@@ -322,9 +256,9 @@ impl<I: Item> Gossip<I> {
     ///
     /// After the last group the search starts again, because a node that did not answer may be
     /// reachable by then.
-    fn continue_search(&mut self, now: Instant) {
-        let (own, nodes) = (self.own_position, self.ids.len());
-        let hub = self.neighbours[0].position;
+    fn continue_search(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        let (own, nodes) = (neighbours.own_position(), neighbours.ids().len());
+        let hub = neighbours[0].position;
         let is_new_search = self.search_at.is_none() || self.searched == nodes;
         let start = if is_new_search {
             // The hub itself is no candidate, and mostly it is the first node.
@@ -339,10 +273,10 @@ impl<I: Item> Gossip<I> {
             nodes
         };
         for position in (start..end).filter(|position| ![own, hub].contains(position)) {
-            self.open_backup_link(position);
+            self.open_link(position, neighbours);
         }
         let pause = if end < nodes {
-            self.neighbours[0].link.loss_delay()
+            neighbours[0].link.loss_delay()
         } else {
             link::BACKOFF_CAP
         };
@@ -352,12 +286,12 @@ impl<I: Item> Gossip<I> {
 
     /// Opens a backup link to the node at `position`: at once if that node needs the link
     /// already, or else when it answers a probe.
-    fn open_backup_link(&mut self, position: usize) {
-        let name = self.ids[position].clone();
-        let Ok(index) = self.find_or_add_neighbour(&name) else {
+    fn open_link(&self, position: usize, neighbours: &mut Neighbours<impl Item>) {
+        let name = neighbours.ids()[position].clone();
+        let Ok(index) = neighbours.find_or_add(&name) else {
             return;
         };
-        let neighbour = &mut self.neighbours[index];
+        let neighbour = &mut neighbours[index];
         let LinkKind::Backup(backup) = &mut neighbour.kind else {
             return;
         };
@@ -372,14 +306,93 @@ impl<I: Item> Gossip<I> {
             backup.is_alerting = !self.needs_backup;
             neighbour.link.probe_before_sync();
         }
-        self.touched.insert(index);
+        neighbours.touch(index);
     }
+}
+
+/// Opens or closes a backup link after a segment has arrived on it. Does nothing on a tree
+/// link.
+///
+/// A neighbour that begins to need the link, or an earlier node that probes, may have lost the
+/// same hub. So this node then pings its own hub.
+pub(super) fn update_link<I: Item>(
+    neighbours: &mut Neighbours<I>,
+    from: usize,
+    segment: &Segment<I>,
+    has_restarted: bool,
+    events: &mut Events,
+) {
+    let own_position = neighbours.own_position();
+    let neighbour = &mut neighbours[from];
+    let LinkKind::Backup(backup) = &mut neighbour.kind else {
+        return;
+    };
+    let link = &mut neighbour.link;
+    let was_open = backup.is_open();
+    if has_restarted {
+        // A new incarnation starts again with version 0.
+        backup.peer_need = Need::default();
+    }
+    let is_new_need = backup.peer_need.update(segment.need);
+    // Only a segment for this incarnation can answer its probe.
+    let is_answer = link.is_for_this_incarnation(segment);
+    backup.is_alerting &= !is_answer;
+    if backup.is_opening && is_answer {
+        backup.is_opening = false;
+        backup.own_need.begin();
+        events.push(Event::StandIn(neighbour.id.clone()));
+    }
+    let is_open = backup.is_open();
+    if is_open && !was_open {
+        // Both ends exchange digests first.
+        link.request_digest();
+        neighbour.sync_cause.get_or_insert(SyncCause::NewLink);
+    } else if was_open && !is_open {
+        link.close();
+    } else if !is_open && !backup.is_opening && !backup.is_alerting {
+        // A closed link answers probes, and keeps no state for anything else.
+        link.close();
+        if !segment.missing.is_empty() {
+            // At the neighbour's end the link is still open, and waits for items.
+            link.ack_immediately();
+        }
+    } else if !is_open && !link.is_suspect() {
+        // A late segment for an earlier incarnation has replaced the probe by a digest, which a
+        // closed link does not send.
+        link.probe_before_sync();
+    }
+    let is_alert = !was_open && segment.probe && neighbour.position < own_position;
+    if (is_new_need || is_alert) && neighbours.parent().is_some() {
+        neighbours.touch(0).link.ping();
+    }
+}
+
+/// The neighbour that serves as this node's backup hub: an earlier node that answers on an
+/// open link.
+fn find_backup_hub(neighbours: &Neighbours<impl Item>) -> Option<usize> {
+    neighbours.backup_indices().find(|&index| {
+        let neighbour = &neighbours[index];
+        let is_earlier = neighbour.position < neighbours.own_position();
+        is_earlier && neighbour.kind.is_open() && !neighbour.link.is_suspect()
+    })
+}
+
+/// Whether a later node uses this one as its backup hub.
+fn is_needed_by_later_node(neighbours: &Neighbours<impl Item>) -> bool {
+    neighbours.all()[neighbours.backup_indices()]
+        .iter()
+        .any(|neighbour| {
+            let is_later = neighbour.position > neighbours.own_position();
+            is_later && neighbour.kind.is_needed_by_peer()
+        })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Config;
     use crate::event::Level;
+    use crate::gossip::Gossip;
 
     #[test]
     fn a_late_segment_for_an_earlier_incarnation_does_not_end_the_probes() {
@@ -400,7 +413,7 @@ mod tests {
         let mut gossip = Gossip::<i64>::new(&config, Instant::ZERO, "n0", &ids).unwrap();
         let events = &mut Events::new(Level::Error);
         // The root is no neighbour of the other hub's leaf, n3.
-        gossip.alert_later_nodes();
+        gossip.backup_hubs.alert_later_nodes(&mut gossip.neighbours);
         let late = Segment {
             epoch: 3,
             peer: 9,

@@ -48,47 +48,32 @@
 //! [What each mechanism is worth](crate::lesson::mechanisms) shows what is lost without it.
 
 mod backup_hub;
+mod batches;
 mod catch_up;
+mod neighbours;
 mod recovery;
-mod release;
-
 #[cfg(test)]
 mod tests;
 pub mod timetable;
 pub mod tree;
 mod watch;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::config::{BatchMode, Config};
-use crate::event::{Awaited, Direction, Event, Events, SyncCause};
+use crate::config::Config;
+use crate::event::{Event, Events, SyncCause};
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Came;
-use crate::link::{self, Link, LinkError, Segment};
+use crate::link::{Link, LinkError, Segment};
 use crate::time::Instant;
 use crate::workload::{Item, Route};
-use backup_hub::{BackupLink, LinkKind};
+use backup_hub::{BackupHubs, BackupLink, LinkKind};
+use batches::Batches;
+use catch_up::CatchUp;
+use neighbours::{Neighbour, Neighbours};
 pub use recovery::PROBE_INTERVAL;
-use timetable::{ChildrenSchedule, ParentSchedule};
-
-/// The minimum time between the start of a node and its greetings.
-///
-/// Unit: time. In a loaded cluster, all links have had traffic by then. In an idle cluster, a node
-/// that has restarted gets its items back soon after.
-const GREETING_DELAY: Duration = Duration::from_secs(1);
-
-/// The time between the start of a node and its greetings, in a cluster where a value must reach
-/// all nodes `within` this time. The first departure may take that long, so the delay is at least
-/// twice as long.
-fn greeting_delay(within: Duration) -> Duration {
-    GREETING_DELAY.max(within * 2)
-}
-
-/// The `waited` field of items that are sent again.
-///
-/// Unit: milliseconds. It is longer than any promise, so these items count as late.
-const WAITED_IF_RESENT: u64 = 1 << 32;
+use recovery::Suspects;
+use watch::Watch;
 
 /// The maximum number of items for single nodes that wait for the digest of a neighbour.
 ///
@@ -103,93 +88,16 @@ fn as_millis(time: Duration) -> u64 {
 /// A node's neighbours, its links to them, and the batches that wait for them.
 #[derive(Clone, Debug)]
 pub struct Gossip<I> {
-    /// The neighbours in the tree, the parent first. Behind them are the neighbours with backup
-    /// links, in the order of first contact.
-    neighbours: Vec<Neighbour<I>>,
-    /// How many of the neighbours are in the tree.
-    in_tree: usize,
-    /// The index in `neighbours`, by name.
-    index: BTreeMap<String, usize>,
-
-    /// The names of all nodes, in the order of `init`.
-    ids: Vec<String>,
-    /// This node's position in `ids`.
-    own_position: usize,
-    /// How many nodes are hubs. They are the first ones in `ids`.
-    hubs: usize,
-    /// The promise: how long a value may take to reach all nodes.
+    neighbours: Neighbours<I>,
+    batches: Batches,
+    catch_up: CatchUp,
+    suspects: Suspects,
+    watch: Watch,
+    backup_hubs: BackupHubs,
+    /// The latency target: how long a value may take to reach all nodes.
     within: Duration,
-
-    /// When the batch for the parent departs.
-    parent_schedule: ParentSchedule,
-    /// When the batch for the children departs.
-    children_schedule: ChildrenSchedule,
-
-    // Catching up after a restart.
-    /// When to send the greetings; `None` after that.
-    greet_at: Option<Instant>,
-    /// Whether this incarnation holds all items that one of its neighbours held, or the items of
-    /// its journal.
-    has_caught_up: bool,
-    /// The neighbour with which this node is catching up.
-    source: Option<usize>,
-
-    // Suspects.
-    /// The neighbours that are suspect.
-    suspects: BTreeSet<usize>,
-    /// When a neighbour was last added to them or removed.
-    suspects_changed_at: Instant,
-    /// When to send the next round-robin probe.
-    probe_at: Option<Instant>,
-    /// The index from which to look for the suspect that gets this probe.
-    next_suspect: usize,
-
-    // Watch.
-    /// The neighbours that may lack an item.
-    unsettled: BTreeSet<usize>,
-    /// The neighbours that this node asks to watch over it while another one is unsettled.
-    guards: BTreeSet<usize>,
-    /// The neighbours that watch over this node, according to the last segment to each.
-    watching: BTreeSet<usize>,
-
-    // Backup hubs.
-    /// Whether this node needs a backup hub, because its own hub does not answer.
-    needs_backup: bool,
-    /// Whether this node is the backup hub of a later node.
-    is_backup_hub: bool,
-    /// When the search for a backup hub goes on; `None` if there is no search.
-    search_at: Option<Instant>,
-    /// The position in `ids` up to which the search has probed all nodes.
-    searched: usize,
-
-    // Work to do. One message costs as much among thousands of neighbours as among ten, because
-    // only the neighbours in these sets are looked at.
-    /// The timers of all links.
-    timers: BTreeSet<(Instant, usize)>,
-    /// The neighbours to handle at the end of this turn.
-    touched: BTreeSet<usize>,
-    /// The neighbours whose links may have segments to send since the end of the last turn.
-    to_poll: BTreeSet<usize>,
     /// When the last turn ended.
     now: Instant,
-}
-
-/// A node to which this one has a link.
-#[derive(Clone, Debug)]
-struct Neighbour<I> {
-    id: String,
-    /// Its position in the list of all nodes.
-    position: usize,
-    /// Whether it is the parent in the tree or, on a backup link, the earlier of the two nodes.
-    is_parent: bool,
-    kind: LinkKind,
-    link: Link<I>,
-    /// Items for a single node that arrived while the link waited for the neighbour's digest.
-    delayed: Vec<I>,
-    /// Why the next digest is sent, for the log; `None` if it only repeats the last one.
-    sync_cause: Option<SyncCause>,
-    /// The time of the link's entry in `timers`, if it has one.
-    timer: Option<Instant>,
 }
 
 /// How a segment's items have reached this node.
@@ -208,20 +116,6 @@ pub struct Delivery {
     trip: Duration,
 }
 
-impl<I> Neighbour<I> {
-    /// Whether an item with this route goes to this neighbour.
-    #[allow(deprecated)]
-    fn is_on_route(&self, route: Route) -> bool {
-        match route {
-            _ if !self.kind.is_open() => false,
-            Route::All | Route::First(_) => true,
-            Route::Up => self.is_parent,
-            Route::Down(_) => !self.is_parent,
-            Route::Journal | Route::To(_) => false,
-        }
-    }
-}
-
 impl<I: Item> Gossip<I> {
     /// Creates the links of node `id` to its neighbours in the tree of the nodes `ids`. `now` is
     /// the time of `init`.
@@ -235,95 +129,70 @@ impl<I: Item> Gossip<I> {
         id: &str,
         ids: &[String],
     ) -> Result<Gossip<I>, String> {
-        let mut positions = BTreeMap::new();
-        for (position, name) in ids.iter().enumerate() {
-            if positions.insert(name.as_str(), position).is_some() {
-                return Err(format!(
-                    "node_ids lists {name} twice; node IDs must be unique"
-                ));
-            }
+        let neighbours = Neighbours::new(config, id, ids)?;
+        let mut catch_up = CatchUp::new(now, config.within, false);
+        if neighbours.all().is_empty() {
+            catch_up.skip_greetings();
         }
-        let Some(&own_position) = positions.get(id) else {
-            return Err(format!("node_ids must include this node, {id}"));
-        };
-        let hubs = config.hubs.unwrap_or_else(|| tree::default_hubs(ids.len()));
-        let place = tree::place(ids.len(), hubs, own_position);
-        let children = place.children.len();
-        let children_schedule = if place.parent.is_none() {
-            ChildrenSchedule::new(config.within, config.pace, ids.len() - 1, children)
-        } else {
-            // The children of this hub follow the departures that its parent announces.
-            ChildrenSchedule::new(config.within, BatchMode::Lazy, children, children)
-        };
-        let parent = place.parent.map(|position| (position, true));
-        let children = place.children.into_iter().map(|position| (position, false));
-        let neighbours = parent.into_iter().chain(children);
-        let neighbours: Vec<_> = neighbours
-            .map(|(position, is_parent)| Neighbour {
-                id: ids[position].clone(),
-                position,
-                is_parent,
-                kind: LinkKind::Tree,
-                link: Link::new(config.epoch, link::ack_delay(config.within)),
-                delayed: Vec::new(),
-                sync_cause: None,
-                timer: None,
-            })
-            .collect();
-        let index = neighbours.iter().enumerate();
-        let index = index.map(|(index, neighbour)| (neighbour.id.clone(), index));
         Ok(Gossip {
-            index: index.collect(),
-            greet_at: (!neighbours.is_empty()).then_some(now + greeting_delay(config.within)),
-            in_tree: neighbours.len(),
-            guards: (0..neighbours.len().min(watch::MAX_GUARDS)).collect(),
+            batches: Batches::new(config, &neighbours),
+            catch_up,
+            suspects: Suspects::new(now),
+            watch: Watch::new(&neighbours),
+            backup_hubs: BackupHubs::default(),
             neighbours,
-            ids: ids.to_vec(),
-            own_position,
-            hubs,
             within: config.within,
-            needs_backup: false,
-            is_backup_hub: false,
-            search_at: None,
-            searched: 0,
-            parent_schedule: ParentSchedule::default(),
-            children_schedule,
-            has_caught_up: false,
-            source: None,
-            suspects: BTreeSet::new(),
-            suspects_changed_at: now,
-            probe_at: None,
-            next_suspect: 0,
-            unsettled: BTreeSet::new(),
-            watching: BTreeSet::new(),
-            timers: BTreeSet::new(),
-            touched: BTreeSet::new(),
-            to_poll: BTreeSet::new(),
             now: Instant::ZERO,
         })
+    }
+
+    /// Continues as incarnation `epoch`, because the node has read its journal, or because a
+    /// neighbour has seen a later incarnation than the present one.
+    ///
+    /// `has_caught_up` is whether the node has restored items from its journal. Then it lacks
+    /// little, and can exchange digests with all neighbours at once.
+    pub fn restart(&mut self, now: Instant, epoch: u64, has_caught_up: bool) {
+        for index in self.neighbours.indices() {
+            let neighbour = self.neighbours.touch(index);
+            neighbour.link.restart(epoch);
+            neighbour.delayed.clear();
+            neighbour.sync_cause = has_caught_up.then_some(SyncCause::NewIncarnation);
+            if neighbour.kind != LinkKind::Tree {
+                neighbour.kind = LinkKind::Backup(BackupLink::default());
+            } else if has_caught_up {
+                neighbour.link.request_digest();
+            }
+        }
+        self.watch = Watch::new(&self.neighbours);
+        self.catch_up = CatchUp::new(now, self.within, has_caught_up);
     }
 
     /// The neighbours and their links, the parent first, in the order of the tree. Neighbours
     /// with backup links are last.
     pub fn links(&self) -> impl Iterator<Item = (&str, &Link<I>)> {
-        self.neighbours.iter().map(|n| (n.id.as_str(), &n.link))
+        self.neighbours
+            .all()
+            .iter()
+            .map(|n| (n.id.as_str(), &n.link))
     }
 
     /// The parent's name; `None` for the root.
     pub fn parent(&self) -> Option<&str> {
-        let parent = self.neighbours[..self.in_tree].first();
-        let parent = parent.filter(|n| n.is_parent);
-        parent.map(|parent| parent.id.as_str())
+        self.neighbours.parent().map(|parent| parent.id.as_str())
     }
 
     /// How many children this node has in the tree.
     pub fn children(&self) -> usize {
-        self.in_tree - usize::from(self.parent().is_some())
+        self.neighbours.children()
     }
 
     /// The name of a suspect neighbour, if there is one in the tree.
     pub fn suspect(&self) -> Option<&str> {
-        let first = self.suspects.first().filter(|index| **index < self.in_tree);
+        let first = self
+            .suspects
+            .indices()
+            .range(self.neighbours.tree_indices())
+            .next();
         first.map(|&index| self.neighbours[index].id.as_str())
     }
 
@@ -335,7 +204,7 @@ impl<I: Item> Gossip<I> {
     #[allow(deprecated)]
     pub fn spread(&mut self, now: Instant, item: &I, delivery: Option<Delivery>) {
         let from = delivery.map(|delivery| delivery.from);
-        let Delivery { waited, trip, .. } = delivery.unwrap_or_default();
+        let delivery = delivery.unwrap_or_default();
         let is_from_parent = from.is_some_and(|index| self.neighbours[index].is_parent);
         let route = match item.route() {
             // A child sends such an item up only if this node lacked it. Then its own hub may have lost
@@ -345,57 +214,50 @@ impl<I: Item> Gossip<I> {
         };
         let child_on_path = match route {
             Route::To(node) => return self.forward(now, item, node, from),
-            Route::First(node) | Route::Down(node) => self.child_towards(node),
+            Route::First(node) | Route::Down(node) => self.neighbours.child_towards(node),
             _ => None,
         };
         let mut waiting_child = None;
-        for (index, neighbour) in self.neighbours.iter_mut().enumerate() {
+        for index in self.neighbours.indices() {
+            let neighbour = &mut self.neighbours[index];
             let is_on_route = neighbour.is_on_route(route);
             if Some(index) == from || !is_on_route || !neighbour.link.push(item.clone()) {
                 continue;
             }
             if neighbour.link.unacked() == 1 {
-                self.unsettled.insert(index);
+                self.watch.mark_unsettled(index);
             }
             if neighbour.is_parent {
                 // Only the own hub announces its departures, and only while it answers.
                 let has_slots = neighbour.kind == LinkKind::Tree && !neighbour.link.is_suspect();
-                let departs_at = if has_slots && route != Route::Up {
-                    self.parent_schedule.next_departure(now, waited)
-                } else {
-                    now
-                };
-                // Backup links give a node a second parent. An item from one parent to the other
-                // has been batched already, so it counts as having waited long enough.
-                let waited = if is_from_parent { self.within } else { waited };
-                self.parent_schedule.add_item(departs_at, now - waited);
+                let may_wait = has_slots && route != Route::Up;
+                self.batches
+                    .add_for_parent(now, delivery.waited, may_wait, is_from_parent);
             } else if child_on_path == Some(index) {
-                neighbour.link.release();
-                self.touched.insert(index);
+                self.neighbours.touch(index).link.release();
             } else {
                 waiting_child.get_or_insert(index);
             }
         }
         let Some(child) = waiting_child else { return };
-        if self.children_schedule.is_new() && self.parent().is_none() {
+        if self.batches.is_before_first_item() {
             // The very first item goes to one child at once and elicits an ack (RFC 9000, 13.2).
             // So the root soon has a first sample of the round trip.
-            self.neighbours[child].link.elicit_ack();
-            self.touched.insert(child);
+            self.neighbours.touch(child).link.elicit_ack();
         }
         // A parent batches its items, except those that it sends towards one node at once.
-        if is_from_parent && child_on_path.is_none() {
-            self.children_schedule.add_batched_item();
-        } else {
-            self.children_schedule.add_item(now, waited, trip);
-        }
+        let is_batched = is_from_parent && child_on_path.is_none();
+        self.batches.add_for_children(now, delivery, is_batched);
     }
 
     /// Sends an item one step further towards `node`, at once. Drops it if there is no way: the
     /// sender repeats what matters.
     fn forward(&mut self, now: Instant, item: &I, node: usize, from: Option<usize>) {
-        let next = self.next_hop(node).filter(|next| Some(*next) != from);
-        let Some(next) = next.filter(|_| node != self.own_position) else {
+        let next = self
+            .neighbours
+            .next_hop(node)
+            .filter(|next| Some(*next) != from);
+        let Some(next) = next.filter(|_| node != self.neighbours.own_position()) else {
             return;
         };
         let neighbour = &mut self.neighbours[next];
@@ -406,48 +268,17 @@ impl<I: Item> Gossip<I> {
                 neighbour.link.ping();
             }
             if neighbour.is_parent {
-                self.parent_schedule.add_item(now, now);
+                self.batches.flush_to_parent(now);
             }
-            self.touched.insert(next);
+            self.neighbours.touch(next);
         } else if neighbour.delayed.len() < MAX_DELAYED {
             neighbour.delayed.push(item.clone());
         }
     }
 
-    /// The neighbour through which `node` is reached: the node itself, its hub, or the hub or the
-    /// backup hub of this node. A suspect neighbour leads nowhere.
-    fn next_hop(&self, node: usize) -> Option<usize> {
-        let is_usable =
-            |neighbour: &Neighbour<I>| neighbour.kind.is_open() && !neighbour.link.is_suspect();
-        let mut neighbours = self.neighbours.iter();
-        let direct = neighbours.position(|n| n.position == node && is_usable(n));
-        let up = || {
-            let mut neighbours = self.neighbours.iter();
-            neighbours.position(|n| n.is_parent && is_usable(n))
-        };
-        direct.or_else(|| self.child_towards(node)).or_else(up)
-    }
-
-    /// The child that is `node` itself, or the hub of `node`, unless it is suspect.
-    fn child_towards(&self, node: usize) -> Option<usize> {
-        let nodes = self.ids.len();
-        let hub = (node < nodes).then(|| tree::place(nodes, self.hubs, node).parent)?;
-        let mut tree = self.neighbours[..self.in_tree].iter();
-        tree.position(|n| {
-            let leads_there = n.position == node || Some(n.position) == hub;
-            leads_there && !n.is_parent && !n.link.is_suspect()
-        })
-    }
-
-    /// The position of node `name` in the list of all nodes; `None` for this node.
-    fn position(&self, name: &str) -> Option<usize> {
-        let position = self.ids.iter().position(|id| id == name);
-        position.filter(|position| *position != self.own_position)
-    }
-
     /// Whether `name` is another node of the cluster.
     pub fn has_node(&self, name: &str) -> bool {
-        self.position(name).is_some()
+        self.neighbours.position(name).is_some()
     }
 
     /// Handles a segment from node `src`, except for its items. The caller merges the items, and
@@ -467,10 +298,9 @@ impl<I: Item> Gossip<I> {
         segment: &Segment<I>,
         events: &mut Events,
     ) -> Result<Option<Delivery>, String> {
-        let from = self.find_or_add_neighbour(src)?;
-        self.touched.insert(from);
-        let is_in_tree = from < self.in_tree;
-        let neighbour = &mut self.neighbours[from];
+        let from = self.neighbours.find_or_add(src)?;
+        let is_in_tree = self.neighbours.is_in_tree(from);
+        let neighbour = self.neighbours.touch(from);
         let link = &mut neighbour.link;
         let is_first_contact = !link.has_contact();
         let peer = src.to_owned();
@@ -504,19 +334,34 @@ impl<I: Item> Gossip<I> {
         }
         if effects.healthy && is_in_tree {
             events.push(Event::Healthy(peer));
-            self.handle_recovery(now);
+            self.batches.handle_recovery(now);
+            self.suspects.probe_all(now, &mut self.neighbours);
         }
-        if had_earlier_incarnation && !self.has_caught_up {
-            self.request_digests();
+        if had_earlier_incarnation {
+            self.catch_up
+                .handle_earlier_incarnation(&mut self.neighbours);
         }
         if is_in_tree && self.neighbours[from].is_parent && !segment.items.is_empty() {
-            self.handle_departure(now, from, segment);
+            let trip = self.neighbours[from].link.round_trip();
+            self.batches.handle_departure(now, segment, trip);
         }
         if is_in_tree && segment.digest {
-            self.handle_digest(from);
+            self.catch_up.handle_digest(from, &mut self.neighbours);
         }
-        self.update_backup_link(from, segment, effects.restarted, events);
-        let has_reason = self.has_reason_to_watch(from, segment);
+        backup_hub::update_link(
+            &mut self.neighbours,
+            from,
+            segment,
+            effects.restarted,
+            events,
+        );
+        let has_reason = watch::has_reason(
+            from,
+            segment,
+            &self.neighbours,
+            &self.suspects,
+            &self.backup_hubs,
+        );
         self.neighbours[from].link.watch(now, segment, has_reason);
         Ok(Some(Delivery {
             from,
@@ -527,84 +372,91 @@ impl<I: Item> Gossip<I> {
         }))
     }
 
+    /// Whether the link to neighbour `from` needs the digest that has just arrived. Then the
+    /// caller must pass the items that the digest lacks to
+    /// [`queue_missing_items`](Gossip::queue_missing_items).
+    pub fn needs_digest(&self, from: usize) -> bool {
+        let is_ready = !self.neighbours.is_in_tree(from) || self.catch_up.may_sync_with(from);
+        // No items travel on a closed backup link, though late digests may still arrive there.
+        let Neighbour { kind, link, .. } = &self.neighbours[from];
+        is_ready && kind.is_open() && link.needs_digest()
+    }
+
+    /// Queues the items that neighbour `to` lacks. From now on its link accepts new items, too.
+    ///
+    /// An item that spreads only downwards goes up here: a hub without its memory gets it back from
+    /// the nodes below it.
+    pub fn queue_missing_items(&mut self, now: Instant, to: usize, mut items: Vec<I>) {
+        let neighbour = &mut self.neighbours[to];
+        items.retain(|item| match item.route() {
+            Route::Down(_) => neighbour.is_on_route(Route::All),
+            route => neighbour.is_on_route(route),
+        });
+        items.append(&mut neighbour.delayed);
+        neighbour.link.queue_missing_items(now, items);
+    }
+
+    /// Makes this node wait for the items of all its neighbours, and not only of one of them: see
+    /// [`is_synced`](Gossip::is_synced). Call it before anything was sent or received.
+    #[deprecated(note = "no node decides alone: `consensus::Replica` asks a majority")]
+    pub fn gather(&mut self) {
+        for index in self.neighbours.tree_indices() {
+            self.neighbours.touch(index).link.request_stream_end();
+        }
+    }
+
+    /// Whether all items have arrived that the neighbours in the tree held when this node
+    /// exchanged digests with them.
+    #[deprecated(note = "no node decides alone: `consensus::Replica` asks a majority")]
+    pub fn is_synced(&self) -> bool {
+        self.neighbours.tree().iter().all(|n| n.link.is_synced())
+    }
+
     /// Ends a turn, in which the caller has handled all messages at hand. Everything that is due at
     /// `now` becomes ready for [`poll_transmit`](Gossip::poll_transmit).
     pub fn end_turn(&mut self, now: Instant, events: &mut Events) {
-        if self.touched.is_empty() && self.poll_timeout().is_none_or(|at| at > now) {
+        if self.neighbours.touched().is_empty() && self.poll_timeout().is_none_or(|at| at > now) {
             return;
         }
         self.now = now;
-        let is_due = |at: &mut Option<Instant>| at.take_if(|at| *at <= now).is_some();
-        if is_due(&mut self.greet_at) {
-            self.greet();
-        }
-        self.depart_batches(now, events);
-        if is_due(&mut self.probe_at) {
-            self.probe_next_suspect();
-        }
-        while let Some(&(_, index)) = self.timers.first().filter(|(at, _)| *at <= now) {
-            self.touched.insert(index);
-            self.neighbours[index].timer = None;
-            self.timers.pop_first();
-        }
-        let mut has_lost_hub_below = false;
-        for &index in &self.touched {
-            let neighbour = &mut self.neighbours[index];
-            let link = &mut neighbour.link;
-            link.handle_timeout(now);
-            let is_new_suspect = link.is_suspect() && self.suspects.insert(index);
-            if is_new_suspect {
-                self.suspects_changed_at = now;
-            }
-            if is_new_suspect && index < self.in_tree {
-                has_lost_hub_below |= !neighbour.is_parent && neighbour.position < self.hubs;
-                let awaited = match link.needs_sync() {
-                    true => Awaited::Digest,
-                    false => Awaited::Ack,
-                };
-                let time = as_millis(now - link.awaiting_since().unwrap_or(now));
-                events.push(Event::NoAnswer(neighbour.id.clone(), awaited, time));
-                events.push(Event::Suspect(neighbour.id.clone(), link.unacked()));
-            }
-        }
-        self.catch_up();
-        self.maintain_backup_links(now);
+        let neighbours = &mut self.neighbours;
+        self.catch_up.handle_timeout(now, neighbours);
+        self.batches.depart(now, neighbours, events);
+        self.suspects.handle_timeout(now, neighbours);
+        neighbours.handle_timeouts(now);
+        let has_lost_hub_below = self.suspects.add_new(now, neighbours, events);
+        self.catch_up.update(neighbours);
+        self.backup_hubs.update(now, neighbours);
         if has_lost_hub_below {
             // The leaves of that hub may not have noticed that it does not answer.
-            self.alert_later_nodes();
+            self.backup_hubs.alert_later_nodes(neighbours);
         }
-        self.update_watch();
-        self.to_poll.append(&mut self.touched);
+        self.watch.update(now, neighbours, &self.suspects);
+        neighbours.end_turn();
     }
 
     /// The next segment to send, and the neighbour to which it goes.
     pub fn poll_transmit(&mut self, events: &mut Events) -> Option<(&str, Segment<I>)> {
-        let announcement = self.announcement();
-        while let Some(&index) = self.to_poll.first() {
+        let announcement = self.batches.announcement(self.now);
+        while let Some(index) = self.neighbours.next_to_poll() {
             let neighbour = &mut self.neighbours[index];
             let link = &mut neighbour.link;
             let may_send_digest = match neighbour.kind {
-                LinkKind::Tree => self.has_caught_up || self.source == Some(index),
+                LinkKind::Tree => self.catch_up.may_sync_with(index),
                 kind => kind.is_open(),
             };
             let retransmitted = link.stats().retransmitted;
             let has_taken_over = link.has_new_items();
             let Some(mut segment) = link.poll_transmit(self.now, may_send_digest) else {
-                self.to_poll.pop_first();
-                self.update_timer(index);
+                self.finish_polling(index);
                 continue;
             };
             let is_resent = link.stats().retransmitted > retransmitted;
             let resend_cause = link.resend_cause();
             if !segment.items.is_empty() {
-                if neighbour.is_parent && is_resent {
-                    segment.waited = WAITED_IF_RESENT;
-                } else if neighbour.is_parent {
-                    segment.waited = as_millis(self.parent_schedule.waited(self.now));
-                } else if neighbour.kind == LinkKind::Tree {
+                segment.waited = self.batches.waited(self.now, neighbour, is_resent);
+                if !neighbour.is_parent && neighbour.kind == LinkKind::Tree {
                     segment.next = announcement;
-                } else {
-                    segment.waited = as_millis(self.children_schedule.waited(self.now));
                 }
             }
             segment.need = neighbour.kind.need();
@@ -623,12 +475,7 @@ impl<I: Item> Gossip<I> {
                 events.push(Event::Hole(peer, *missing, segment.missing.len()));
             }
             let is_ack_alone = has_taken_over && segment.items.is_empty();
-            segment.watch = self.needs_watch(index, is_ack_alone);
-            if segment.watch {
-                self.watching.insert(index);
-            } else {
-                self.watching.remove(&index);
-            }
+            segment.watch = self.watch.ask(index, is_ack_alone);
             return Some((&self.neighbours[index].id, segment));
         }
         None
@@ -636,29 +483,23 @@ impl<I: Item> Gossip<I> {
 
     /// Updates the timer of a link that has sent all its segments, and removes the link from the
     /// suspects if its neighbour has answered.
-    fn update_timer(&mut self, index: usize) {
-        let neighbour = &mut self.neighbours[index];
-        let at = neighbour.link.poll_timeout();
-        if neighbour.timer != at {
-            let was = std::mem::replace(&mut neighbour.timer, at);
-            was.map(|was| self.timers.remove(&(was, index)));
-            self.timers.extend(at.map(|at| (at, index)));
+    fn finish_polling(&mut self, index: usize) {
+        self.neighbours.finish_polling(index);
+        if !self.neighbours[index].link.is_suspect() {
+            self.suspects.remove(self.now, index);
         }
-        if !neighbour.link.is_suspect() && self.suspects.remove(&index) {
-            self.suspects_changed_at = self.now;
-        }
-        self.schedule_probe();
+        let is_hub = self.children() > 0 || self.backup_hubs.is_acting_hub();
+        self.suspects.schedule_probe(self.now, is_hub);
     }
 
     /// When [`end_turn`](Gossip::end_turn) is due; `None` if only a message can make it due.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let timers = [
-            self.timers.first().map(|(at, _)| *at),
-            self.parent_schedule.departs_at(),
-            self.children_schedule.departs_at(),
-            self.greet_at,
-            self.probe_at,
-            self.search_at,
+            self.neighbours.poll_timeout(),
+            self.batches.poll_timeout(),
+            self.catch_up.poll_timeout(),
+            self.suspects.poll_timeout(),
+            self.backup_hubs.poll_timeout(),
         ];
         timers.into_iter().flatten().min()
     }

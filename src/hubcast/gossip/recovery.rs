@@ -12,8 +12,15 @@
 //!   [`PROBE_INTERVAL`]. So it soon gets the first answer. If there is none for long, the interval
 //!   grows with the outage.
 
-use super::*;
-use crate::link::ResendCause;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::as_millis;
+use super::neighbours::Neighbours;
+use crate::event::{Awaited, Event, Events};
+use crate::link::{self, ResendCause};
+use crate::time::Instant;
+use crate::workload::Item;
 
 /// The shortest interval at which a hub with suspect neighbours probes one of them.
 ///
@@ -28,49 +35,116 @@ pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 /// good costs few messages.
 const MAX_OUTAGE_RATIO: u32 = 32;
 
-impl<I: Item> Gossip<I> {
+/// The neighbours that do not answer, and the round-robin probes to them.
+#[derive(Clone, Debug)]
+pub(super) struct Suspects {
+    /// The indices of the suspect neighbours.
+    indices: BTreeSet<usize>,
+    /// When a neighbour was last added or removed.
+    changed_at: Instant,
+    /// When to send the next round-robin probe.
+    probe_at: Option<Instant>,
+    /// The index at which the search for the next suspect to probe starts.
+    next: usize,
+}
+
+impl Suspects {
+    pub(super) fn new(now: Instant) -> Suspects {
+        Suspects {
+            indices: BTreeSet::new(),
+            changed_at: now,
+            probe_at: None,
+            next: 0,
+        }
+    }
+
+    /// The indices of the suspects. One that has answered stays until its link has been polled.
+    pub(super) fn indices(&self) -> &BTreeSet<usize> {
+        &self.indices
+    }
+
+    /// Adds the touched neighbours whose links have become suspect. Returns whether one of them
+    /// is a hub below this node.
+    pub(super) fn add_new(
+        &mut self,
+        now: Instant,
+        neighbours: &Neighbours<impl Item>,
+        events: &mut Events,
+    ) -> bool {
+        let mut has_lost_hub_below = false;
+        for &index in neighbours.touched() {
+            let neighbour = &neighbours[index];
+            let link = &neighbour.link;
+            if !link.is_suspect() || !self.indices.insert(index) {
+                continue;
+            }
+            self.changed_at = now;
+            if neighbours.is_in_tree(index) {
+                has_lost_hub_below |=
+                    !neighbour.is_parent && neighbour.position < neighbours.hubs();
+                let awaited = if link.needs_sync() {
+                    Awaited::Digest
+                } else {
+                    Awaited::Ack
+                };
+                let time = as_millis(now - link.awaiting_since().unwrap_or(now));
+                events.push(Event::NoAnswer(neighbour.id.clone(), awaited, time));
+                events.push(Event::Suspect(neighbour.id.clone(), link.unacked()));
+            }
+        }
+        has_lost_hub_below
+    }
+
+    /// Removes a neighbour that answers, if it was a suspect.
+    pub(super) fn remove(&mut self, now: Instant, index: usize) {
+        if self.indices.remove(&index) {
+            self.changed_at = now;
+        }
+    }
+
     /// Probes all suspects, because one of them has just answered.
-    pub(super) fn handle_recovery(&mut self, now: Instant) {
-        // Items that the partition has delayed will arrive soon, so they wait for one another.
-        self.children_schedule.handle_recovery(now);
-        for &suspect in &self.suspects {
-            let link = &mut self.neighbours[suspect].link;
+    pub(super) fn probe_all(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        for &suspect in &self.indices {
+            let link = &mut neighbours.touch(suspect).link;
             link.probe_if_suspect(now, ResendCause::Recovery);
         }
-        self.touched.extend(&self.suspects);
     }
 
-    /// Starts the timer for round-robin probes if this node has to send them, and stops it when
-    /// there are no suspects.
-    pub(super) fn schedule_probe(&mut self) {
-        // A backup hub sends them only while it has neither a hub nor a backup hub of its own.
-        let is_acting_hub = self.is_backup_hub && self.search_at.is_some();
-        if self.suspects.is_empty() {
+    /// Starts the timer for round-robin probes if this node `is_hub`, and stops it when there are
+    /// no suspects.
+    pub(super) fn schedule_probe(&mut self, now: Instant, is_hub: bool) {
+        if self.indices.is_empty() {
             self.probe_at = None;
-        } else if self.children() > 0 || is_acting_hub {
-            let outage = self.now - self.suspects_changed_at;
+        } else if is_hub {
+            let outage = now - self.changed_at;
             let interval = (outage / MAX_OUTAGE_RATIO).clamp(PROBE_INTERVAL, link::BACKOFF_CAP);
-            self.probe_at.get_or_insert(self.now + interval);
+            self.probe_at.get_or_insert(now + interval);
         }
     }
 
-    /// Probes the next suspect in turn.
-    pub(super) fn probe_next_suspect(&mut self) {
-        // Every probe restarts the timer of its link. That timer has to run out before a parent
-        // counts as unreachable. So until then the parent gets no round-robin probes.
+    /// When the next round-robin probe is due.
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.probe_at
+    }
+
+    /// Probes the next suspect in turn, if that is due at `now`.
+    pub(super) fn handle_timeout(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        if self.probe_at.take_if(|at| *at <= now).is_none() {
+            return;
+        }
+        // Every probe restarts the timer of its link, and that timer must expire before a parent
+        // counts as unreachable. Until then the parent gets no round-robin probes.
         let needs_probe = |index: &&usize| {
-            let neighbour = &self.neighbours[**index];
+            let neighbour = &neighbours[**index];
             !neighbour.is_parent || neighbour.link.is_unreachable()
         };
-        let mut suspects = self.suspects.iter().filter(needs_probe);
+        let mut suspects = self.indices.iter().filter(needs_probe);
         let first = suspects.clone().next();
-        let next = suspects.find(|index| **index >= self.next_suspect);
+        let next = suspects.find(|index| **index >= self.next);
         if let Some(&index) = next.or(first) {
-            self.neighbours[index]
-                .link
-                .probe_if_suspect(self.now, ResendCause::RoundRobin);
-            self.touched.insert(index);
-            self.next_suspect = index + 1;
+            let link = &mut neighbours.touch(index).link;
+            link.probe_if_suspect(now, ResendCause::RoundRobin);
+            self.next = index + 1;
         }
     }
 }

@@ -16,7 +16,14 @@
 //! root over the leaves of a hub that does not answer. A node that watches over a neighbour in the
 //! tree asks for guards, too. So two deaths in a row are noticed.
 
-use super::*;
+use std::collections::BTreeSet;
+
+use super::backup_hub::BackupHubs;
+use super::neighbours::{Neighbour, Neighbours};
+use super::recovery::Suspects;
+use crate::link::Segment;
+use crate::time::Instant;
+use crate::workload::Item;
 
 /// The maximum number of neighbours that watch over a node.
 ///
@@ -24,56 +31,76 @@ use super::*;
 /// lost messages, 32 ended with different nodes with one guard, 4 with two, and none with three. Of
 /// 41 000 more with three, 3 did: the messages to all guards were lost, and the hub died before it
 /// could repeat them.
-pub(super) const MAX_GUARDS: usize = 3;
+const MAX_GUARDS: usize = 3;
 
-impl<I: Item> Gossip<I> {
+/// Which neighbours watch over this node, and why.
+#[derive(Clone, Debug)]
+pub(super) struct Watch {
+    /// The neighbours that may lack an item.
+    unsettled: BTreeSet<usize>,
+    /// The neighbours that this node asks to watch over it while another one is unsettled.
+    guards: BTreeSet<usize>,
+    /// The neighbours that watch over this node, according to the last segment to each.
+    watching: BTreeSet<usize>,
+}
+
+impl Watch {
+    /// The state of a new incarnation: all neighbours are settled, and none watches.
+    pub(super) fn new(neighbours: &Neighbours<impl Item>) -> Watch {
+        Watch {
+            unsettled: BTreeSet::new(),
+            guards: choose_guards(neighbours),
+            watching: BTreeSet::new(),
+        }
+    }
+
+    /// Records that an item was queued for a neighbour.
+    pub(super) fn mark_unsettled(&mut self, index: usize) {
+        self.unsettled.insert(index);
+    }
+
+    /// Decides whether the segment that is about to go to a neighbour asks it to watch, and
+    /// records the decision.
+    pub(super) fn ask(&mut self, index: usize, is_ack_alone: bool) -> bool {
+        let is_asked = self.needs_watch(index, is_ack_alone);
+        if is_asked {
+            self.watching.insert(index);
+        } else {
+            self.watching.remove(&index);
+        }
+        is_asked
+    }
+
     /// Whether the next segment to a neighbour asks it to watch over this node, because another
     /// neighbour is unsettled.
     ///
     /// These are asked: the guards, those that watch already, and a neighbour whose items are
     /// acknowledged by an ack alone. It hands over its promise with them, and knows for sure that
     /// there are any.
-    pub(super) fn needs_watch(&self, index: usize, is_ack_alone: bool) -> bool {
+    fn needs_watch(&self, index: usize, is_ack_alone: bool) -> bool {
         let watches = self.watching.contains(&index) || self.guards.contains(&index);
         (watches || is_ack_alone) && self.unsettled.iter().any(|other| *other != index)
     }
 
-    /// Whether this node has to watch over a neighbour after this segment from it.
-    ///
-    /// - The segment asks for it, on a link on which items travel.
-    /// - The neighbour is the backup hub of this node, whichever of the two has opened the link.
-    /// - The neighbour is a leaf whose hub does not answer this node. That hub may still answer the
-    ///   leaf, and die later. Each ping makes the leaf ping its hub.
-    pub(super) fn has_reason_to_watch(&self, index: usize, segment: &Segment<I>) -> bool {
-        let Neighbour { kind, position, .. } = &self.neighbours[index];
-        let is_asked = segment.watch && kind.is_open();
-        if index < self.in_tree {
-            return is_asked;
-        }
-        let is_backup_hub = self.needs_backup && kind.is_open() && *position < self.own_position;
-        let has_lost_hub = || {
-            let hub = tree::place(self.ids.len(), self.hubs, *position).parent;
-            let mut suspects = self.suspects.range(..self.in_tree);
-            suspects.any(|suspect| Some(self.neighbours[*suspect].position) == hub)
-        };
-        let is_unasked = is_backup_hub || kind.is_needed() || self.children() > 0 && has_lost_hub();
-        is_asked || is_unasked
-    }
-
     /// Finds out which neighbours are unsettled, and tells the others whether to watch. Runs at the
     /// end of each turn.
-    pub(super) fn update_watch(&mut self) {
-        self.end_watch_below_recovered_hubs();
+    pub(super) fn update(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        suspects: &Suspects,
+    ) {
+        end_watch_below_recovered_hubs(neighbours, suspects);
         let mut has_lost_guard = false;
-        for &index in &self.touched {
-            let neighbour = &self.neighbours[index];
+        for &index in neighbours.touched() {
+            let neighbour = &neighbours[index];
             let is_suspect = neighbour.link.is_suspect();
             // An earlier node that does not answer has its items from others, or gets them when it
             // answers again.
             let is_ignored = !neighbour.kind.is_wanted() || neighbour.is_parent && is_suspect;
             // This node may be the only one that watches over the neighbour, so it needs guards itself.
             // On backup links two nodes would watch over each other for good.
-            let is_watching = index < self.in_tree && neighbour.link.is_watching();
+            let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
             if is_ignored || neighbour.link.is_settled() && !is_watching {
                 self.unsettled.remove(&index);
             } else {
@@ -95,48 +122,80 @@ impl<I: Item> Gossip<I> {
         }
 
         if has_lost_guard {
-            self.choose_guards();
+            self.guards = choose_guards(neighbours);
         }
 
         // Normally the next segment says whether the watch begins, goes on or ends. If there may be
         // none for long, an ack does so.
-        let is_long = !self.unsettled.is_disjoint(&self.suspects);
+        let is_long = !self.unsettled.is_disjoint(suspects.indices());
         let asked = self.guards.union(&self.watching).copied();
         let is_wrong = |index: &usize| match self.watching.contains(index) {
             true => !self.needs_watch(*index, false),
             false => is_long && self.needs_watch(*index, false),
         };
         for index in asked.filter(is_wrong).collect::<Vec<_>>() {
-            self.neighbours[index].link.ack_soon(self.now);
-            self.touched.insert(index);
+            neighbours.touch(index).link.ack_soon(now);
         }
     }
+}
 
-    /// Stops watching over the children of each suspect hub that has just answered. After a long
-    /// outage the next ping, which would also end the watch, is minutes away.
-    fn end_watch_below_recovered_hubs(&mut self) {
-        let (tree, backups) = self.neighbours.split_at_mut(self.in_tree);
-        let recovered: Vec<usize> = (self.touched.range(..self.in_tree))
-            .filter(|&&index| self.suspects.contains(&index) && !tree[index].link.is_suspect())
-            .map(|&index| tree[index].position)
-            .collect();
-        if recovered.is_empty() {
-            return;
-        }
-        for (index, neighbour) in (self.in_tree..).zip(backups) {
-            let hub = tree::place(self.ids.len(), self.hubs, neighbour.position).parent;
-            // An open link has other reasons for a watch, which ends when the link closes.
-            if !neighbour.kind.is_open() && hub.is_some_and(|hub| recovered.contains(&hub)) {
-                neighbour.link.end_watch();
-                self.touched.insert(index);
-            }
-        }
+/// Chooses the guards: the first neighbours that answer.
+fn choose_guards(neighbours: &Neighbours<impl Item>) -> BTreeSet<usize> {
+    let can_watch = |n: &Neighbour<_>| n.kind.is_open() && !n.link.is_suspect();
+    neighbours
+        .indices()
+        .filter(|&index| can_watch(&neighbours[index]))
+        .take(MAX_GUARDS)
+        .collect()
+}
+
+/// Whether this node has to watch over a neighbour after this segment from it.
+///
+/// - The segment asks for it, on a link on which items travel.
+/// - The neighbour is the backup hub of this node, whichever of the two has opened the link.
+/// - The neighbour is a leaf whose hub does not answer this node. That hub may still answer the
+///   leaf, and die later. Each ping makes the leaf ping its hub.
+pub(super) fn has_reason<I: Item>(
+    index: usize,
+    segment: &Segment<I>,
+    neighbours: &Neighbours<I>,
+    suspects: &Suspects,
+    backup_hubs: &BackupHubs,
+) -> bool {
+    let Neighbour { kind, position, .. } = &neighbours[index];
+    let is_asked = segment.watch && kind.is_open();
+    if neighbours.is_in_tree(index) {
+        return is_asked;
     }
+    let is_backup_hub =
+        backup_hubs.needs_backup() && kind.is_open() && *position < neighbours.own_position();
+    let has_lost_hub = || {
+        let hub = neighbours.hub_of(*position);
+        let mut suspects = suspects.indices().range(neighbours.tree_indices());
+        suspects.any(|&suspect| Some(neighbours[suspect].position) == hub)
+    };
+    is_asked || is_backup_hub || kind.is_needed() || neighbours.children() > 0 && has_lost_hub()
+}
 
-    /// Chooses the guards anew: the first neighbours that answer.
-    pub(super) fn choose_guards(&mut self) {
-        let neighbours = self.neighbours.iter().enumerate();
-        let answering = neighbours.filter(|(_, n)| n.kind.is_open() && !n.link.is_suspect());
-        self.guards = answering.map(|(index, _)| index).take(MAX_GUARDS).collect();
+/// Stops watching over the children of each suspect hub that has just answered. After a long
+/// outage the next ping, which would also end the watch, is minutes away.
+fn end_watch_below_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspects: &Suspects) {
+    let recovered: Vec<usize> = neighbours
+        .touched()
+        .range(neighbours.tree_indices())
+        .filter(|&&index| {
+            suspects.indices().contains(&index) && !neighbours[index].link.is_suspect()
+        })
+        .map(|&index| neighbours[index].position)
+        .collect();
+    if recovered.is_empty() {
+        return;
+    }
+    for index in neighbours.backup_indices() {
+        let hub = neighbours.hub_of(neighbours[index].position);
+        // An open link has other reasons for a watch, which ends when the link closes.
+        if !neighbours[index].kind.is_open() && hub.is_some_and(|hub| recovered.contains(&hub)) {
+            neighbours.touch(index).link.end_watch();
+        }
     }
 }

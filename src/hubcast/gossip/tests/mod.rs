@@ -10,6 +10,8 @@ mod cluster;
 mod model;
 mod watch;
 
+use std::collections::BTreeSet;
+
 use super::*;
 
 /// An item that spreads only downwards.

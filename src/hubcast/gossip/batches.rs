@@ -1,0 +1,175 @@
+//! A node's two batches: one for its parent, and one for all its children.
+//!
+//! The items wait in the queues of the links. When the [timetable](super::timetable) says that a
+//! batch departs, its links are released and may send them.
+
+use std::time::Duration;
+
+use super::backup_hub::LinkKind;
+use super::neighbours::{Neighbour, Neighbours};
+use super::timetable::{Announcement, ChildrenSchedule, Network, ParentSchedule};
+use super::{Delivery, as_millis};
+use crate::config::{BatchMode, Config};
+use crate::event::{Direction, Event, Events};
+use crate::link::{RoundTrip, Segment};
+use crate::time::Instant;
+use crate::workload::Item;
+
+/// The `waited` field of items that are sent again.
+///
+/// Unit: milliseconds. It is longer than any promise, so these items count as late.
+const WAITED_IF_RESENT: u64 = 1 << 32;
+
+/// When the batches for the parent and for the children depart.
+#[derive(Clone, Debug)]
+pub(super) struct Batches {
+    parent_schedule: ParentSchedule,
+    children_schedule: ChildrenSchedule,
+    is_root: bool,
+}
+
+impl Batches {
+    pub(super) fn new(config: &Config, neighbours: &Neighbours<impl Item>) -> Batches {
+        let is_root = neighbours.parent().is_none();
+        let children = neighbours.children();
+        let (mode, descendants) = if is_root {
+            (config.pace, neighbours.ids().len() - 1)
+        } else {
+            // The children of this hub follow the departures that its parent announces.
+            (BatchMode::Lazy, children)
+        };
+        Batches {
+            parent_schedule: ParentSchedule::default(),
+            children_schedule: ChildrenSchedule::new(config.within, mode, descendants, children),
+            is_root,
+        }
+    }
+
+    /// Adds an item for the parent. It waits for the parent's next slot if it `may_wait`, and
+    /// otherwise departs at once.
+    pub(super) fn add_for_parent(
+        &mut self,
+        now: Instant,
+        waited: Duration,
+        may_wait: bool,
+        is_from_parent: bool,
+    ) {
+        let departs_at = if may_wait {
+            self.parent_schedule.next_departure(now, waited)
+        } else {
+            now
+        };
+        // Backup links give a node a second parent. An item from one parent to the other has been
+        // batched already, so it counts as having waited long enough.
+        let waited = if is_from_parent {
+            self.children_schedule.within()
+        } else {
+            waited
+        };
+        self.parent_schedule.add_item(departs_at, now - waited);
+    }
+
+    /// Makes the batch for the parent depart at once.
+    pub(super) fn flush_to_parent(&mut self, now: Instant) {
+        self.parent_schedule.add_item(now, now);
+    }
+
+    /// Adds an item for the children. It departs at once if a parent has batched it already.
+    pub(super) fn add_for_children(&mut self, now: Instant, delivery: Delivery, is_batched: bool) {
+        if is_batched {
+            self.children_schedule.add_batched_item();
+        } else {
+            self.children_schedule
+                .add_item(now, delivery.waited, delivery.trip);
+        }
+    }
+
+    /// Whether this node is the root and has had no item for its children yet.
+    pub(super) fn is_before_first_item(&self) -> bool {
+        self.is_root && self.children_schedule.is_new()
+    }
+
+    /// Lets the items that a partition has delayed wait for one another, because a suspect has
+    /// just answered.
+    pub(super) fn handle_recovery(&mut self, now: Instant) {
+        self.children_schedule.handle_recovery(now);
+    }
+
+    /// Adapts this node's departures to those of its parent, whose delta has just arrived. `trip`
+    /// is the round trip to the parent.
+    pub(super) fn handle_departure<I>(
+        &mut self,
+        now: Instant,
+        segment: &Segment<I>,
+        trip: &RoundTrip,
+    ) {
+        let announcement = segment.next.map(Announcement::from_millis);
+        self.parent_schedule
+            .handle_departure(now, announcement, trip);
+    }
+
+    /// When the next batch departs.
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        let departures = [
+            self.parent_schedule.departs_at(),
+            self.children_schedule.departs_at(),
+        ];
+        departures.into_iter().flatten().min()
+    }
+
+    /// Releases the batches that are due at `now`.
+    pub(super) fn depart(
+        &mut self,
+        now: Instant,
+        neighbours: &mut Neighbours<impl Item>,
+        events: &mut Events,
+    ) {
+        if self.parent_schedule.depart(now) {
+            release(Direction::Hub, neighbours, events);
+        }
+        let network = || Network::of(neighbours.all().iter().map(|n| n.link.round_trip()));
+        self.children_schedule.init_network(network);
+        let departs_at = self.children_schedule.departs_at();
+        if departs_at.is_some_and(|at| at <= now) {
+            self.children_schedule.depart(now, network());
+            if let Some(event) = self.children_schedule.poll_promise_event() {
+                events.push(event);
+            }
+            release(Direction::Leaves, neighbours, events);
+        }
+    }
+
+    /// The `next` field of the deltas to the children.
+    pub(super) fn announcement(&mut self, now: Instant) -> Option<(u64, u64)> {
+        let announcement = if self.is_root {
+            self.children_schedule.announcement(now)
+        } else {
+            self.parent_schedule.announcement(now)
+        };
+        announcement.map(Announcement::as_millis)
+    }
+
+    /// The `waited` field of a delta to `neighbour`, in milliseconds.
+    pub(super) fn waited<I>(&self, now: Instant, neighbour: &Neighbour<I>, is_resent: bool) -> u64 {
+        if neighbour.is_parent && is_resent {
+            WAITED_IF_RESENT
+        } else if neighbour.is_parent {
+            as_millis(self.parent_schedule.waited(now))
+        } else if neighbour.kind == LinkKind::Tree {
+            0
+        } else {
+            as_millis(self.children_schedule.waited(now))
+        }
+    }
+}
+
+/// Allows all links in one direction to send their items.
+fn release(direction: Direction, neighbours: &mut Neighbours<impl Item>, events: &mut Events) {
+    events.push(Event::Departs(direction));
+    let is_up = direction == Direction::Hub;
+    for index in neighbours.indices() {
+        if neighbours[index].is_parent == is_up {
+            neighbours.touch(index).link.release();
+        }
+    }
+}

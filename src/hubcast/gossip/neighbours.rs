@@ -1,0 +1,318 @@
+//! The table of a node's neighbours, which all gossip mechanisms work on.
+//!
+//! A neighbour is known by its *index* in this table, and any node by its *position* in the node
+//! list of `init`.
+//!
+//! Whoever changes a link must [touch](Neighbours::touch) it. A turn looks only at touched links
+//! and expired timers, so a message costs the same with thousands of neighbours as with ten.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Index, IndexMut, Range};
+use std::time::Duration;
+
+use super::backup_hub::{BackupLink, LinkKind};
+use super::tree;
+use crate::config::Config;
+use crate::event::SyncCause;
+use crate::link::{self, Link};
+use crate::time::Instant;
+use crate::workload::{Item, Route};
+
+/// A node to which this one has a link.
+#[derive(Clone, Debug)]
+pub(super) struct Neighbour<I> {
+    pub(super) id: String,
+    /// Its position in the list of all nodes.
+    pub(super) position: usize,
+    /// Whether it is the parent in the tree or, on a backup link, the earlier of the two nodes.
+    pub(super) is_parent: bool,
+    pub(super) kind: LinkKind,
+    pub(super) link: Link<I>,
+    /// Items for a single node that arrived while the link waited for the neighbour's digest.
+    pub(super) delayed: Vec<I>,
+    /// Why the next digest is sent, for the log; `None` if it only repeats the last one.
+    pub(super) sync_cause: Option<SyncCause>,
+    /// The time of the link's entry in [`Neighbours::timers`], if it has one.
+    timer: Option<Instant>,
+}
+
+impl<I> Neighbour<I> {
+    fn new(id: &str, position: usize, is_parent: bool, kind: LinkKind, link: Link<I>) -> Self {
+        Neighbour {
+            id: id.to_owned(),
+            position,
+            is_parent,
+            kind,
+            link,
+            delayed: Vec::new(),
+            sync_cause: None,
+            timer: None,
+        }
+    }
+
+    /// Whether an item with this route goes to this neighbour.
+    #[allow(deprecated)]
+    pub(super) fn is_on_route(&self, route: Route) -> bool {
+        match route {
+            _ if !self.kind.is_open() => false,
+            Route::All | Route::First(_) => true,
+            Route::Up => self.is_parent,
+            Route::Down(_) => !self.is_parent,
+            Route::Journal | Route::To(_) => false,
+        }
+    }
+}
+
+/// A node's neighbours, and which of their links need attention.
+#[derive(Clone, Debug)]
+pub(super) struct Neighbours<I> {
+    /// The neighbours in the tree, parent first, followed by those with backup links in order of
+    /// first contact.
+    list: Vec<Neighbour<I>>,
+    /// How many of the neighbours are in the tree.
+    in_tree: usize,
+    /// The index in `list`, by name.
+    index: BTreeMap<String, usize>,
+    /// The ack delay of every link.
+    ack_delay: Duration,
+
+    /// The names of all nodes, in the order of `init`.
+    ids: Vec<String>,
+    /// This node's position in `ids`.
+    own_position: usize,
+    /// How many nodes are hubs. They come first in `ids`.
+    hubs: usize,
+
+    /// The timers of all links.
+    timers: BTreeSet<(Instant, usize)>,
+    /// The neighbours to handle at the end of this turn.
+    touched: BTreeSet<usize>,
+    /// The neighbours whose links may have segments to send since the end of the last turn.
+    to_poll: BTreeSet<usize>,
+}
+
+impl<I> Index<usize> for Neighbours<I> {
+    type Output = Neighbour<I>;
+
+    fn index(&self, index: usize) -> &Neighbour<I> {
+        &self.list[index]
+    }
+}
+
+impl<I> IndexMut<usize> for Neighbours<I> {
+    fn index_mut(&mut self, index: usize) -> &mut Neighbour<I> {
+        &mut self.list[index]
+    }
+}
+
+impl<I: Item> Neighbours<I> {
+    /// Creates the links of node `id` to its neighbours in the tree of the nodes `ids`. Fails if
+    /// the list has a duplicate or lacks `id`.
+    pub(super) fn new(config: &Config, id: &str, ids: &[String]) -> Result<Self, String> {
+        let mut positions = BTreeMap::new();
+        for (position, name) in ids.iter().enumerate() {
+            if positions.insert(name.as_str(), position).is_some() {
+                return Err(format!(
+                    "node_ids lists {name} twice; node IDs must be unique"
+                ));
+            }
+        }
+        let Some(&own_position) = positions.get(id) else {
+            return Err(format!("node_ids must include this node, {id}"));
+        };
+        let hubs = config.hubs.unwrap_or_else(|| tree::default_hubs(ids.len()));
+        let place = tree::place(ids.len(), hubs, own_position);
+        let ack_delay = link::ack_delay(config.within);
+        let parent = place.parent.map(|position| (position, true));
+        let children = place.children.into_iter().map(|position| (position, false));
+        let list: Vec<_> = parent
+            .into_iter()
+            .chain(children)
+            .map(|(position, is_parent)| {
+                let link = Link::new(config.epoch, ack_delay);
+                Neighbour::new(&ids[position], position, is_parent, LinkKind::Tree, link)
+            })
+            .collect();
+        Ok(Neighbours {
+            index: list.iter().map(|n| n.id.clone()).zip(0..).collect(),
+            in_tree: list.len(),
+            list,
+            ack_delay,
+            ids: ids.to_vec(),
+            own_position,
+            hubs,
+            timers: BTreeSet::new(),
+            touched: BTreeSet::new(),
+            to_poll: BTreeSet::new(),
+        })
+    }
+
+    /// Returns the index of the neighbour called `name`. Any other node of the cluster is added
+    /// with a closed backup link.
+    pub(super) fn find_or_add(&mut self, name: &str) -> Result<usize, String> {
+        if let Some(&index) = self.index.get(name) {
+            return Ok(index);
+        }
+        let position = self.position(name);
+        let position = position.ok_or("not a peer in this cluster")?;
+        let first = self.list.first();
+        let first = first.ok_or("this node has no neighbours in the tree")?;
+        let mut link = Link::new(first.link.epochs().0, self.ack_delay);
+        // The round trip to another neighbour is the best estimate before the first sample.
+        link.set_round_trip_estimate(first.link.round_trip());
+        let index = self.list.len();
+        self.index.insert(name.to_owned(), index);
+        let is_parent = position < self.own_position;
+        let kind = LinkKind::Backup(BackupLink::default());
+        self.list
+            .push(Neighbour::new(name, position, is_parent, kind, link));
+        Ok(index)
+    }
+
+    /// All neighbours, by index.
+    pub(super) fn all(&self) -> &[Neighbour<I>] {
+        &self.list
+    }
+
+    /// The neighbours in the tree, parent first.
+    pub(super) fn tree(&self) -> &[Neighbour<I>] {
+        &self.list[..self.in_tree]
+    }
+
+    /// The indices of all neighbours.
+    pub(super) fn indices(&self) -> Range<usize> {
+        0..self.list.len()
+    }
+
+    /// The indices of the neighbours in the tree.
+    pub(super) fn tree_indices(&self) -> Range<usize> {
+        0..self.in_tree
+    }
+
+    /// The indices of the neighbours with backup links.
+    pub(super) fn backup_indices(&self) -> Range<usize> {
+        self.in_tree..self.list.len()
+    }
+
+    /// Whether the link to this neighbour is an edge of the tree.
+    pub(super) fn is_in_tree(&self, index: usize) -> bool {
+        index < self.in_tree
+    }
+
+    /// The parent in the tree, which has index 0; `None` for the root.
+    pub(super) fn parent(&self) -> Option<&Neighbour<I>> {
+        self.tree().first().filter(|n| n.is_parent)
+    }
+
+    /// How many children this node has in the tree.
+    pub(super) fn children(&self) -> usize {
+        self.in_tree - usize::from(self.parent().is_some())
+    }
+
+    /// The names of all nodes, by position.
+    pub(super) fn ids(&self) -> &[String] {
+        &self.ids
+    }
+
+    /// This node's position.
+    pub(super) fn own_position(&self) -> usize {
+        self.own_position
+    }
+
+    /// How many nodes are hubs. They have the first positions.
+    pub(super) fn hubs(&self) -> usize {
+        self.hubs
+    }
+
+    /// The position of the parent of the node at `position`; `None` for the root.
+    pub(super) fn hub_of(&self, position: usize) -> Option<usize> {
+        tree::place(self.ids.len(), self.hubs, position).parent
+    }
+
+    /// The neighbour at `position`, if this node has a link to it.
+    pub(super) fn at(&self, position: usize) -> Option<&Neighbour<I>> {
+        self.index
+            .get(&self.ids[position])
+            .map(|&index| &self.list[index])
+    }
+
+    /// The neighbour through which `node` is reached: the node itself, its hub, or the hub or the
+    /// backup hub of this node. A suspect neighbour leads nowhere.
+    pub(super) fn next_hop(&self, node: usize) -> Option<usize> {
+        let is_usable =
+            |neighbour: &Neighbour<I>| neighbour.kind.is_open() && !neighbour.link.is_suspect();
+        let mut neighbours = self.list.iter();
+        let direct = neighbours.position(|n| n.position == node && is_usable(n));
+        let up = || {
+            let mut neighbours = self.list.iter();
+            neighbours.position(|n| n.is_parent && is_usable(n))
+        };
+        direct.or_else(|| self.child_towards(node)).or_else(up)
+    }
+
+    /// The child that is `node` itself, or the hub of `node`, unless it is suspect.
+    pub(super) fn child_towards(&self, node: usize) -> Option<usize> {
+        let hub = (node < self.ids.len()).then(|| self.hub_of(node))?;
+        let mut tree = self.tree().iter();
+        tree.position(|n| {
+            let leads_there = n.position == node || Some(n.position) == hub;
+            leads_there && !n.is_parent && !n.link.is_suspect()
+        })
+    }
+
+    /// The position of node `name` in the list of all nodes; `None` for this node.
+    pub(super) fn position(&self, name: &str) -> Option<usize> {
+        let position = self.ids.iter().position(|id| id == name);
+        position.filter(|position| *position != self.own_position)
+    }
+
+    /// Marks a neighbour to be handled at the end of this turn, and returns it.
+    pub(super) fn touch(&mut self, index: usize) -> &mut Neighbour<I> {
+        self.touched.insert(index);
+        &mut self.list[index]
+    }
+
+    /// The indices of the neighbours that were touched in this turn.
+    pub(super) fn touched(&self) -> &BTreeSet<usize> {
+        &self.touched
+    }
+
+    /// Fires the link timers that have expired at `now`, and touches their neighbours.
+    pub(super) fn handle_timeouts(&mut self, now: Instant) {
+        while let Some(&(_, index)) = self.timers.first().filter(|(at, _)| *at <= now) {
+            self.touched.insert(index);
+            self.list[index].timer = None;
+            self.timers.pop_first();
+        }
+        for &index in &self.touched {
+            self.list[index].link.handle_timeout(now);
+        }
+    }
+
+    /// Queues the touched links for polling.
+    pub(super) fn end_turn(&mut self) {
+        self.to_poll.append(&mut self.touched);
+    }
+
+    /// The next neighbour whose link may have a segment to send.
+    pub(super) fn next_to_poll(&self) -> Option<usize> {
+        self.to_poll.first().copied()
+    }
+
+    /// Records that a link has sent all its segments, and updates its timer.
+    pub(super) fn finish_polling(&mut self, index: usize) {
+        self.to_poll.remove(&index);
+        let neighbour = &mut self.list[index];
+        let at = neighbour.link.poll_timeout();
+        if neighbour.timer != at {
+            let was = std::mem::replace(&mut neighbour.timer, at);
+            was.map(|was| self.timers.remove(&(was, index)));
+            self.timers.extend(at.map(|at| (at, index)));
+        }
+    }
+
+    /// When the first link timer expires.
+    pub(super) fn poll_timeout(&self) -> Option<Instant> {
+        self.timers.first().map(|(at, _)| *at)
+    }
+}
