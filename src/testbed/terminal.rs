@@ -1,8 +1,10 @@
-//! The terminal: its width, colours, and the progress line.
+//! The terminal: its width, colours, control codes and the progress line.
 
 use std::ffi::{c_int, c_ulong};
 use std::io::{self, IsTerminal, Write};
+use std::iter::Peekable;
 use std::os::fd::AsRawFd;
+use std::str::Chars;
 
 /// The width assumed for files and pipes, so that their contents are reproducible. Unit: columns.
 const DEFAULT_WIDTH: usize = 80;
@@ -78,21 +80,83 @@ pub enum Style {
     Dropped,
 }
 
+/// The escape sequence of each [`Style`], in the order of its variants.
+const STYLES: [&str; 7] = [
+    "\x1b[1;32m",
+    "\x1b[1;31m",
+    "\x1b[1;33m",
+    "\x1b[1m",
+    "\x1b[32m",
+    "\x1b[34m",
+    "\x1b[31m",
+];
+const RESET: &str = "\x1b[0m";
+
 /// Returns `text` in the given style if stdout gets colours, and unchanged otherwise.
 pub fn paint(style: Style, text: &str) -> String {
     if !is_colored() {
         return text.to_owned();
     }
-    let code = match style {
-        Style::Pass => "1;32",
-        Style::Fail => "1;31",
-        Style::Warning => "1;33",
-        Style::Bold => "1",
-        Style::Delta => "32",
-        Style::Ack => "34",
-        Style::Dropped => "31",
-    };
-    format!("\x1b[{code}m{text}\x1b[0m")
+    format!("{}{text}{RESET}", STYLES[style as usize])
+}
+
+/// Returns `text` without escape sequences and control characters, other than newlines and tabs.
+///
+/// Text from a node or a story must pass through this before it is shown in a terminal, in HTML or
+/// in SVG. Controls that separate words, such as a bare carriage return, become spaces.
+pub fn strip_controls(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    let mut chars = text.chars().peekable();
+    while let Some(c) = chars.next() {
+        match c {
+            '\x1b' => skip_escape(&mut chars),
+            '\u{9b}' => skip_control_sequence(&mut chars),
+            '\n' | '\t' => plain.push(c),
+            '\r' if chars.peek().is_none_or(|next| *next == '\n') => {}
+            '\r' | '\x0b' | '\x0c' | '\u{85}' => plain.push(' '),
+            // The first two ranges reverse the direction of text, and XML forbids the last.
+            '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}'..='\u{ffff}' => {}
+            _ if c.is_control() => {}
+            _ => plain.push(c),
+        }
+    }
+    plain
+}
+
+/// Skips what follows ESC, as ECMA-48 defines it. An unfinished sequence ends with its line.
+fn skip_escape(chars: &mut Peekable<Chars<'_>>) {
+    while chars.next_if(|c| matches!(c, ' '..='/')).is_some() {}
+    match chars.next_if(|c| matches!(c, '0'..='~')) {
+        Some('[') => skip_control_sequence(chars),
+        // A string, such as a window title. Its terminator is BEL or another escape sequence.
+        Some(']' | 'P' | 'X' | '^' | '_') => while chars.next_if(|c| !c.is_control()).is_some() {},
+        _ => {}
+    }
+}
+
+/// Skips the parameters and the final character of a sequence such as `ESC [ 1 ; 32 m`.
+fn skip_control_sequence(chars: &mut Peekable<Chars<'_>>) {
+    while chars.next_if(|c| matches!(c, ' '..='?')).is_some() {}
+    chars.next_if(|c| matches!(c, '@'..='~'));
+}
+
+/// Prints to stdout, without any control codes but those of [`paint`]. Errors are ignored, because a
+/// closed stdout must not end the testbed before it has stopped its nodes.
+pub fn print(text: &str) {
+    let _ = io::stdout().write_all(keep_only_styles(text, is_colored()).as_bytes());
+}
+
+fn keep_only_styles(text: &str, is_colored: bool) -> String {
+    let (mut kept, mut from) = (String::new(), 0);
+    for (at, _) in text.match_indices('\x1b').filter(|_| is_colored) {
+        let mut codes = STYLES.iter().chain([&RESET]);
+        if let Some(code) = codes.find(|code| text[at..].starts_with(**code)) {
+            kept += &strip_controls(&text[from..at]);
+            kept += code;
+            from = at + code.len();
+        }
+    }
+    kept + &strip_controls(&text[from..])
 }
 
 /// Redraws the progress line on stderr: a label, a bar filled to `fraction` (0 to 1), and details.
@@ -135,5 +199,26 @@ mod tests {
             let line = format_progress("settling", 0.7, &"x".repeat(300), width);
             assert_eq!(line.len(), width - 1);
         }
+    }
+
+    #[test]
+    fn control_codes_are_stripped_and_the_text_stays() {
+        for (text, plain) in [
+            ("\x1b[2mvalue\x1b[0m\x1b[38;5;9m=\x1b[m11", "value=11"),
+            ("\x1b[2J\x1b[?1049h\x1bc\x1b(0a\u{9b}2Kb", "ab"),
+            ("\x1b]0;title\x07a\x1b]8;;url\x1b\\b\x1b]8;;\x1b\\", "ab"),
+            ("a\x1b]0;unfinished\nb\x1b[3\nc\x1b", "a\nb\nc"),
+            ("a\x00\x07\x08\x0e\x7f\u{202e}\u{ffff}b", "ab"),
+            ("10%\r20%\r\n\té 日本", "10% 20%\n\té 日本"),
+        ] {
+            assert_eq!(strip_controls(text), plain, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn only_the_testbeds_own_styles_reach_a_terminal() {
+        let text = "\x1b[1;31mFAIL\x1b[0m \x1b[2Jn0\x07";
+        assert_eq!(keep_only_styles(text, true), "\x1b[1;31mFAIL\x1b[0m n0");
+        assert_eq!(keep_only_styles(text, false), "FAIL n0");
     }
 }

@@ -120,7 +120,7 @@ fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
         .saturating_sub(margin.chars().count() + 1)
         .max(MIN_TEXT_WIDTH);
     // A word that is too long, such as a JSON body, would otherwise wrap into the lanes.
-    let words: Vec<Vec<char>> = words
+    let words: Vec<Vec<char>> = terminal::strip_controls(words)
         .split(' ')
         .map(|word| word.chars().collect())
         .collect();
@@ -137,7 +137,7 @@ fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
 
 /// Wraps a paragraph to the terminal's width, and ends each line with a newline.
 pub fn fill(text: &str) -> String {
-    wrap(text, terminal::width()).join("\n") + "\n"
+    wrap(&terminal::strip_controls(text), terminal::width()).join("\n") + "\n"
 }
 
 /// Whether an arrow leads from the first of these marks to the others.

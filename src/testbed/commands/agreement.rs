@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
+use super::open_folder;
 use super::own_program;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
@@ -11,7 +12,6 @@ use crate::nodes::processes::Processes;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::run;
-use crate::store::RunFolder;
 
 /// The compared settings: a name, and the node's arguments.
 const SETTINGS: [(&str, &str); 3] = [
@@ -34,7 +34,7 @@ const MAX_LATENCY_DIFFERENCE: u64 = 30;
 ///
 /// [`Failure`] if a run or its files fail.
 pub fn main() -> Result<(String, bool), Failure> {
-    let folder = RunFolder::new("agreement", "agreement")?;
+    let folder = open_folder("agreement", "agreement")?;
     compare(&own_program()?, &folder.path)
 }
 

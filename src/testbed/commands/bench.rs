@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use crate::args::caller;
 use crate::nodes::Failure;
 use crate::nodes::signals::Group;
+use crate::recording::cleanup;
 use crate::world::rng::Rng;
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::{Json, Object, encode_str};
@@ -61,12 +62,12 @@ impl Node {
         Node::start_with(program, None)
     }
 
-    /// Starts a node. With a `folder` it has a journal there. The folder is deleted before.
+    /// Starts a node. With a `folder` it has a journal there. Any previous journal is deleted.
     fn start_with(program: &Path, folder: Option<&Path>) -> Result<Node, Failure> {
         let mut command = Command::new(program);
         command.args(["--log", "error"]);
         if let Some(folder) = folder {
-            let _ = std::fs::remove_dir_all(folder);
+            cleanup::delete_journal(folder, "n1");
             command.arg("--data-dir").arg(folder);
         }
         let mut process = Group::start(command.stdin(Stdio::piped()).stdout(Stdio::piped()))?;
@@ -313,7 +314,7 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
             format!("{:.0} k/s", read_rate / 1e3),
         );
     }
-    let _ = std::fs::remove_dir_all(folder);
+    cleanup::delete_journal(folder, "n1");
 
     let deltas = deltas();
     let mut delta_rates = Vec::new();

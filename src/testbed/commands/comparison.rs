@@ -8,6 +8,7 @@ use std::path::Path;
 use super::series::{efficient, measure};
 use crate::nodes::Failure;
 use crate::nodes::program::Program;
+use crate::recording::cleanup;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::world::nemesis::Tool;
@@ -46,7 +47,7 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
     let kills = both(with_faults(Tool::Kill, "one"))?;
     let patient = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
 
-    std::fs::remove_dir_all(folder)?;
+    cleanup::delete(folder);
 
     let messages = |result: &RunResult| match result.messages_per_op {
         Some(messages) => format!("{messages:.2}"),

@@ -14,10 +14,10 @@ use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
+use super::open_folder;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::run::options::Options;
-use crate::store::RunFolder;
 
 /// Measures the frontier. Returns the tables, and writes the plot to a file.
 ///
@@ -25,7 +25,7 @@ use crate::store::RunFolder;
 ///
 /// [`Failure`] if a run or its files fail.
 pub fn main() -> Result<String, Failure> {
-    let folder = RunFolder::new("frontier", "frontier")?;
+    let folder = open_folder("frontier", "frontier")?;
     let (text, svg) = measure_all(&folder.path)?;
     let path = folder.path.join("frontier.svg");
     std::fs::write(&path, svg)?;

@@ -4,11 +4,13 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
+use super::open_folder;
 use super::{comparison, is_interactive, maelstrom, own_program, print, print_error};
 use crate::args::caller::quote;
 use crate::args::{caller, lookalikes};
 use crate::nodes::processes::{Processes, build_hint};
 use crate::nodes::{Failure, describe_path, signals};
+use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Job, Options};
 use crate::run::result::RunResult;
@@ -57,8 +59,8 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         find_node(options)?;
     }
     let folder = match options.maelstrom {
-        true => RunFolder::new("maelstrom", "maelstrom")?,
-        false => RunFolder::new(&options.folder(), options.workload.name())?,
+        true => open_folder("maelstrom", "maelstrom")?,
+        false => open_folder(&options.folder(), options.workload.name())?,
     };
     let result = match carry_out(options, &folder, "") {
         Ok(result) => result,
@@ -167,7 +169,8 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
     let (result, recording) = if options.virtual_time {
         run_virtual(options, recording, Some(folder), show_progress)?
     } else {
-        signals::store_signals();
+        super::handle_signals();
+        let _node_files = NodeFiles::watch(folder);
         let mut nodes = Processes::start(
             &options.node_ids(),
             &program,
@@ -194,7 +197,10 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
     recording.write_file("results.json", &format!("{}\n", result.to_json()))?;
     page::write(&result, folder)?;
     show::maelstrom::write(&result, &report(&result, folder, Layout::FILE), folder)?;
-    Ok(result)
+    match signals::signal_received() {
+        Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
+        None => Ok(result),
+    }
 }
 
 /// The report, followed by where to find the run's files.
@@ -220,19 +226,11 @@ fn run_on_maelstrom(mut options: Options, folder: &Path) -> Result<RunResult, Fa
     // Maelstrom has no data folder for nodes. It runs all nodes in one folder, and deletes nothing.
     if options.needs_data_dir() {
         options.data_dir = Some("data".into());
-        remove_folder(&folder.join("data"))?;
+        for node in options.node_ids() {
+            cleanup::delete_journal(&folder.join("data"), &node);
+        }
     }
     maelstrom::run(&options, &find_node(&options)?, folder)
-}
-
-fn remove_folder(folder: &Path) -> Result<(), Failure> {
-    match std::fs::remove_dir_all(folder) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Failure::new(format!(
-            "cannot empty {}: {error}",
-            folder.display()
-        ))),
-        _ => Ok(()),
-    }
 }
 
 /// Where a shell would find a program with this name, or with the first word of it. Like Maelstrom,

@@ -14,14 +14,17 @@ pub mod scale;
 pub mod series;
 pub mod serve;
 mod stderr;
+mod stories;
 pub mod torture;
 pub mod trace;
 
-use std::io::{self, Write};
 use std::path::PathBuf;
 
-use crate::nodes::Failure;
+use crate::nodes::{Failure, signals};
+use crate::recording::cleanup::NodeFiles;
+use crate::store::RunFolder;
 use crate::terminal::is_interactive;
+pub use crate::terminal::print;
 pub use stderr::print_error;
 
 /// The path of the program `hubcast`, which is in the testbed's own folder.
@@ -37,8 +40,23 @@ pub fn own_program() -> Result<PathBuf, Failure> {
     })
 }
 
-/// Prints a text to stdout. Errors are ignored: a closed stdout must not end the testbed before it
-/// has ended its nodes.
-pub fn print(text: &str) {
-    let _ = io::stdout().write_all(text.as_bytes());
+/// From now on Ctrl-C lets a run stop its nodes, and ends the testbed within a second in any case.
+fn handle_signals() {
+    signals::store_signals_with_watchdog(|number| {
+        NodeFiles::finish_all();
+        if is_interactive(&std::io::stderr()) {
+            crate::terminal::clear_progress();
+        }
+        print_error(&format!("interrupted by signal {number}"));
+    });
+}
+
+/// Creates the directory for a run of `command`, and prints the store's warnings. In `store/`, the
+/// run is filed under `name`.
+fn open_folder(command: &str, name: &str) -> Result<RunFolder, Failure> {
+    let folder = RunFolder::new(command, name)?;
+    for warning in &folder.warnings {
+        print_error(warning);
+    }
+    Ok(folder)
 }

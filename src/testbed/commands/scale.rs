@@ -5,10 +5,10 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use super::open_folder;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::run::options::Options;
-use crate::store::RunFolder;
 use hubcast::tree;
 
 /// The sizes of the clusters. Unit: nodes.
@@ -20,7 +20,7 @@ const SIZES: [usize; 5] = [25, 100, 400, 1000, 2000];
 ///
 /// [`Failure`] if a run or its files fail.
 pub fn main() -> Result<String, Failure> {
-    measure_all(&RunFolder::new("scale", "scale")?.path)
+    measure_all(&open_folder("scale", "scale")?.path)
 }
 
 /// Runs each cluster with one hub, and with as many hubs as the square root of its size.

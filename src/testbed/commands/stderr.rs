@@ -9,13 +9,14 @@ use crate::terminal;
 /// Words that start a command for the user to copy, besides the testbed's own name.
 const COMMANDS: [&str; 5] = ["chmod", "cargo", "go", "--bin", "#!/usr/bin/env"];
 
-/// Stands for a space at which a line must not break. No argument or path can contain it.
-const GLUE: &str = "\0";
+/// Stands for a space at which a line must not break. Unicode reserves it for internal use.
+const GLUE: &str = "\u{fdd0}";
 
 /// Prints an error to stderr, after the program's name. Files and pipes get it unwrapped.
 pub fn print_error(text: &str) {
     let program = caller::program_name();
     let mut text = format!("{program}: {}\n", caller::adapt_text(text));
+    text = terminal::strip_controls(&text);
     if io::stderr().is_terminal() {
         // Paths come from these, and may contain spaces.
         let verbatim: Vec<String> = std::env::args_os()

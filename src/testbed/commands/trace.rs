@@ -4,24 +4,25 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use hubcast::config::UsageError;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::job;
+use super::open_folder;
 use super::play::saved_page;
+pub use super::stories::story_options;
+use super::stories::{items, read_story};
 use crate::args::Given;
 use crate::args::caller;
-use crate::args::text;
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{Findings, describe_read, judge};
-use crate::nodes::program::{Kind, Program};
-use crate::nodes::{Failure, describe_path};
+use crate::nodes::Failure;
+use crate::nodes::program::Program;
 use crate::recording::reader::{Files, Message, Operation, Party, Recorded};
-use crate::run::options::Options;
 use crate::store::RunFolder;
 use crate::store::listing::Listed;
 use crate::story::{Action, Story};
@@ -29,12 +30,6 @@ use crate::terminal::{Style, paint};
 use crate::transcript;
 use crate::transcript::picture;
 use crate::workloads::plural;
-
-/// How long processes go on after the last step of a story without an `end`.
-const REST: Duration = Duration::from_secs(5);
-
-/// How long before the story the values are sent that each node has before.
-const WARM_UP: Duration = Duration::from_secs(2);
 
 /// The built-in story's events for a counter.
 const ADDS: &str = "0 add n1 1\n0 add n2 2\n2000 read n0\n";
@@ -147,7 +142,7 @@ fn run_with(
     program: Option<&Program>,
     command: &str,
 ) -> Result<(String, bool), Failure> {
-    let folder = RunFolder::new("trace", "trace")?;
+    let folder = open_folder("trace", "trace")?;
     let options = story_options(story, program, &folder.path).map_err(Failure::usage)?;
     let ended = job::carry_out(&options, &folder, "");
     if let Err(failure) = &ended
@@ -155,6 +150,11 @@ fn run_with(
     {
         // The page shows the story until a node has ended it.
         write_page(story, command, &failure.text, &folder, Vec::new())?;
+        for (at, action) in &story.actions {
+            if let Action::Say(text) = action {
+                super::print(&describe_caption(*at, text));
+            }
+        }
     }
     let findings = transcript::findings(&ended?);
     write_page(story, command, "", &folder, Vec::new())?;
@@ -171,7 +171,7 @@ fn run_with(
         }
         text.push('\n');
     }
-    text += &describe_reads(story, &run);
+    text += &describe_captions_and_reads(story, &run);
     if let Some(hidden) = run.describe_hidden_lines(&explanations) {
         text += &fill(&hidden);
     }
@@ -202,35 +202,28 @@ fn write_page(
     Ok(fs::write(folder.path.join("report.html"), page)?)
 }
 
-/// What the clients of a story gave to the nodes, as [`causes::tell`] knows it: first in the order of the
-/// story, and then the nodes that show something wrong.
-pub fn items(story: &Story, run: &Recorded<'_>) -> Vec<String> {
-    let mut items = story.items();
-    let wrong = causes::explanations(run).map(|all| all.find_wrong_items());
-    for item in wrong.unwrap_or_default() {
-        if !items.contains(&item) {
-            items.push(item);
-        }
-    }
-    items
-}
-
-/// What the reads of a story showed, one line for each.
-fn describe_reads(story: &Story, run: &Recorded<'_>) -> String {
-    let steps = story.actions.iter();
-    let count = steps.filter(|(_, action)| matches!(action, Action::Read(_)));
+/// The text of each `say` and the result of each read, in the order of the story.
+fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
     let is_read = |each: &&Operation<'_>| ["read", "poll"].contains(&each.kind.as_str());
     // The reads for the verdict come after those of the story.
-    let reads = run.operations.iter().filter(is_read).take(count.count());
-    let lines = reads.map(|read| {
-        let node = read.node.map_or("", |node| &run.nodes[node]);
-        let at = read.begun.time.as_micros() as f64 / 1e6;
-        match describe_read(read) {
-            Some(shown) => fill(&format!("at {at:.3} s a read on {node} returns {shown}")),
-            None => format!("at {at:.3} s {node} does not reply to a read\n"),
-        }
-    });
-    lines.collect()
+    let mut reads = run.operations.iter().filter(is_read);
+    let describe = |(at, action): &(Instant, Action)| match action {
+        Action::Say(text) => Some(describe_caption(*at, text)),
+        Action::Read(_) => reads.next().map(|read| {
+            let node = read.node.map_or("", |node| &run.nodes[node]);
+            let at = read.begun.time.as_secs_f64();
+            match describe_read(read) {
+                Some(shown) => fill(&format!("at {at:.3} s a read on {node} returns {shown}")),
+                None => format!("at {at:.3} s {node} does not reply to a read\n"),
+            }
+        }),
+        _ => None,
+    };
+    story.actions.iter().filter_map(describe).collect()
+}
+
+fn describe_caption(at: Instant, text: &str) -> String {
+    fill(&format!("at {:.3} s: {text}", at.as_secs_f64()))
 }
 
 /// Returns the warnings about a story's run, followed by the verdict if it has `expect all`, and
@@ -262,73 +255,6 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
         format!("{warnings}{pass} all running nodes {items}\n"),
         true,
     )
-}
-
-/// The options of a run with the steps of a story, whose files are in `folder`. Nodes that the testbed
-/// knows are in memory.
-///
-/// # Errors
-///
-/// If the program is one of the lesson's nodes, which have only broadcast.
-pub fn story_options(
-    story: &Story,
-    program: Option<&Program>,
-    folder: &Path,
-) -> Result<Options, String> {
-    if let Some(program) = program
-        && is_in_memory(Some(program))
-        && story.workload != Name::Broadcast
-    {
-        let (program, workload) = (program.display(), story.workload.name());
-        return Err(format!(
-            "{program} only supports broadcast, but the story is for {workload}"
-        ));
-    }
-    let (begin, warm_up) = match story.is_warm {
-        true => (WARM_UP, transcript::warm_up(story)),
-        false => (Duration::ZERO, Vec::new()),
-    };
-    let steps = story.actions.iter();
-    let steps = steps.map(|(at, action)| (begin + (*at - Instant::ZERO), action.clone()));
-    let options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
-    let rest = match (options.steps.last(), is_in_memory(program)) {
-        (Some((_, Action::End)), _) => Duration::ZERO,
-        (_, false) => REST,
-        (_, true) => transcript::MAX_REST,
-    };
-    Ok(Options {
-        warm_up: begin,
-        // The last step must be carried out.
-        time_limit: options.time_limit.max(begin) + Duration::from_millis(1),
-        quiet: rest,
-        bin: program.cloned(),
-        virtual_time: is_in_memory(program),
-        node_args: hubcast_args(story, program, folder),
-        ..options
-    })
-}
-
-/// Whether the testbed has this program's nodes in memory.
-pub fn is_in_memory(program: Option<&Program>) -> bool {
-    program.is_none_or(Program::is_built_in)
-}
-
-/// The settings of a story as arguments of hubcast. Other programs do not know them.
-fn hubcast_args(story: &Story, program: Option<&Program>, folder: &Path) -> Vec<String> {
-    if program.is_some_and(|program| program.kind != Kind::Hubcast) {
-        return Vec::new();
-    }
-    let within = story.within.as_millis().to_string();
-    let mut args = vec!["--within-ms".into(), within];
-    if program.is_some() {
-        args.extend(["--workload".into(), story.workload.name().into()]);
-    }
-    if story.has_journals {
-        // In memory a journal needs only a name. There is no such folder.
-        let journals = folder.join("data").display().to_string();
-        args.extend(["--data-dir".into(), journals]);
-    }
-    args
 }
 
 /// Finds out what the words after `trace` mean: a story, a run with or without an item, or an item
@@ -400,25 +326,10 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
     runs.into_iter().max().map(|(_, run)| run)
 }
 
-/// Reads the story in a file, or the default one.
-pub fn read_story(file: Option<&Path>) -> Result<Story, String> {
-    let Some(path) = file else {
-        return transcript::DEFAULT_STORY
-            .parse()
-            .map_err(|bad| format!("the default story's {bad}"));
-    };
-    let bytes = std::fs::read(caller::find_path(path)).map_err(|error| error.to_string());
-    let text = bytes.and_then(|bytes| text::decode(&bytes));
-    let text =
-        text.map_err(|error| format!("cannot read the story {}: {error}", describe_path(path)))?;
-    let story = text.parse::<Story>();
-    story.map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
-}
-
 /// Runs a story. Returns the text of the transcript and whether it has what the story expects, and
 /// writes the page.
 fn main(story: &Story, command: &str) -> Result<(String, bool), Failure> {
-    let folder = RunFolder::new("trace", "trace")?;
+    let folder = open_folder("trace", "trace")?;
     let transcript = transcript::run_story(story, &folder.path)?;
     let picture = picture::picture(story, &transcript);
     fs::write(folder.path.join("story.svg"), picture)?;
@@ -429,23 +340,4 @@ fn main(story: &Story, command: &str) -> Result<(String, bool), Failure> {
     let page = folder.path.join("report.html");
     let text = format!("{}{verdict}report: {}\n", transcript.text, page.display());
     Ok((text, passed))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_hubcast_process_has_the_journal_of_the_story() {
-        let story = "journal\n0 send n1 11".parse().expect("a story");
-        let options =
-            |program| story_options(&story, Some(&Program::resolve(program)), Path::new("runs"));
-        let args = options("target/release/hubcast")
-            .expect("options")
-            .node_args;
-        let expected = "--within-ms 400 --workload kafka --data-dir runs/data";
-        assert_eq!(args.join(" "), expected);
-        let others = options("./node.py").expect("options").node_args;
-        assert!(others.is_empty(), "{others:?}");
-    }
 }

@@ -4,6 +4,7 @@
 //! the log: the position of its first byte, and the time since the beginning of the run. Units: bytes
 //! and microseconds.
 
+use crate::terminal::strip_controls;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -86,7 +87,7 @@ pub fn read_log(folder: &Path, node: &str) -> Vec<(Instant, String)> {
     let lines = starts.iter().zip(ends.chain([text.len()]));
     let lines = lines.filter_map(|((start, micros), end)| {
         let line = String::from_utf8_lossy(text.get(*start..end)?);
-        let line = line.trim_end_matches(['\r', '\n']).to_owned();
+        let line = strip_controls(line.trim_end_matches(['\r', '\n']));
         Some((Instant::from_micros(*micros), line))
     });
     lines.collect()

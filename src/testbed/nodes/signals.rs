@@ -5,6 +5,7 @@
 //! into a pipe.
 #![allow(unsafe_code)]
 
+use std::collections::BTreeSet;
 use std::ffi::{c_int, c_ulong};
 use std::fs::File;
 use std::io;
@@ -12,6 +13,9 @@ use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, ExitStatus};
 use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::{Mutex, MutexGuard, Once, PoisonError};
+use std::thread;
+use std::time::Duration;
 
 unsafe extern "C" {
     fn signal(number: c_int, handler: usize) -> usize;
@@ -62,6 +66,58 @@ pub fn store_signals() {
     }
 }
 
+/// How long the process has to react to a stored signal before the watchdog ends it.
+const GRACE: Duration = Duration::from_millis(350);
+
+/// How often the watchdog checks for a signal.
+const WATCHDOG_INTERVAL: Duration = Duration::from_millis(25);
+
+/// The groups whose leaders have not been reaped.
+fn live_groups() -> MutexGuard<'static, BTreeSet<u32>> {
+    static GROUPS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
+    GROUPS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Like [`store_signals`], but also bounds how long a signal can go unheeded, since checkers and
+/// explanations do not poll for it. After [`GRACE`], a watchdog kills every [`Group`], calls
+/// `last_words` with the signal's number, and exits with status 1.
+pub fn store_signals_with_watchdog(last_words: fn(i32)) {
+    static WATCHDOG: Once = Once::new();
+    store_signals();
+    let watch = move || {
+        let number = loop {
+            match signal_received() {
+                Some(number) => break number,
+                None => thread::sleep(WATCHDOG_INTERVAL),
+            }
+        };
+        thread::sleep(GRACE);
+        // While this lock is held, no group is started or reaped.
+        let groups = live_groups();
+        for &id in groups.iter() {
+            signal_group(id, KILL);
+        }
+        // Writing to stderr may block.
+        let speaker = thread::spawn(move || last_words(number));
+        for _ in 0..8 {
+            if !speaker.is_finished() {
+                thread::sleep(WATCHDOG_INTERVAL);
+            }
+        }
+        std::process::exit(1);
+    };
+    WATCHDOG.call_once(|| drop(thread::spawn(watch)));
+}
+
+/// Sends a signal to a [`Group`] whose leader has not been reaped.
+fn signal_group(id: u32, number: c_int) {
+    if let Ok(id @ 2..) = c_int::try_from(id) {
+        // SAFETY: kill(2) does not access this process's memory. The ID is never 0, 1 or negative,
+        // which would mean other processes. The leader is not reaped, so no other group has it.
+        unsafe { kill(-id, number) };
+    }
+}
+
 /// Sends SIGTERM to this process. After [`store_signals`], that lets a run stop its nodes first.
 pub fn terminate_self() {
     if let Ok(id) = c_int::try_from(std::process::id()) {
@@ -99,7 +155,9 @@ impl Group {
     ///
     /// If the program cannot be started.
     pub fn start(command: &mut Command) -> io::Result<Group> {
+        let mut groups = live_groups();
         let leader = command.process_group(0).spawn()?;
+        groups.insert(leader.id());
         Ok(Group {
             leader,
             status: None,
@@ -130,7 +188,11 @@ impl Group {
     #[allow(dead_code)] // For the tests.
     pub fn exit_status(&mut self) -> io::Result<Option<ExitStatus>> {
         if self.status.is_none() {
+            let mut groups = live_groups();
             self.status = self.leader.try_wait()?;
+            if self.status.is_some() {
+                groups.remove(&self.id());
+            }
         }
         Ok(self.status)
     }
@@ -146,13 +208,8 @@ impl Group {
     }
 
     fn send_signal(&self, number: c_int) {
-        if self.status.is_none()
-            && let Ok(id @ 2..) = c_int::try_from(self.leader.id())
-        {
-            // SAFETY: kill(2) does not access this process's memory. The number is never 0, 1 or
-            // negative, which would mean other processes. It belongs to the group that `start` has
-            // made, and the leader is not reaped, so no other group has this number.
-            unsafe { kill(-id, number) };
+        if self.status.is_none() {
+            signal_group(self.id(), number);
         }
     }
 
@@ -167,6 +224,7 @@ impl Group {
             return Ok(status);
         }
         self.send_signal(KILL);
+        live_groups().remove(&self.id());
         let status = self.leader.wait()?;
         self.status = Some(status);
         Ok(status)

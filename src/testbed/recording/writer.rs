@@ -114,10 +114,7 @@ impl Recording {
     /// An error of the file system, with the folder's name.
     pub fn create(folder: &Path) -> io::Result<Recording> {
         let named = with_path(folder);
-        match fs::remove_dir_all(folder) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(named(error)),
-            _ => {}
-        }
+        super::cleanup::clear(folder).map_err(&named)?;
         fs::create_dir_all(folder.join("node-logs")).map_err(&named)?;
         Ok(Recording {
             folder: folder.to_owned(),

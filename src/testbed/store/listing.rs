@@ -8,8 +8,11 @@ use std::path::Path;
 
 use hubcast::json::Json;
 
-/// The beginning of a line with a page.
-const PAGE: &str = "hubcastPage(";
+/// The start of a line that lists a run.
+pub(super) const RUN: &str = "hubcastRun(\"";
+
+/// The start of a line that lists a page.
+pub(super) const PAGE: &str = "hubcastPage(";
 
 /// The maximum length of the first line of a script that names its interpreter. Unit: bytes.
 const MAX_FIRST_LINE: u64 = 256;

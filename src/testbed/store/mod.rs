@@ -1,44 +1,31 @@
-//! The folder of a run.
+//! The directories in which runs are kept.
 //!
-//! It is `target/runs/<command>/`, which the next run of the same command replaces. If the user
-//! called `hubcast`, it is `store/<workload>/<time>/`, as in Maelstrom. The links `store/latest`,
-//! `store/current` and `store/<workload>/latest` lead to the last run, from its beginning on. Some file
-//! systems have no links, and copies of `store` have folders in their place. The run goes on without a
-//! link, or moves the folder aside, and says so.
+//! `./run.sh` uses `target/runs/<command>/`, where each run replaces the previous one. `hubcast` uses
+//! `store/<workload>/<time>/`, as Maelstrom does, and [evicts](eviction) old runs. The links
+//! `store/latest`, `store/current` and `store/<workload>/latest` point to the newest run as soon as it
+//! starts. Some file systems have no symlinks, and a copy of `store` may have directories in their
+//! place. The run then goes on without the link, or moves the directory aside, with a warning.
 //!
-//! The last [`MAX_RUNS`] runs stay in `store`. Maelstrom's own runs are there, too, and must not be
-//! deleted. So `store/runs.js` lists the runs of hubcast, and only those can be deleted. The pages,
-//! and `store/index.html`, load this file as a script to list all pages:
+//! `store/runs.js` lists hubcast's runs. The reports and `store/index.html` load it as a script:
 //!
 //! ```text
 //! hubcastRun("broadcast/20261218T051822.123Z");
 //! hubcastPage("broadcast/20261218T051822.123Z/report.html", "PASS", "node.py");
 //! ```
-//!
-//! The user is told once that old runs are deleted: before the first one is. The list notes this in a
-//! line of its own.
 
+mod eviction;
 pub mod listing;
 
 use std::fs::{self, File, TryLockError};
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, symlink};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use crate::args::caller;
-use crate::commands::print_error;
 use crate::nodes::{Failure, with_path};
-use listing::Listed;
-
-/// The maximum number of runs in `store`.
-const MAX_RUNS: usize = 10;
-
-/// The beginning of a line with a run's folder, in the list of runs.
-const RUN: &str = "hubcastRun(\"";
-
-/// The line of the list after the user was told that old runs are deleted.
-const TOLD: &str = "// Older runs are deleted.";
+use eviction::{Kind, MAX_RUNS};
+use listing::{Listed, RUN};
 
 /// The page that only lists the runs. It ends with [`LINKS`].
 const INDEX: &str = r#"<!DOCTYPE html>
@@ -84,8 +71,8 @@ pub struct RunFolder {
     pub path: PathBuf,
     /// The list of the runs in `store`; `None` if the folder is not there.
     list: Option<File>,
-    /// A text for the user about the links in `store`; empty if all of them lead to this run.
-    warning: String,
+    /// What the user should know about eviction and about the links in `store`.
+    pub warnings: Vec<String>,
     /// A lock of the system on an open file. It always ends with the process, and nodes do not
     /// inherit it.
     _lock: Option<File>,
@@ -100,7 +87,7 @@ impl RunFolder {
     pub fn new(command: &str, name: &str) -> Result<RunFolder, Failure> {
         let runs = caller::runs_folder();
         if caller::is_hubcast() {
-            let folder = RunFolder::new_in_store(&runs, name).map_err(|error| {
+            return RunFolder::new_in_store(&runs, name).map_err(|error| {
                 let owner = fs::metadata(&runs).map(|folder| folder.uid());
                 let hint = match owner {
                     // A container has often written to it as root.
@@ -110,18 +97,14 @@ impl RunFolder {
                     _ => String::new(),
                 };
                 let error = with_path(&runs)(error);
-                io::Error::new(error.kind(), format!("{error}{hint}"))
-            })?;
-            if !folder.warning.is_empty() {
-                print_error(&folder.warning);
-            }
-            return Ok(folder);
+                io::Error::new(error.kind(), format!("{error}{hint}")).into()
+            });
         }
         Ok(RunFolder {
             _lock: Some(lock(&runs, command)?),
             path: runs.join(command),
             list: None,
-            warning: String::new(),
+            warnings: Vec::new(),
         })
     }
 
@@ -135,10 +118,11 @@ impl RunFolder {
             .open(store.join("runs.js"))?;
         // Each run has a shared lock. So if this process gets the exclusive one, there is no other
         // run.
+        let mut warnings = Vec::new();
         if is_alone(&list) {
-            if delete_old_runs(store, &mut list)? {
-                print_error(&format!(
-                    "{} keeps only the last {MAX_RUNS} runs, so each new run deletes the oldest. \
+            if eviction::make_room(store, &mut list, Kind::of(name))? {
+                warnings.push(format!(
+                    "{} keeps only the last {MAX_RUNS} runs, so new runs delete old ones. \
                      Copy any you want to keep elsewhere",
                     store.display()
                 ));
@@ -158,24 +142,38 @@ impl RunFolder {
         };
         writeln!(list, "{RUN}{run}\");")?;
         let index = [INDEX, &LINKS.replace("DEPTH", "-2")].concat();
-        fs::write(store.join("index.html"), index)?;
+        if let Some(path) = index_path(store) {
+            fs::write(path, index)?;
+        }
         let time = run.split('/').next_back().unwrap_or_default();
         let mut links = vec![(store.join(name).join("latest"), time)];
-        // A story that was played is no run of a workload. `trace store/latest` still tells of the
-        // run that the user wants to understand.
-        if name != "trace" {
-            links.push((store.join("current"), &run));
-            links.push((store.join("latest"), &run));
+        // After a story or a session, `store/latest` is still the run that the user is investigating.
+        let text = fs::read_to_string(store.join("runs.js"))?;
+        let is_test = Kind::of(name) == Kind::Test;
+        let newest_test = if is_test {
+            Some(run.as_str())
+        } else {
+            let mut runs = eviction::listed_runs(store, &text).into_iter();
+            runs.rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
+        };
+        for link in ["current", "latest"].map(|link| store.join(link)) {
+            let is_dangling = link.is_symlink() && !link.exists();
+            match newest_test {
+                Some(run) if is_test || is_dangling => links.push((link, run)),
+                None if is_dangling => drop(fs::remove_file(link)),
+                _ => {}
+            }
         }
-        let mut warning = String::new();
+        let mut warning = None;
         for (link, run) in links {
             // Usually all links have the same problem, so one text is enough.
-            warning = set_link(&link, run).unwrap_or(warning);
+            warning = set_link(&link, run).or(warning);
         }
+        warnings.extend(warning);
         Ok(RunFolder {
             path: store.join(run),
             list: Some(list),
-            warning,
+            warnings,
             _lock: None,
         })
     }
@@ -225,13 +223,28 @@ impl RunFolder {
     }
 }
 
+/// The path of the page that lists all runs: `index.html`, unless that is somebody else's file.
+/// `None` if the fallback name is taken too.
+pub fn index_path(store: &Path) -> Option<PathBuf> {
+    ["index.html", "hubcast-index.html"]
+        .map(|name| store.join(name))
+        .into_iter()
+        .find(|path| {
+            let is_ours = |page: String| page.contains("<title>hubcast: all runs</title>");
+            !path.is_symlink() && (!path.exists() || fs::read_to_string(path).is_ok_and(is_ours))
+        })
+}
+
 /// Makes sure that no other run of the command writes to the same folder, until the returned file
 /// is dropped.
 pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
     fs::create_dir_all(runs).map_err(with_path(runs))?;
-    // The lock is not in the command's folder, because each run deletes that.
     let path = runs.join(format!("{command}.lock"));
-    let file = File::create(&path).map_err(with_path(&path))?;
+    let file = File::options()
+        .append(true)
+        .create(true)
+        .open(&path)
+        .map_err(with_path(&path))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(Failure::new(format!(
             "'{command}' is already running here and writing to {}/{command}/: wait for it to \
@@ -257,32 +270,29 @@ fn is_alone(list: &File) -> bool {
 /// Lets `link` lead to a run. This replaces an earlier link in one step. Returns a text for the user if
 /// that was not possible, or if a folder was in the way.
 fn set_link(link: &Path, run: &str) -> Option<String> {
-    let new = link.with_extension(std::process::id().to_string());
-    let created = symlink(run, &new);
-    let replaced = created.and_then(|()| match fs::rename(&new, link) {
-        // The user, or a program that copies links as folders, has made this one.
-        Err(_) if link.is_dir() && !link.is_symlink() => {
-            let moved = move_aside(link)?;
-            fs::rename(&new, link).map(|()| Some(moved))
-        }
-        result => result.map(|()| None),
+    let new = link.with_extension(format!("{}.tmp", std::process::id()));
+    let replaced = symlink(run, &new).and_then(|()| {
+        // The user has put this here, or a program that copies links as directories.
+        let is_taken = link.exists() && !link.is_symlink();
+        let moved = is_taken.then(|| move_aside(link)).transpose();
+        moved
+            .and_then(|moved| fs::rename(&new, link).map(|()| moved))
+            .inspect_err(|_| drop(fs::remove_file(&new)))
     });
     match replaced {
         Ok(moved) => moved.map(|moved| {
             format!(
-                "{} was a directory, perhaps from a copy of store/. It was moved to {} and \
+                "{} was a {}, perhaps from a copy of store/. It was moved to {} and \
                  replaced with a link to the latest run",
                 link.display(),
+                if moved.is_dir() { "directory" } else { "file" },
                 moved.display()
             )
         }),
-        Err(error) => {
-            let _ = fs::remove_file(&new);
-            Some(format!(
-                "{} does not point to this run, because the symlink could not be created: {error}",
-                link.display()
-            ))
-        }
+        Err(error) => Some(format!(
+            "{} does not point to this run, because the symlink could not be created: {error}",
+            link.display()
+        )),
     }
 }
 
@@ -292,49 +302,6 @@ fn move_aside(folder: &Path) -> io::Result<PathBuf> {
     let free = names.find(|name| !name.exists() && !name.is_symlink());
     let free = free.unwrap_or_default();
     fs::rename(folder, &free).map(|()| free)
-}
-
-/// Deletes the oldest runs of the list, so that there is room for one more. Returns whether the user
-/// must be told: this one is the last run that deletes nothing, or nobody has told the user yet.
-fn delete_old_runs(store: &Path, list: &mut File) -> io::Result<bool> {
-    let mut text = String::new();
-    list.read_to_string(&mut text)?;
-    let run = |line: &str| -> Option<PathBuf> {
-        let run = PathBuf::from(line.strip_prefix(RUN)?.strip_suffix("\");")?);
-        // The list could have any paths. Only folders that are exactly two levels below `store` are
-        // runs.
-        let mut parts = run.components();
-        let is_name = |part| matches!(part, Some(Component::Normal(_)));
-        let is_run = is_name(parts.next()) && is_name(parts.next()) && parts.next().is_none();
-        is_run.then_some(run)
-    };
-    let runs: Vec<PathBuf> = text.lines().filter_map(run).collect();
-    let exists = |run: &&PathBuf| store.join(run).is_dir();
-    let existing: Vec<_> = runs.iter().filter(exists).collect();
-    for run in &existing[..existing.len().saturating_sub(MAX_RUNS - 1)] {
-        // If this fails, the next run tries it again.
-        let _ = fs::remove_dir_all(store.join(run));
-        // This deletes the workload's folder if it is empty now, but for a link to that run.
-        let workload = store.join(run).with_file_name("");
-        let latest = workload.join("latest");
-        if latest.is_symlink() && !latest.exists() {
-            let _ = fs::remove_file(latest);
-        }
-        let _ = fs::remove_dir(workload);
-    }
-    let was_told = text.lines().any(|line| line == TOLD);
-    let must_tell = !was_told && existing.len() + 1 >= MAX_RUNS;
-    let is_kept = |line: &&str| {
-        let path = Path::new(line.split('"').nth(1).unwrap_or_default());
-        let mut kept = existing.iter().filter(|run| exists(run));
-        kept.any(|run| path.starts_with(run))
-    };
-    let told = (was_told || must_tell).then_some(TOLD);
-    let lines = told.into_iter().chain(text.lines().filter(is_kept));
-    let lines: String = lines.map(|line| format!("{line}\n")).collect();
-    list.set_len(0)?;
-    list.write_all(lines.as_bytes())?;
-    Ok(must_tell)
 }
 
 /// The name of a folder for this time since 1970, in UTC: `20261218T051822.123Z`.
@@ -391,15 +358,16 @@ mod tests {
     }
 
     #[test]
-    fn the_last_ten_runs_stay_and_maelstroms_runs_are_never_deleted() {
+    fn the_last_ten_runs_the_newest_of_each_workload_and_maelstroms_runs_stay() {
         in_scratch_folder(|folder| {
             let store = folder.join("store");
             let maelstrom_run = store.join("echo/20200101T000000.000Z");
             fs::create_dir_all(&maelstrom_run).expect("a folder");
             let begin = |name| RunFolder::new_in_store(&store, name).expect("a folder");
-            let first = begin("echo").path;
+            let first = begin("kafka").path;
+            let only_echo = begin("echo").path;
             let runs: Vec<PathBuf> = (0..MAX_RUNS).map(|_| begin("kafka").path).collect();
-            assert!(!first.exists() && maelstrom_run.exists());
+            assert!(!first.exists() && only_echo.exists() && maelstrom_run.exists());
             assert!(runs.iter().all(|run| run.exists()));
             let latest = store.join("latest").canonicalize().expect("a link");
             assert_eq!(latest, runs[MAX_RUNS - 1].canonicalize().expect("a run"));
@@ -411,15 +379,10 @@ mod tests {
         in_scratch_folder(|store| {
             let told: Vec<usize> = (1..=MAX_RUNS + 2)
                 .filter(|_| {
-                    let path = store.join("runs.js");
-                    let mut options = File::options();
-                    fs::create_dir_all(store).expect("a folder");
-                    let list = options.read(true).append(true).create(true).open(path);
-                    let mut list = list.expect("the list");
-                    let must_tell = delete_old_runs(store, &mut list).expect("a list");
-                    drop(list);
-                    RunFolder::new_in_store(store, "echo").expect("a folder");
-                    must_tell
+                    !RunFolder::new_in_store(store, "echo")
+                        .expect("a folder")
+                        .warnings
+                        .is_empty()
                 })
                 .collect();
             assert_eq!(told, [MAX_RUNS]);
@@ -449,7 +412,7 @@ mod tests {
                 fs::create_dir_all(store.join("latest")).expect("a folder");
                 fs::write(&old, content).expect("a file");
                 let run = RunFolder::new_in_store(store, "echo").expect("a run");
-                assert!(run.warning.contains("latest was a directory"));
+                assert!(run.warnings[0].contains("latest was a directory"));
                 assert!(store.join("latest").is_symlink() && !old.exists());
             }
             for (copy, content) in [("latest.1", "first"), ("latest.2", "second")] {
@@ -457,7 +420,7 @@ mod tests {
                 assert_eq!(fs::read_to_string(path).expect("a file"), content);
             }
             let next = RunFolder::new_in_store(store, "echo").expect("a run");
-            assert_eq!(next.warning, "");
+            assert!(next.warnings.is_empty());
         });
     }
 
@@ -488,6 +451,52 @@ mod tests {
             fs::write(store.join("runs.js"), line.repeat(MAX_RUNS + 1)).expect("a list");
             RunFolder::new_in_store(&store, "echo").expect("a folder");
             assert!(other.exists());
+        });
+    }
+
+    #[test]
+    fn stories_and_sessions_evict_only_their_own_kind_and_repair_a_dangling_link() {
+        in_scratch_folder(|store| {
+            let begin = |name| RunFolder::new_in_store(store, name).expect("a folder").path;
+            let tests = [begin("echo"), begin("echo"), begin("echo")];
+            fs::remove_dir(&tests[2]).expect("the user deletes the newest run");
+            for name in ["trace", "play"] {
+                let runs: Vec<PathBuf> = (0..=MAX_RUNS).map(|_| begin(name)).collect();
+                assert!(!runs[0].exists() && runs[1].exists());
+            }
+            assert!(tests[0].exists());
+            let target = |path: &Path| path.canonicalize().expect("a run");
+            assert_eq!(target(&store.join("latest")), target(&tests[1]));
+        });
+    }
+
+    #[test]
+    fn the_users_files_survive() {
+        in_scratch_folder(|store| {
+            let begin = || {
+                RunFolder::new_in_store(store, "echo")
+                    .expect("a folder")
+                    .path
+            };
+            let first = begin();
+            let (story, report) = (first.join("bug.story"), first.join("report.html"));
+            let (index, list) = (store.join("index.html"), store.join("runs.js"));
+            fs::remove_file(store.join("current")).expect("a link");
+            for path in [&story, &report, &index, &store.join("current")] {
+                fs::write(path, "mine").expect("a file");
+            }
+            let text = fs::read_to_string(&list).expect("the list");
+            fs::write(&list, text + "// mine\n").expect("the list");
+            for _ in 0..MAX_RUNS {
+                begin();
+            }
+            assert!(!report.exists() && store.join("hubcast-index.html").exists());
+            for path in [story, index, list, store.join("current.1")] {
+                assert!(
+                    fs::read_to_string(&path).expect("a file").contains("mine"),
+                    "{path:?}"
+                );
+            }
         });
     }
 }

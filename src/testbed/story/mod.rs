@@ -21,6 +21,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
+use crate::terminal::strip_controls;
 use crate::workloads::{Load, Operation, join_with_or};
 
 /// The workloads of stories. The first one that has all requests of a story is its workload.
@@ -237,6 +238,7 @@ impl FromStr for Story {
     type Err = BadLine;
 
     fn from_str(text: &str) -> Result<Story, BadLine> {
+        let text = &*strip_controls(text);
         let mut story = Story {
             workload: Name::Broadcast,
             nodes: 5,
@@ -274,6 +276,22 @@ impl FromStr for Story {
         }
         Ok(story)
     }
+}
+
+/// Returns a line without its comment. In the text of `say`, a `#` only starts a comment if no other
+/// character follows it directly, so that `#3b` stays.
+fn strip_comment(line: &str) -> &str {
+    let event = line.split_whitespace().nth(1);
+    let is_say = event.is_some_and(|word| word.eq_ignore_ascii_case("say"))
+        && !line.trim_start().starts_with('#');
+    let start = line.match_indices('#').find(|(at, _)| {
+        !is_say
+            || line[at + 1..]
+                .chars()
+                .next()
+                .is_none_or(char::is_whitespace)
+    });
+    start.map_or(line, |(at, _)| &line[..at])
 }
 
 /// The state of the cluster after the lines so far. It shows which steps make sense next.
@@ -317,7 +335,7 @@ impl Story {
 
     /// Reads one line of the story.
     fn read_line(&mut self, text: &str, state: &mut State) -> Result<(), String> {
-        let text = text.split('#').next().unwrap_or_default().trim();
+        let text = strip_comment(text).trim();
         // Telephones and word processors begin a line with a capital letter.
         let lowercase = text.to_ascii_lowercase();
         let mut words = Words(lowercase.split_whitespace());
@@ -763,5 +781,15 @@ mod tests {
             let bad = text.parse::<Story>().expect_err(text).to_string();
             assert!(bad.contains(message), "{text}: {bad}");
         }
+    }
+
+    #[test]
+    fn say_keeps_a_hash_inside_its_text_and_loses_control_codes() {
+        let text = "#0 say no\n0 say \x1b[2JChallenge #3b # comment\n1 say b #\n2 end#comment";
+        let story: Story = text.parse().expect("a story");
+        let actions: Vec<Action> = story.actions.into_iter().map(|step| step.1).collect();
+        let say = |text: &str| Action::Say(text.into());
+        assert_eq!(actions, [say("Challenge #3b"), say("b"), Action::End]);
+        assert!(!story.text.contains('\x1b'));
     }
 }

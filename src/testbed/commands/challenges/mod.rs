@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use super::open_folder;
 use super::{job, maelstrom, print};
 use crate::args::Given;
 use crate::args::caller;
@@ -9,7 +10,6 @@ use crate::nodes::program::Program;
 use crate::nodes::{Failure, describe_path};
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::Outcome;
-use crate::store::RunFolder;
 use crate::store::listing::{Listed, describe_program};
 use children::Children;
 use hubcast::config::UsageError;
@@ -213,7 +213,7 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
         return Ok(true);
     }
     challenges.check_programs()?;
-    let folder = RunFolder::new("challenges", "challenges")?;
+    let folder = open_folder("challenges", "challenges")?;
     let mut children = Children::new(&folder.path, challenges.runnable().len());
     let mut pages = Vec::new();
     let link_page = |run: &Challenge, summary: &Summary| {
@@ -229,10 +229,10 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     };
     let has_passed = scoreboard::run(challenges, &mut children, link_page, print)?;
     if has_passed && pages.len() > 1 {
-        let all = match caller::is_hubcast() {
-            true => caller::runs_folder().join("index.html"),
-            false => folder.path.join("*/report.html"),
-        };
+        let all = caller::is_hubcast()
+            .then(|| crate::store::index_path(&caller::runs_folder()))
+            .flatten()
+            .unwrap_or_else(|| folder.path.join("*/report.html"));
         print(&format!("reports: {}\n", all.display()));
         return Ok(true);
     }

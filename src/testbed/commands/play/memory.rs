@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::string;
 use crate::causes::diagram::Sentence;
-use crate::commands::trace::story_options;
+use crate::commands::stories::story_options;
 use crate::nodes::Failure;
 use crate::nodes::program::Program;
 use crate::recording::reader::Files;

@@ -33,8 +33,9 @@ use std::time::Duration;
 
 use hubcast::config::UsageError;
 
+use super::open_folder;
 use super::serve::http::{self, Body, Request, Response, Status};
-use super::trace::{is_in_memory, items, read_story, story_options};
+use super::stories::{is_in_memory, items, read_story, story_options};
 use super::{is_interactive, job, print};
 use crate::args::Given;
 use crate::args::caller;
@@ -43,7 +44,7 @@ use crate::causes::diagram::Sentence;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
 use crate::recording::reader::Files;
-use crate::store::RunFolder;
+use crate::show::page::string;
 use crate::story::{BadLine, Story};
 use live::Live;
 use memory::MemoryRun;
@@ -113,7 +114,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     })?;
     let address = listener.local_addr()?;
     let folder = match has_processes {
-        true => Some(RunFolder::new("play", "play")?),
+        true => Some(open_folder("play", "play")?),
         false => None,
     };
     let (live, game) = (folder.as_ref())
@@ -291,7 +292,10 @@ impl Site {
             None => self.run(story)?,
         };
         let page = saved_page(&script, &self.command(), "", run.files, run.sentences);
-        Ok(format!("{{\"page\":{}}}", string(&page)))
+        Ok(format!(
+            "{{\"page\":{}}}",
+            hubcast::json::Json::String(page.into())
+        ))
     }
 
     /// Carries out a step, and adds it to the story.
@@ -346,11 +350,4 @@ fn read_loss(step: &str) -> Option<u64> {
 
 fn parse_story(text: &str) -> Result<Story, String> {
     text.parse().map_err(|bad: BadLine| bad.to_string())
-}
-
-/// A text as JSON.
-fn string(text: &str) -> String {
-    let mut out = Vec::new();
-    hubcast::json::encode_str(text, &mut out);
-    String::from_utf8_lossy(&out).into_owned()
 }

@@ -10,10 +10,11 @@ use std::time::{Duration, Instant};
 
 use crate::causes::diagram::fill;
 use crate::causes::{self, ending};
-use crate::commands::{job, trace};
+use crate::commands::{job, stories::story_options};
 use crate::nodes::processes::Processes;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, signals};
+use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::result::RunResult;
@@ -134,8 +135,8 @@ impl Player<'_> {
         folder: &Path,
         has_begun: &Arc<AtomicBool>,
     ) -> Result<Option<Finding>, Failure> {
-        let options = trace::story_options(&story.parsed, Some(self.program), folder)
-            .map_err(Failure::usage)?;
+        let options =
+            story_options(&story.parsed, Some(self.program), folder).map_err(Failure::usage)?;
         let mut starts = 0;
         loop {
             starts += 1;
@@ -147,6 +148,7 @@ impl Player<'_> {
             } else {
                 let program = job::find_program(Some(self.program))?;
                 let (ids, args) = (options.node_ids(), options.program_args());
+                let _node_files = NodeFiles::watch(folder);
                 let mut nodes = Processes::start(&ids, &program, args, folder, false)?;
                 run(&options, &mut nodes, recording, false).inspect(|_| nodes.stop())
             };

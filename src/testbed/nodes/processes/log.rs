@@ -4,6 +4,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::sync::Mutex;
 
 use crate::nodes::{NodeLog, locked};
+use crate::terminal::strip_controls;
 use hubcast::time::Instant;
 
 /// The maximum length of one node's log. Unit: bytes. The rest of its stderr is read and dropped,
@@ -92,7 +93,8 @@ impl Lines {
             self.begun.extend_from_slice(part);
             if part.ends_with(b"\n") {
                 complete.extend_from_slice(self.head.as_bytes());
-                complete.append(&mut self.begun);
+                complete.extend(strip_controls(&String::from_utf8_lossy(&self.begun)).bytes());
+                self.begun.clear();
             } else if self.begun.len() > MAX_LINE {
                 complete.append(&mut self.end());
             }
@@ -164,7 +166,7 @@ mod tests {
         let mut lines = Lines::new("n0");
         let mut add = |piece: &str| String::from_utf8(lines.add(piece.as_bytes())).expect("text");
         assert_eq!(add("one"), "");
-        assert_eq!(add("\ntwo\nthr"), "n0: one\nn0: two\n");
+        assert_eq!(add("\n\x1b[32mtwo\x1b[0m\nthr"), "n0: one\nn0: two\n");
         let long = "x".repeat(MAX_LINE);
         assert_eq!(add(&long), format!("n0: thr{long}\n"));
         assert_eq!(add("crash"), "");

@@ -15,6 +15,7 @@ use super::log::Log;
 use super::{EXIT_TIME, EXITING_TIME, wait_for};
 use crate::nodes::locked;
 use crate::nodes::signals::{self, Group};
+use crate::terminal::strip_controls;
 use hubcast::stdio::{self, Line, Lines};
 use std::fs::File;
 
@@ -204,7 +205,7 @@ impl Process {
     /// with the error, and has the lines from there on.
     pub fn last_log_lines(&self, has_ended: bool) -> String {
         let text = locked(&self.stderr_end);
-        let text = String::from_utf8_lossy(text.trim_ascii_end());
+        let text = strip_controls(&String::from_utf8_lossy(text.trim_ascii_end()));
         if text.is_empty() {
             return "; it wrote nothing to stderr".into();
         }

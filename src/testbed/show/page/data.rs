@@ -7,6 +7,7 @@ use super::lines::pack_lines;
 use super::settings;
 use crate::run::options::Options;
 use crate::run::result::{RunResult, compared, limits};
+use crate::terminal::strip_controls;
 use crate::workloads;
 use hubcast::json;
 
@@ -90,10 +91,10 @@ pub fn program(options: &Options) -> String {
     name.map_or("hubcast".into(), |name| name.to_string_lossy().into_owned())
 }
 
-/// A text as a JSON string.
+/// Text for a page, as a JSON string without control codes.
 pub fn string(text: &str) -> String {
     let mut out = Vec::new();
-    json::encode_str(text, &mut out);
+    json::encode_str(&strip_controls(text), &mut out);
     String::from_utf8_lossy(&out).into_owned()
 }
 

@@ -18,6 +18,8 @@
 //! A node fills with the result of its reads.
 
 mod data;
+
+pub use data::string;
 mod explanations;
 mod lines;
 mod pack;
@@ -29,8 +31,9 @@ use std::path::Path;
 use crate::causes::diagram::Sentence;
 use crate::run::options::{self, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
+use crate::terminal::strip_controls;
 use crate::workloads::{Verdict, plural};
-use data::{Member, data, string};
+use data::{Member, data};
 use hubcast::json::Json;
 use hubcast::tree;
 
@@ -186,9 +189,11 @@ fn in_script(json: &str) -> String {
     json.replace('<', "\\u003c")
 }
 
-/// Returns text that is safe in HTML, also in attributes.
+/// Returns text that is safe in HTML and SVG, including attributes.
 pub fn in_html(text: &str) -> String {
-    let text = text.replace('&', "&amp;").replace('<', "&lt;");
+    let text = strip_controls(text)
+        .replace('&', "&amp;")
+        .replace('<', "&lt;");
     text.replace('>', "&gt;").replace('"', "&quot;")
 }
 

@@ -44,6 +44,7 @@ impl Layout {
     /// Wraps `text`. The first line is indented by `first` columns, the others by `rest`. Anything
     /// after a line break is quoted output, and is only indented.
     pub fn paragraph(self, first: usize, rest: usize, text: &str) -> String {
+        let text = terminal::strip_controls(text);
         let mut quoted = text.lines();
         let sentence = quoted.next().unwrap_or_default();
         let mut lines = wrap(sentence, self.width.saturating_sub(first));

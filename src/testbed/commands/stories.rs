@@ -1,0 +1,135 @@
+//! What `trace`, `play` and `torture` share: reading a story and turning it into a run.
+
+use std::path::Path;
+use std::time::Duration;
+
+use hubcast::time::Instant;
+use hubcast::workload::Name;
+
+use crate::args::{caller, text};
+use crate::nodes::describe_path;
+use crate::nodes::program::{Kind, Program};
+use crate::recording::reader::Recorded;
+use crate::run::options::Options;
+use crate::story::{Action, Story};
+use crate::{causes, transcript};
+
+/// How long processes go on after the last step of a story without an `end`.
+const REST: Duration = Duration::from_secs(5);
+
+/// How long before the story the values are sent that each node has before.
+const WARM_UP: Duration = Duration::from_secs(2);
+
+/// Reads the story in a file, or the default one.
+pub fn read_story(file: Option<&Path>) -> Result<Story, String> {
+    let Some(path) = file else {
+        return transcript::DEFAULT_STORY
+            .parse()
+            .map_err(|bad| format!("the default story's {bad}"));
+    };
+    let bytes = std::fs::read(caller::find_path(path)).map_err(|error| error.to_string());
+    let text = bytes.and_then(|bytes| text::decode(&bytes));
+    let text =
+        text.map_err(|error| format!("cannot read the story {}: {error}", describe_path(path)))?;
+    let story = text.parse::<Story>();
+    story.map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
+}
+
+/// The options of a run with the steps of a story, whose files are in `folder`. Nodes that the testbed
+/// knows are in memory.
+///
+/// # Errors
+///
+/// If the program is one of the lesson's nodes, which have only broadcast.
+pub fn story_options(
+    story: &Story,
+    program: Option<&Program>,
+    folder: &Path,
+) -> Result<Options, String> {
+    if let Some(program) = program
+        && is_in_memory(Some(program))
+        && story.workload != Name::Broadcast
+    {
+        let (program, workload) = (program.display(), story.workload.name());
+        return Err(format!(
+            "{program} only supports broadcast, but the story is for {workload}"
+        ));
+    }
+    let (begin, warm_up) = match story.is_warm {
+        true => (WARM_UP, transcript::warm_up(story)),
+        false => (Duration::ZERO, Vec::new()),
+    };
+    let steps = story.actions.iter();
+    let steps = steps.map(|(at, action)| (begin + (*at - Instant::ZERO), action.clone()));
+    let options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
+    let rest = match (options.steps.last(), is_in_memory(program)) {
+        (Some((_, Action::End)), _) => Duration::ZERO,
+        (_, false) => REST,
+        (_, true) => transcript::MAX_REST,
+    };
+    Ok(Options {
+        warm_up: begin,
+        // The last step must be carried out.
+        time_limit: options.time_limit.max(begin) + Duration::from_millis(1),
+        quiet: rest,
+        bin: program.cloned(),
+        virtual_time: is_in_memory(program),
+        node_args: hubcast_args(story, program, folder),
+        ..options
+    })
+}
+
+/// Whether the testbed has this program's nodes in memory.
+pub fn is_in_memory(program: Option<&Program>) -> bool {
+    program.is_none_or(Program::is_built_in)
+}
+
+/// The settings of a story as arguments of hubcast. Other programs do not know them.
+fn hubcast_args(story: &Story, program: Option<&Program>, folder: &Path) -> Vec<String> {
+    if program.is_some_and(|program| program.kind != Kind::Hubcast) {
+        return Vec::new();
+    }
+    let within = story.within.as_millis().to_string();
+    let mut args = vec!["--within-ms".into(), within];
+    if program.is_some() {
+        args.extend(["--workload".into(), story.workload.name().into()]);
+    }
+    if story.has_journals {
+        // In memory a journal needs only a name. There is no such folder.
+        let journals = folder.join("data").display().to_string();
+        args.extend(["--data-dir".into(), journals]);
+    }
+    args
+}
+
+/// What the clients of a story gave to the nodes, as [`causes::tell`] knows it: first in the order of the
+/// story, and then the nodes that show something wrong.
+pub fn items(story: &Story, run: &Recorded<'_>) -> Vec<String> {
+    let mut items = story.items();
+    let wrong = causes::explanations(run).map(|all| all.find_wrong_items());
+    for item in wrong.unwrap_or_default() {
+        if !items.contains(&item) {
+            items.push(item);
+        }
+    }
+    items
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hubcast_process_has_the_journal_of_the_story() {
+        let story = "journal\n0 send n1 11".parse().expect("a story");
+        let options =
+            |program| story_options(&story, Some(&Program::resolve(program)), Path::new("runs"));
+        let args = options("target/release/hubcast")
+            .expect("options")
+            .node_args;
+        let expected = "--within-ms 400 --workload kafka --data-dir runs/data";
+        assert_eq!(args.join(" "), expected);
+        let others = options("./node.py").expect("options").node_args;
+        assert!(others.is_empty(), "{others:?}");
+    }
+}

@@ -1,0 +1,120 @@
+//! Which runs leave the store.
+//!
+//! Test runs, stories and `play` sessions each have their own quota of [`MAX_RUNS`]. The newest run
+//! of each workload and the target of `store/latest` are kept on top of that. Only runs listed in
+//! `runs.js` are evicted, so the real Maelstrom's runs are safe, and only the testbed's
+//! [own files](crate::recording::cleanup) are deleted.
+
+use std::fs::{self, File};
+use std::io::{self, Read, Write};
+use std::path::{Component, Path};
+
+use super::listing::{PAGE, RUN};
+use crate::recording::cleanup;
+
+/// How many runs of one [`Kind`] are kept.
+pub const MAX_RUNS: usize = 10;
+
+/// The line in `runs.js` that records that the user was warned about eviction.
+const WARNED: &str = "// Older runs are deleted.";
+
+/// Runs only evict runs of their own kind.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    Test,
+    Story,
+    Play,
+}
+
+impl Kind {
+    /// The kind of the runs in `store/<name>/`.
+    pub fn of(name: &str) -> Kind {
+        match name {
+            "trace" => Kind::Story,
+            "play" => Kind::Play,
+            _ => Kind::Test,
+        }
+    }
+}
+
+/// The runs in the text of `runs.js` that still exist, oldest first, each as `<name>/<time>`.
+pub fn listed_runs<'a>(store: &Path, list: &'a str) -> Vec<&'a str> {
+    list.lines()
+        .filter_map(|line| line.strip_prefix(RUN)?.strip_suffix("\");"))
+        // The list could name any path.
+        .filter(|run| {
+            let parts: Vec<_> = Path::new(run).components().collect();
+            matches!(parts[..], [Component::Normal(_), Component::Normal(_)])
+        })
+        .filter(|run| {
+            store
+                .join(run)
+                .symlink_metadata()
+                .is_ok_and(|file| file.is_dir())
+        })
+        .collect()
+}
+
+/// The `<name>` of `<name>/<time>`.
+pub fn name_of(run: &str) -> &str {
+    run.split('/').next().unwrap_or_default()
+}
+
+/// Makes room for one more run of this kind. Returns whether to warn the user, which happens once:
+/// in the last run that evicts nothing.
+pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> {
+    let mut text = String::new();
+    list.read_to_string(&mut text)?;
+    let mut runs = listed_runs(store, &text);
+    let rivals: Vec<&str> = runs
+        .iter()
+        .copied()
+        .filter(|run| Kind::of(name_of(run)) == kind)
+        .collect();
+    let latest = store.join("latest").canonicalize().ok();
+    for (index, run) in rivals.iter().enumerate().rev().skip(MAX_RUNS - 1) {
+        let is_superseded = rivals[index + 1..]
+            .iter()
+            .any(|later| name_of(later) == name_of(run));
+        if is_superseded && store.join(run).canonicalize().ok() != latest {
+            delete(store, run);
+            runs.retain(|other| other != run);
+        }
+    }
+
+    let must_warn = rivals.len() + 1 >= MAX_RUNS && !text.lines().any(|line| line == WARNED);
+    let is_kept = |line: &&str| {
+        let path = Path::new(line.split('"').nth(1).unwrap_or_default());
+        !(line.starts_with(RUN) || line.starts_with(PAGE))
+            || runs.iter().any(|run| path.starts_with(run))
+    };
+    let kept: String = text
+        .lines()
+        .filter(is_kept)
+        .chain(must_warn.then_some(WARNED))
+        .map(|line| format!("{line}\n"))
+        .collect();
+    list.set_len(0)?;
+    list.write_all(kept.as_bytes())?;
+    Ok(must_warn)
+}
+
+fn delete(store: &Path, run: &str) {
+    let directory = store.join(run);
+    for part in cleanup::subdirectories(&directory) {
+        let name = part.file_name().unwrap_or_default().to_string_lossy();
+        // A challenge is named like `1`, `3b` or `3d-partition`.
+        let is_challenge = name_of(run) == "challenges"
+            && name.trim_end_matches("-partition").len() <= 2
+            && name.starts_with(|c: char| c.is_ascii_digit());
+        if is_challenge || name == "comparison" {
+            cleanup::delete(&part);
+        }
+    }
+    cleanup::delete(&directory);
+    // After the user has deleted a newer run by hand, its link may be left over.
+    let link = directory.with_file_name("latest");
+    if link.is_symlink() && !link.exists() {
+        let _ = fs::remove_file(link);
+    }
+}
