@@ -215,9 +215,10 @@ impl<I: Item> Link<I> {
         self.watch_at.get_or_insert(ping_at);
     }
 
-    /// Whether this node watches over the neighbour.
+    /// Whether this node watches over the neighbour. That includes the time during which a ping of
+    /// the watch awaits its answer.
     pub fn is_watching(&self) -> bool {
-        self.watch_at.is_some()
+        self.watch_at.is_some() || self.watch_pings > 0 && self.is_pinging
     }
 
     /// Sends an ack after the ack delay, unless another segment is sent before.

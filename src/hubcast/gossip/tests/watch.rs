@@ -130,3 +130,16 @@ fn the_watch_over_the_leaves_of_a_hub_ends_when_that_hub_answers_again() {
     assert!(cluster.is_settled());
     assert_eq!(cluster.next_event(), None);
 }
+
+#[test]
+fn a_root_keeps_its_guards_while_it_pings_a_dead_hub() {
+    let mut cluster = Cluster::warm(6, 2, 0);
+    // The item reaches the root, but not the leaves of n1.
+    cluster.broadcast(1, 1);
+    cluster.kill(1);
+    // The root answers the pings of its guards while its own ping to n1 is outstanding.
+    cluster.run(Duration::from_millis(5131));
+    cluster.kill(0);
+    cluster.run(secs(150));
+    assert!(cluster.is_settled());
+}
