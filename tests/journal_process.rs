@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
+#[path = "support/processes.rs"]
 mod processes;
 use processes::{RunningNode, empty_folder, hubcast, init, request, run_with_input, text};
 

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
+#[path = "support/processes.rs"]
 mod processes;
 use processes::{
     INIT_OK, RunningNode, empty_folder, hubcast, init, request, run_with_input, spawn_with_pipes,

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use hubcast::json::Json;
 
+#[path = "support/processes.rs"]
 mod processes;
 use processes::{empty_folder, shell_node, testbed, text, write_script};
 

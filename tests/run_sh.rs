@@ -5,6 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+#[path = "support/processes.rs"]
 mod processes;
 use processes::{empty_folder, text, write_program};
 

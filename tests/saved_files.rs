@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
+#[path = "support/processes.rs"]
 mod processes;
 use processes::{empty_folder, hubcast, init, run_with_input, testbed, text};
 

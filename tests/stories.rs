@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+#[path = "support/processes.rs"]
 mod processes;
 use processes::{empty_folder, testbed, text};
 

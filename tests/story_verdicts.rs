@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+#[path = "support/processes.rs"]
 mod processes;
 use processes::{empty_folder, shell_node, testbed, text, write_script};
 

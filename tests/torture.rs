@@ -1,5 +1,6 @@
 //! `torture --bin`, with real processes on the real clock.
 
+#[path = "support/processes.rs"]
 mod processes;
 
 use std::fs;

@@ -4,7 +4,7 @@
 //! but take some minutes.
 
 mod metrics;
-#[path = "../patched/mod.rs"]
+#[path = "../support/patched/mod.rs"]
 mod patched;
 mod runs;
 mod table;

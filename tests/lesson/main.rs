@@ -31,5 +31,5 @@ mod pages;
 mod pictures;
 mod programs;
 
-#[path = "../processes/mod.rs"]
+#[path = "../support/processes.rs"]
 mod processes;

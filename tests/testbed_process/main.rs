@@ -11,7 +11,7 @@ mod usage;
 mod vacuous;
 mod workloads;
 
-#[path = "../processes/mod.rs"]
+#[path = "../support/processes.rs"]
 mod processes;
 
 use std::process::Command;

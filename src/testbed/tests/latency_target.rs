@@ -1,0 +1,151 @@
+//! Checks that hubcast meets its latency target cheaply, across rates, latencies and networks.
+
+use std::time::Duration;
+
+use crate::commands::series::{efficient, measure, metrics};
+use crate::recording::writer::in_scratch_folder;
+use crate::run::options::Options;
+use crate::run::result::Validity;
+use crate::world::network::Distribution;
+
+/// The minimum of operations of a run, half of which are values. Unit: operations.
+const MIN_OPERATIONS: f64 = 1000.0;
+
+/// Messages per operation, median and maximum of each of these runs.
+fn run_all(settings: impl IntoIterator<Item = Options>) -> Vec<(f64, u64, u64)> {
+    let run = |options: Options| {
+        let result = in_scratch_folder(|folder| measure(&options, folder).expect("a run"));
+        assert_eq!(result.validity, Validity::Valid, "{options:?}");
+        let (messages, [median, _, max]) = metrics(&result);
+        (messages, median, max)
+    };
+    settings.into_iter().map(run).collect()
+}
+
+/// Fails if there are rows with a wrong result.
+fn check_no_wrong_rows(wrong: &[String]) {
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Measurements of hubcast before it had a  target (7e1d2e7). At that time leaves sent at once,
+/// and the hub always waited for 150 ms.
+///
+/// Each row has the distribution of the latency, the loss, the messages per operation, and the
+/// median and maximum latency. They are means of the seeds 1 to 3, with default settings.
+const TWO_WAITS: [(Distribution, f64, f64, u64, u64); 6] = [
+    (Distribution::Constant, 0.0, 1.96, 261, 349),
+    (Distribution::Constant, 0.05, 2.16, 326, 3013),
+    (Distribution::Uniform, 0.0, 2.16, 294, 520),
+    (Distribution::Uniform, 0.05, 2.41, 406, 3256),
+    (Distribution::Exponential, 0.0, 2.61, 333, 1019),
+    (Distribution::Exponential, 0.05, 2.70, 454, 3166),
+];
+
+/// The maximum ratio of messages per operation to those of the better alternative.
+const MAX_RATIO: f64 = 1.05;
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_target_is_met_at_any_rate_with_about_the_messages_of_the_better_batch_mode() {
+    let mut wrong = Vec::new();
+    println!("rate   target   max  messages    lazy  slots  of the better");
+    for rate in [5.0, 30.0, 100.0, 300.0, 1000.0] {
+        for within in [350, 400, 600, 1700] {
+            let modes = ["", "--pace lazy", "--pace timetable"].map(|pace| Options {
+                rate,
+                time_limit: Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0)),
+                ..efficient(&format!("--within-ms {within} {pace}"))
+            });
+            let runs = run_all(modes);
+            let ((messages, _, max), lazy, slots) = (runs[0], runs[1], runs[2]);
+            let part = messages / lazy.0.min(slots.0);
+            let row = format!(
+                "{rate:>4} {within:>5} ms {max:>5} {messages:>9.3} {:>7.3} {:>6.3} {part:>6.2}",
+                lazy.0, slots.0
+            );
+            println!("{row}");
+            let is_above_bound = rate == 1000.0 && within == 400 && messages > 0.28;
+            if max > within || part > MAX_RATIO || is_above_bound {
+                wrong.push(row);
+            }
+        }
+    }
+    check_no_wrong_rows(&wrong);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_target_is_met_at_any_latency_and_a_faster_network_needs_fewer_messages() {
+    let mut wrong = Vec::new();
+    let mut before = 0.0;
+    println!("latency  worst max  messages, mean of ten seeds");
+    for latency in [10, 50, 200, 400] {
+        let runs = run_all((1..=10).map(|seed| {
+            let mut options = efficient("--within-ms 1000");
+            options.network.latency = Duration::from_millis(latency);
+            Options { seed, ..options }
+        }));
+        let messages = runs.iter().map(|run| run.0).sum::<f64>() / 10.0;
+        let max = runs.iter().map(|run| run.2).max().expect("ten runs");
+        let row = format!("{latency:>4} ms {max:>10} {messages:>9.3}");
+        println!("{row}");
+        if max > 1000 || messages <= before {
+            wrong.push(row);
+        }
+        before = messages;
+    }
+    check_no_wrong_rows(&wrong);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn with_slow_inboxes_the_target_is_met_with_at_most_a_tenth_more_messages() {
+    let mut wrong = Vec::new();
+    println!(" target  service   max  messages  of those without");
+    for within in [400, 585, 1700] {
+        let services = [0, 500, 1000];
+        let runs = run_all(services.map(|service| {
+            let mut options = efficient(&format!("--within-ms {within}"));
+            options.network.service = Duration::from_micros(service);
+            options
+        }));
+        for (service, &(messages, _, max)) in services.into_iter().zip(&runs) {
+            let part = messages / runs[0].0;
+            let row =
+                format!("{within:>4} ms {service:>5} us {max:>5} {messages:>9.3} {part:>6.2}");
+            println!("{row}");
+            if max > within + 24 * service / 1000 || part > 1.1 {
+                wrong.push(row);
+            }
+        }
+    }
+    check_no_wrong_rows(&wrong);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn with_random_latencies_the_target_needs_no_more_messages_than_fixed_waits_did() {
+    let mut wrong = Vec::new();
+    println!(
+        "distribution  loss    two waits: messages  median   max   now: messages  median   max"
+    );
+    for (latency_dist, loss, before, its_median, its_max) in TWO_WAITS {
+        let runs = run_all([1, 2, 3].map(|seed| {
+            let mut options = efficient("");
+            (options.network.latency_dist, options.network.loss) = (latency_dist, loss);
+            Options { seed, ..options }
+        }));
+        let messages = runs.iter().map(|run| run.0).sum::<f64>() / 3.0;
+        let median = runs.iter().map(|run| run.1).sum::<u64>() / 3;
+        let max = runs.iter().map(|run| run.2).sum::<u64>() / 3;
+        let name = latency_dist.name();
+        let row = format!(
+            "{name:>12} {loss:>5} {before:>22.2} {its_median:>7} {its_max:>5} {messages:>15.2} {median:>7} {max:>5}"
+        );
+        println!("{row}");
+        if messages > before * MAX_RATIO {
+            wrong.push(row);
+        }
+    }
+    check_no_wrong_rows(&wrong);
+}
