@@ -23,8 +23,8 @@ use table::{Cell, Row, format_table};
 /// medians, and the maximum of their maxima.
 const SEEDS: u64 = 3;
 
-/// The maximum number of runs of the stress test.
-const STRESS_RUNS: u32 = 150;
+/// The maximum number of runs of the torture test.
+const TORTURE_RUNS: u32 = 150;
 
 /// Measures all cells of a row with the present state of the copy. Returns no cells if the copy does
 /// not build.
@@ -40,8 +40,8 @@ fn measure_row(copy: &Copy) -> Vec<Cell> {
     let mut cells: Vec<Cell> = groups
         .flat_map(|group| group.measure(copy, &testbed))
         .collect();
-    let first_failure = copy.stress_test(&testbed, STRESS_RUNS);
-    let passed = first_failure.map_or(STRESS_RUNS, |(run, _)| run.saturating_sub(1));
+    let first_failure = copy.torture_test(&testbed, TORTURE_RUNS);
+    let passed = first_failure.map_or(TORTURE_RUNS, |(run, _)| run.saturating_sub(1));
     cells.push(Cell {
         value: Some(f64::from(passed)),
         is_invalid: false,
@@ -125,6 +125,6 @@ fn measure_the_runs_without_each_mechanism() {
     );
     println!("msgs: messages per operation. back, max: median and maximum recovery, in ms.");
     println!("hub, ring: the slowest value while the hub is away. inf: some never arrive.");
-    println!("runs: of the stress test, up to {STRESS_RUNS}. =: within 2 % of the first row.");
+    println!("runs: of the torture test, up to {TORTURE_RUNS}. =: within 2 % of the first row.");
     println!("!: a value was lost or late, unlike in the first row. -: no result.");
 }

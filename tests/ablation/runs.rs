@@ -47,7 +47,7 @@ pub const WITHOUT_FAULTS: &[Group] = &[
     ),
 ];
 
-/// Runs with uneven networks, losses and faults. The stress test has the last column of this table.
+/// Runs with uneven networks, losses and faults. The torture test has the last column of this table.
 pub const WITH_FAULTS: &[Group] = &[
     group("uneven", "efficient --latency-dist exponential", LATENCY),
     group(

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use crate::patched::{Copy, Patch};
 
-/// The number of stress test runs within which a mutant must fail.
-const STRESS_RUNS: u32 = 2000;
+/// The number of torture test runs within which a mutant must fail.
+const TORTURE_RUNS: u32 = 2000;
 
 /// How long to wait for the next test to finish.
 const TIMEOUT: Duration = Duration::from_secs(600);
@@ -24,7 +24,7 @@ const SLOW_MODULES: [&str; 3] = ["::model::", "::random::", "::limits::"];
 pub enum Catcher {
     /// Cargo's options that select a test binary, and filters for that binary.
     Tests(&'static [&'static str], &'static [&'static str]),
-    Stress,
+    Torture,
 }
 
 /// The failure that exposed a mutant.
@@ -32,8 +32,8 @@ pub enum Catcher {
 pub enum Catch {
     /// A test in this binary failed. It has no name if it took the whole process down.
     Test(&'static [&'static str], Option<String>),
-    /// This run of the stress test failed for this reason.
-    Stress(u32, String),
+    /// This run of the torture test failed for this reason.
+    Torture(u32, String),
 }
 
 /// The first failure, if any. An error means that the tests reached no verdict.
@@ -45,8 +45,8 @@ pub fn hunt(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
         for catcher in catchers {
             let catch = match *catcher {
                 Catcher::Tests(target, filters) => run_tests(copy, mutant, target, filters, long)?,
-                Catcher::Stress if long => None,
-                Catcher::Stress => run_stress_test(copy, STRESS_RUNS)?,
+                Catcher::Torture if long => None,
+                Catcher::Torture => run_torture_test(copy, TORTURE_RUNS)?,
             };
             if catch.is_some() {
                 return Ok(catch);
@@ -65,7 +65,7 @@ impl Catch {
                 first_failure(copy, target, &binary, &[name])
             }
             Catch::Test(_, None) => Ok(None),
-            Catch::Stress(run, _) => run_stress_test(copy, *run),
+            Catch::Torture(run, _) => run_torture_test(copy, *run),
         }
     }
 }
@@ -75,14 +75,14 @@ impl std::fmt::Display for Catch {
         match self {
             Catch::Test(_, Some(name)) => write!(f, "test {name}"),
             Catch::Test(_, None) => write!(f, "a test that ends the process"),
-            Catch::Stress(run, reason) => write!(f, "run {run:>4}  {reason:.60}"),
+            Catch::Torture(run, reason) => write!(f, "run {run:>4}  {reason:.60}"),
         }
     }
 }
 
-fn run_stress_test(copy: &Copy, runs: u32) -> Outcome {
-    let failure = copy.stress_test(&copy.testbed()?, runs);
-    Ok(failure.map(|(run, reason)| Catch::Stress(run, reason)))
+fn run_torture_test(copy: &Copy, runs: u32) -> Outcome {
+    let failure = copy.torture_test(&copy.testbed()?, runs);
+    Ok(failure.map(|(run, reason)| Catch::Torture(run, reason)))
 }
 
 fn build(copy: &Copy, target: &[&str]) -> Result<PathBuf, String> {

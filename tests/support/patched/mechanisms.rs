@@ -3,7 +3,7 @@
 use super::Patch;
 
 /// `./run.sh ablation` measures the runs without each mechanism. `./run.sh mutants` checks that a test
-/// or the stress test fails without it. The last column of `src/docs/mechanisms.md` has the names.
+/// or the torture test fails without it. The last column of `src/docs/mechanisms.md` has the names.
 pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "a batch departs when its newest item is due",

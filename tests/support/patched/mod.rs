@@ -124,9 +124,9 @@ impl Copy {
         self.build(&["build", "--bin", "testbed"])
     }
 
-    /// Runs the stress test this many times. Returns the number of the first run that fails, and
+    /// Runs the torture test this many times. Returns the number of the first run that fails, and
     /// the reason.
-    pub fn stress_test(&self, testbed: &Path, runs: u32) -> Option<(u32, String)> {
+    pub fn torture_test(&self, testbed: &Path, runs: u32) -> Option<(u32, String)> {
         let mut command = self.run(testbed);
         command.args(["torture", "--runs", &runs.to_string(), "--seed", "1"]);
         let output = command.output();

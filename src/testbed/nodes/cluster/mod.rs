@@ -1,4 +1,4 @@
-//! Nodes in memory on a virtual clock. Virtual runs, the stress test, the trace and tests use them.
+//! Nodes in memory on a virtual clock. Virtual runs, the torture test, the trace and tests use them.
 //!
 //! A [`Cluster`] has the nodes, the time, the nodes' timers and a queue of its owner's events. It
 //! has no network. The owner receives each line that a node sends, and can deliver it, drop it, or

@@ -193,8 +193,7 @@ impl Plan {
 
     /// Whether the workload needs the replicated log.
     pub fn has_replicated_log(&self) -> bool {
-        let workload = self.config.workload;
-        matches!(workload, Name::Kafka | Name::LinKv | Name::TxnListAppend)
+        self.config.workload.has_log()
     }
 }
 

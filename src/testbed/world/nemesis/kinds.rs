@@ -52,7 +52,7 @@ impl Kind {
     /// How many kinds Jepsen has: the first ones.
     pub const JEPSEN_KINDS: usize = 4;
 
-    /// The kinds from which the stress test chooses. It has its own one-way partitions.
+    /// The kinds from which the torture test chooses. It has its own one-way partitions.
     pub const STRUCTURED: [Kind; 5] = [
         Kind::One,
         Kind::MinorityThird,
