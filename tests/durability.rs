@@ -9,8 +9,10 @@ use hubcast::node::{AnyNode, Node};
 use hubcast::time::Instant;
 use hubcast::workload::broadcast::Broadcast;
 
-mod memory;
-use memory::Memory;
+#[path = "../src/hubcast/journal/memory_disk.rs"]
+mod memory_disk;
+use hubcast::journal::Disk;
+use memory_disk::MemoryDisk;
 
 fn config(has_journal: bool) -> Config {
     Config {
@@ -27,7 +29,7 @@ fn send(node: &mut Node<Broadcast>, src: &str, body: &str) {
 const INIT: &str = r#""type":"init","msg_id":1,"node_id":"n0","node_ids":["n0","n1"]"#;
 
 /// Starts a node and restores its state from the journal in `memory`.
-fn start_node(config: Config, memory: &Memory) -> Node<Broadcast> {
+fn start_node(config: Config, memory: &MemoryDisk) -> Node<Broadcast> {
     let mut node = Node::new(config);
     assert_eq!(node.wants_journal(), None, "it has no name yet");
     send(&mut node, "c0", INIT);
@@ -60,7 +62,7 @@ fn take_messages(node: &mut Node<Broadcast>) -> String {
 
 #[test]
 fn a_start_stores_its_epoch_and_a_turn_all_new_items_in_one_record() {
-    let mut node = start_node(config(true), &Memory::default());
+    let mut node = start_node(config(true), &MemoryDisk::with([]));
     let start = r#"{"journal":5,"node":"n0","workload":"broadcast"} {"epoch":1}"#;
     assert_eq!(take_records(&mut node), start);
     send(
@@ -84,10 +86,10 @@ fn a_start_stores_its_epoch_and_a_turn_all_new_items_in_one_record() {
 
 #[test]
 fn a_restarted_node_has_its_items_and_sends_its_digest_at_once() {
-    let mut first = start_node(config(true), &Memory::default());
+    let mut first = start_node(config(true), &MemoryDisk::with([]));
     send(&mut first, "c0", r#""type":"broadcast","message":7"#);
-    let mut memory = Memory::default();
-    while first.poll_persist(&mut memory.bytes) {}
+    let memory = MemoryDisk::with([]);
+    while first.poll_persist(&mut memory.file.borrow_mut()) {}
     let mut second = start_node(config(true), &memory);
     assert!(second.workload().values().iter().eq([7]));
     assert_eq!(take_records(&mut second), r#"{"epoch":2}"#);
@@ -103,14 +105,14 @@ fn a_restarted_node_has_its_items_and_sends_its_digest_at_once() {
 #[test]
 fn a_new_epoch_is_above_the_last_one_and_not_below_the_clock() {
     let mut epochs = BTreeSet::new();
-    let mut memory = Memory::default();
+    let memory = MemoryDisk::with([]);
     for clock in [1000, 5, 3000] {
         let config = Config {
             epoch: clock,
             ..config(true)
         };
         let mut node = start_node(config, &memory);
-        while node.poll_persist(&mut memory.bytes) {}
+        while node.poll_persist(&mut memory.file.borrow_mut()) {}
         epochs.insert(node.links().next().expect("a neighbour").1.epochs().0);
     }
     assert_eq!(epochs, BTreeSet::from([1000, 1001, 3000]));

@@ -7,7 +7,7 @@ use hubcast::node::AnyNode;
 use hubcast::time::Instant;
 use hubcast::workload::unique_ids::UniqueIds;
 
-use crate::memory::Memory;
+use crate::memory_disk::MemoryDisk;
 use crate::{CLOCK, Cluster, EARLIER_CLOCK};
 
 /// Requests an id. All ids are strings of the same length, because some clients round large numbers.
@@ -38,7 +38,7 @@ fn thirty_thousand_ids_of_three_nodes_within_a_millisecond_all_differ() {
 
 #[test]
 fn with_a_journal_ids_increase_over_restarts_although_the_clock_is_set_back() {
-    let mut memory = Memory::default();
+    let memory = MemoryDisk::with([]);
     let mut ids = Vec::new();
     for clock in [CLOCK, EARLIER_CLOCK, 1] {
         let config = Config {
@@ -55,7 +55,7 @@ fn with_a_journal_ids_increase_over_restarts_although_the_clock_is_set_back() {
         for _ in 0..5000 {
             ids.push(generate(&mut cluster, 0));
         }
-        let _ = cluster.nodes[0].poll_persist(&mut memory.bytes);
+        let _ = cluster.nodes[0].poll_persist(&mut memory.file.borrow_mut());
     }
     assert!(ids.is_sorted_by(|a, b| a < b));
 }

@@ -5,8 +5,9 @@ mod cluster;
 mod counters_and_sets;
 mod ids;
 mod log;
-#[path = "../memory/mod.rs"]
-mod memory;
+#[path = "../../src/hubcast/journal/memory_disk.rs"]
+mod memory_disk;
+use hubcast::journal::Disk;
 mod refused_requests;
 mod transactions;
 

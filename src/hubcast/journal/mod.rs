@@ -139,6 +139,8 @@
 //! between any two steps.
 
 mod crc32;
+#[cfg(test)]
+pub(crate) mod memory_disk;
 mod reader;
 mod records;
 #[cfg(test)]

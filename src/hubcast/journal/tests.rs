@@ -1,3 +1,4 @@
+use super::memory_disk::MemoryDisk;
 use super::reader::find_marker_at_end;
 use super::records::{
     CHECKSUM_LENGTH, EARLIER_VERSION, MARKER_START, MAX_MARKER_LENGTH, VERSION,
@@ -7,65 +8,6 @@ use super::*;
 use crate::json;
 use crate::workload::Name;
 use crate::workload::broadcast::Broadcast;
-
-/// A disk in memory that never crashes.
-#[derive(Debug, Default)]
-struct MemoryDisk {
-    file: Vec<u8>,
-    second_file: Option<Vec<u8>>,
-    /// The maximum length of the second file. Unit: bytes.
-    room: usize,
-    /// How much of `file` was read. Unit: bytes.
-    position: usize,
-    /// The maximum length of what one `read_line` returns, if there is one. Unit: bytes.
-    max_read: Option<usize>,
-}
-
-impl Disk for MemoryDisk {
-    fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
-        let rest = &self.file[self.position..];
-        let line_break = rest.iter().position(|&byte| byte == b'\n');
-        let length = line_break.map_or(rest.len(), |position| position + 1);
-        let length = length.min(self.max_read.unwrap_or(length));
-        line.extend_from_slice(&rest[..length]);
-        self.position += length;
-        Ok(length > 0)
-    }
-
-    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let Some(second_file) = &mut self.second_file else {
-            self.file.extend_from_slice(bytes);
-            return Ok(());
-        };
-        second_file.extend_from_slice(bytes);
-        if second_file.len() > self.room {
-            return Err(io::Error::other("no room"));
-        }
-        Ok(())
-    }
-
-    fn sync(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn create(&mut self) -> io::Result<()> {
-        self.second_file = Some(Vec::new());
-        Ok(())
-    }
-
-    fn discard(&mut self) {
-        self.second_file = None;
-    }
-
-    fn rename(&mut self) -> io::Result<()> {
-        self.file = self.second_file.take().ok_or(io::ErrorKind::NotFound)?;
-        Ok(())
-    }
-
-    fn sync_folder(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
 
 /// The header of the journal of `node`, whose workload is broadcast.
 fn header(node: &str) -> Header<'_> {
@@ -91,7 +33,7 @@ fn journal(node: &str, turns: &[&[i64]]) -> Vec<u8> {
     for items in turns {
         store(&mut journal, &items_record(items)).expect("stored");
     }
-    journal.disk.file
+    journal.disk.file.take()
 }
 
 fn items_record(items: &[i64]) -> Vec<u8> {
@@ -118,13 +60,12 @@ fn read_in_parts(
     max_read: Option<usize>,
 ) -> Result<RecoveredState<Broadcast>, CorruptRecord> {
     let disk = MemoryDisk {
-        file: bytes.to_vec(),
         max_read,
-        ..MemoryDisk::default()
+        ..MemoryDisk::with(bytes)
     };
     match open(disk, "n3", MIN_COMPACTION_LENGTH) {
         Ok((journal, state)) => {
-            assert_eq!(journal.disk.file, bytes);
+            assert_eq!(*journal.disk.file.borrow(), bytes);
             Ok(state)
         }
         Err(error) => Err(error.downcast().expect("no other error")),
@@ -360,10 +301,7 @@ fn damage_that_no_crash_can_cause_is_refused_with_the_reason() {
 
 /// Returns why n3, whose workload is broadcast, cannot use an intact journal.
 fn foreign(bytes: &[u8]) -> String {
-    let disk = MemoryDisk {
-        file: bytes.to_vec(),
-        ..MemoryDisk::default()
-    };
+    let disk = MemoryDisk::with(bytes);
     let error = open(disk, "n3", 0).expect_err("refused");
     assert_eq!(error.kind(), io::ErrorKind::InvalidInput, "{error}");
     error.to_string()
@@ -379,8 +317,8 @@ fn change_voters(former: &[&str], present: &[&str]) -> io::Result<()> {
         voters,
         ..header("n0")
     };
-    let mut disk = MemoryDisk::default();
-    with(&former).write(&mut disk.file);
+    let disk = MemoryDisk::default();
+    with(&former).write(&mut disk.file.borrow_mut());
     Journal::open_with::<Broadcast>(Box::new(disk), with(&present), 0).map(|_| ())
 }
 
@@ -459,16 +397,15 @@ fn a_journal_that_does_not_name_its_workload_gets_the_name_when_a_restart_replac
     assert!(old.ends_with(b" {\"journal\":4,\"node\":\"n3\"}\n"));
     old.extend(items_record(&[3]));
     let disk = MemoryDisk {
-        file: old,
         room: 1000,
-        ..MemoryDisk::default()
+        ..MemoryDisk::with(old)
     };
     let (mut journal, state) = open(disk, "n3", 1000).expect("a journal");
     assert_eq!(values(&state), [3]);
     store(&mut journal, &items_record(&[5])).expect("stored");
     let mut named = Vec::new();
     header("n3").write(&mut named);
-    assert!(journal.disk.file.starts_with(&named));
+    assert!(journal.disk.file.borrow().starts_with(&named));
 }
 
 #[test]
@@ -499,8 +436,8 @@ fn compacted_journal(items: &[i64]) -> Vec<u8> {
     let snapshot = || snapshot(header("n3"), 17, &workload);
     let error = journal.store(&items_record(items), snapshot);
     assert!(error.expect("stored").is_none());
-    assert_eq!(journal.length, journal.disk.file.len() as u64);
-    journal.disk.file
+    assert_eq!(journal.length, journal.disk.file.borrow().len() as u64);
+    journal.disk.file.take()
 }
 
 #[test]
@@ -561,10 +498,9 @@ fn a_compaction_without_room_is_tried_again_when_the_journal_has_doubled() {
 /// value 5.
 fn restart(room: usize) -> (Journal<MemoryDisk>, io::Result<Option<io::Error>>) {
     let disk = MemoryDisk {
-        file: journal("n3", &[&[3]]),
         second_file: Some(b"a part of an interrupted compaction".to_vec()),
         room,
-        ..MemoryDisk::default()
+        ..MemoryDisk::with(journal("n3", &[&[3]]))
     };
     let (mut journal, state) =
         Journal::<MemoryDisk>::open::<Broadcast>(Box::new(disk), "n3", MIN_COMPACTION_LENGTH)
@@ -581,12 +517,12 @@ fn a_restart_replaces_the_journal_once() {
     let (mut journal, result) = restart(1000);
     assert!(result.expect("stored").is_none());
     assert_eq!(journal.disk.second_file, None);
-    let file = journal.disk.file.clone();
+    let file = journal.disk.file.borrow().clone();
     let state = read(&file).expect("a journal");
     assert_eq!((state.epoch, values(&state)), (18, vec![3, 5]));
     assert!(state.short > 0, "a snapshot");
     store(&mut journal, &items_record(&[6])).expect("stored");
-    assert!(journal.disk.file.starts_with(&file));
+    assert!(journal.disk.file.borrow().starts_with(&file));
 }
 
 #[test]
@@ -598,7 +534,7 @@ fn a_restart_without_room_for_a_new_journal_fails_and_keeps_the_old_one() {
          is unchanged"
     );
     assert_eq!(restarted.disk.second_file, None);
-    assert_eq!(restarted.disk.file, journal("n3", &[&[3]]));
+    assert_eq!(*restarted.disk.file.borrow(), journal("n3", &[&[3]]));
 }
 
 #[test]

@@ -1,10 +1,9 @@
 //! What nodes write, they can read, whatever clients store: random clusters with long values.
 
 use std::collections::VecDeque;
-use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
 
 use super::*;
+use crate::journal::memory_disk::MemoryDisk;
 use crate::stdio::MAX_LINE;
 use crate::test_size::full_or_reduced;
 use crate::workload::broadcast::{Broadcast, GSet};
@@ -44,75 +43,6 @@ impl Random {
     }
 }
 
-/// A file in memory. All handles share it.
-#[derive(Clone, Debug, Default)]
-struct SharedDisk {
-    file: Arc<Mutex<Vec<u8>>>,
-    position: usize,
-    second_file: Option<Vec<u8>>,
-}
-
-impl SharedDisk {
-    fn file(&self) -> std::sync::MutexGuard<'_, Vec<u8>> {
-        self.file.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Disk for SharedDisk {
-    fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
-        let start = self.position;
-        let next = {
-            let file = self.file();
-            let next = file[start..].split_inclusive(|&byte| byte == b'\n').next();
-            next.unwrap_or_default().to_vec()
-        };
-        // Today's lines are far shorter than those that today's reader accepts.
-        assert!(next.len() < MAX_LINE / 4, "{} bytes", next.len());
-        if let Some(text) = next.get(9..) {
-            assert!(Json::parse(text).is_ok());
-        }
-        line.extend_from_slice(&next);
-        self.position += next.len();
-        Ok(!next.is_empty())
-    }
-
-    fn truncate(&mut self, length: u64) -> io::Result<()> {
-        self.file().truncate(length as usize);
-        Ok(())
-    }
-
-    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        match &mut self.second_file {
-            Some(file) => file.extend_from_slice(bytes),
-            None => self.file().extend_from_slice(bytes),
-        }
-        Ok(())
-    }
-
-    fn sync(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn create(&mut self) -> io::Result<()> {
-        self.second_file = Some(Vec::new());
-        Ok(())
-    }
-
-    fn discard(&mut self) {
-        self.second_file = None;
-    }
-
-    fn rename(&mut self) -> io::Result<()> {
-        let file = self.second_file.take().ok_or(io::ErrorKind::NotFound)?;
-        *self.file() = file;
-        Ok(())
-    }
-
-    fn sync_folder(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
 /// Three nodes with journals. Messages arrive at once.
 struct Cluster<W: Workload> {
     nodes: Vec<Node<W>>,
@@ -123,7 +53,7 @@ struct Cluster<W: Workload> {
 }
 
 /// Starts node `index` with its journal.
-fn start<W: Workload>(index: usize, now: Instant, disk: SharedDisk) -> (Node<W>, Journal) {
+fn start<W: Workload>(index: usize, now: Instant, disk: MemoryDisk) -> (Node<W>, Journal) {
     let mut node = Node::new(Config {
         data_dir: Some("unused".into()),
         ..Config::default()
@@ -132,8 +62,13 @@ fn start<W: Workload>(index: usize, now: Instant, disk: SharedDisk) -> (Node<W>,
     let body = format!(r#""type":"init","msg_id":1,"node_id":"n{index}","node_ids":[{ids}]"#);
     let line = format!(r#"{{"src":"c","dest":"n{index}","body":{{{body}}}}}"#);
     node.handle_line(now, line.as_bytes());
-    let disk = Box::new(SharedDisk {
-        position: 0,
+    for line in disk.file.borrow().split_inclusive(|&byte| byte == b'\n') {
+        // Written lines are far shorter than those that the reader accepts.
+        assert!(line.len() < MAX_LINE / 4, "{} bytes", line.len());
+        assert!(line.get(9..).is_none_or(|text| Json::parse(text).is_ok()));
+    }
+    let disk = Box::new(MemoryDisk {
+        room: usize::MAX,
         ..disk
     });
     let journal = AnyNode::open_journal(&mut node, now, disk, 1 << 20);
@@ -191,7 +126,7 @@ impl<W: Workload> Cluster<W> {
 fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String) {
     println!("{}, seed {seed}", std::any::type_name::<W>());
     let mut random = Random(seed);
-    let disks: Vec<SharedDisk> = (0..3).map(|_| SharedDisk::default()).collect();
+    let disks: Vec<MemoryDisk> = (0..3).map(|_| MemoryDisk::with([])).collect();
     let members = disks.iter().enumerate();
     let members = members.map(|(index, disk)| start(index, Instant::ZERO, disk.clone()));
     let (nodes, journals) = members.unzip();

@@ -1,0 +1,76 @@
+//! A disk in memory for tests. The integration tests include this file too.
+
+use std::cell::RefCell;
+use std::io;
+use std::rc::Rc;
+
+use super::Disk;
+
+/// A disk that never crashes. Clones share the journal's file, but not the read position.
+#[derive(Clone, Debug, Default)]
+pub struct MemoryDisk {
+    pub file: Rc<RefCell<Vec<u8>>>,
+    pub second_file: Option<Vec<u8>>,
+    /// The maximum length of the second file in bytes.
+    pub room: usize,
+    /// How many bytes of `file` have been read.
+    pub position: usize,
+    /// The most bytes that one `read_line` returns; `None` for no limit.
+    pub max_read: Option<usize>,
+}
+
+impl MemoryDisk {
+    /// A disk with this journal, and no room for a second file.
+    pub fn with(journal: impl Into<Vec<u8>>) -> MemoryDisk {
+        MemoryDisk {
+            file: Rc::new(RefCell::new(journal.into())),
+            ..MemoryDisk::default()
+        }
+    }
+}
+
+impl Disk for MemoryDisk {
+    fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
+        let rest = &self.file.borrow()[self.position..];
+        let line_break = rest.iter().position(|&byte| byte == b'\n');
+        let length = line_break.map_or(rest.len(), |position| position + 1);
+        let length = length.min(self.max_read.unwrap_or(length));
+        line.extend_from_slice(&rest[..length]);
+        self.position += length;
+        Ok(length > 0)
+    }
+
+    fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
+        let Some(second_file) = &mut self.second_file else {
+            self.file.borrow_mut().extend_from_slice(bytes);
+            return Ok(());
+        };
+        second_file.extend_from_slice(bytes);
+        if second_file.len() > self.room {
+            return Err(io::Error::other("no room"));
+        }
+        Ok(())
+    }
+
+    fn sync(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn create(&mut self) -> io::Result<()> {
+        self.second_file = Some(Vec::new());
+        Ok(())
+    }
+
+    fn discard(&mut self) {
+        self.second_file = None;
+    }
+
+    fn rename(&mut self) -> io::Result<()> {
+        *self.file.borrow_mut() = self.second_file.take().ok_or(io::ErrorKind::NotFound)?;
+        Ok(())
+    }
+
+    fn sync_folder(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
