@@ -9,9 +9,9 @@ use hubcast::workload::Name;
 use super::plays::{Finding, MAX_NODES, Player};
 use crate::args::caller::{self, quote};
 use crate::causes::diagram::fill;
-use crate::commands::{job, print, trace};
+use crate::commands::{handle_signals, job, print, stories::story_options};
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, FailureKind, signals, with_path};
+use crate::nodes::{Failure, FailureKind, with_path};
 use crate::show::report::Layout;
 use crate::store;
 use crate::terminal::{self, Style, paint};
@@ -52,7 +52,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
             "torture --bin needs -w broadcast, g-counter, pn-counter or kafka",
         ));
     };
-    let options = trace::story_options(&first.parsed, Some(program), Path::new(""));
+    let options = story_options(&first.parsed, Some(program), Path::new(""));
     if !options.map_err(Failure::usage)?.virtual_time {
         job::find_program(Some(program))?;
     }
@@ -61,8 +61,8 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
         program,
         folder: folder.join("plays"),
     };
-    let _ = fs::remove_dir_all(&player.folder);
-    signals::store_signals();
+    player.delete_old_plays();
+    handle_signals();
     let bin = quote(&program.to_string_lossy());
     let count = stories.chunk_by(|a, b| a.name == b.name).count();
     let name = workload.name();
@@ -71,7 +71,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     )));
     match torture(&player, &stories) {
         Ok(Some((verdict, story, finding))) => {
-            let file = folder.join(format!("{}.story", story.name));
+            let file = choose_story_file(&folder, story.name, &stories);
             fs::write(&file, &story.parsed.text).map_err(with_path(&file))?;
             print(&describe_story(story, &finding, &file, &bin));
             print(&describe_verdict(verdict, story, &finding));
@@ -224,6 +224,18 @@ fn labeled(style: Style, label: &str, text: &str) -> String {
     format!("\n{}", layout.labeled(style, label, text))
 }
 
+/// Where to save a story: `<name>.story`, or a numbered file if the user has edited that one.
+fn choose_story_file(folder: &Path, name: &str, stories: &[BuiltIn]) -> PathBuf {
+    let is_unedited = |text: String| stories.iter().any(|each| each.parsed.text == text);
+    let mut file = folder.join(format!("{name}.story"));
+    let mut number = 1;
+    while file.exists() && !fs::read_to_string(&file).is_ok_and(is_unedited) {
+        number += 1;
+        file = folder.join(format!("{name}-{number}.story"));
+    }
+    file
+}
+
 /// Locks a directory that no other `torture` is using: `torture/<workload>`, or else one with a
 /// number. It is not in the store's list of runs, so it never evicts one.
 fn claim_folder(workload: Name) -> Result<(PathBuf, File), Failure> {
@@ -232,4 +244,26 @@ fn claim_folder(workload: Name) -> Result<(PathBuf, File), Failure> {
     (2..=MAX_COMMANDS).fold(claim(workload.name()), |claimed, number| {
         claimed.or_else(|_: Failure| claim(&format!("{}-{number}", workload.name())))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recording::writer::in_scratch_folder;
+
+    #[test]
+    fn an_edited_story_is_not_overwritten() {
+        in_scratch_folder(|folder| {
+            fs::create_dir_all(folder).expect("a directory");
+            let stories = stories::for_workload(Name::Kafka);
+            let saved = folder.join("one.story");
+            fs::write(&saved, &stories[0].parsed.text).expect("a file");
+            assert_eq!(choose_story_file(folder, "one", &stories), saved);
+            fs::write(&saved, "nodes 2").expect("a file");
+            assert_eq!(
+                choose_story_file(folder, "one", &stories),
+                folder.join("one-2.story")
+            );
+        });
+    }
 }

@@ -14,7 +14,7 @@ use crate::commands::{job, stories::story_options};
 use crate::nodes::processes::Processes;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, signals};
-use crate::recording::cleanup::NodeFiles;
+use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::result::RunResult;
@@ -58,6 +58,17 @@ struct Running<'scope> {
 }
 
 impl Player<'_> {
+    /// Deletes the plays of an earlier command, so that they are not mistaken for new ones.
+    pub fn delete_old_plays(&self) {
+        for play in cleanup::subdirectories(&self.folder) {
+            let name = play.file_name().unwrap_or_default().to_string_lossy();
+            if name.starts_with("running-") || name.starts_with("replay-") {
+                let _ = cleanup::clear(&play);
+                cleanup::delete(&play);
+            }
+        }
+    }
+
     /// Plays all `stories`, and returns what each one found. `label` names the round in the progress
     /// line and in the directories.
     ///

@@ -11,6 +11,7 @@ use std::io::{self, Write};
 
 use super::Engine;
 use crate::nodes::time_prefix;
+use crate::terminal::strip_controls;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
@@ -30,8 +31,8 @@ impl Engine<'_> {
 }
 
 fn write_log_line(now: Instant, event: &str, line: &[u8]) {
-    let head = format!("net: {}{event} ", time_prefix(now));
-    let text = [head.as_bytes(), line.trim_ascii(), b"\n"].concat();
+    let line = strip_controls(&String::from_utf8_lossy(line.trim_ascii()));
+    let text = format!("net: {}{event} {line}\n", time_prefix(now));
     // The run goes on without a stderr.
-    let _ = io::stderr().write_all(&text);
+    let _ = io::stderr().write_all(text.as_bytes());
 }
