@@ -238,13 +238,27 @@ impl<W: Workload> Node<W> {
         self.gossip.links()
     }
 
-    /// The mean round trip of the links that have measured theirs; `None` if none has.
+    /// The mean round trip of the links that have received anything; `None` if none has.
+    ///
+    /// A link with a lot of jitter counts with its longest expected round trip. Its estimate is too
+    /// low then, because fast messages overtake slow ones and long samples are capped, and a
+    /// deadline that is too early fails requests that would have succeeded.
     fn mean_round_trip(&self) -> Option<Duration> {
-        let trips = self.links().map(|(_, link)| link.round_trip());
-        let measured = trips.filter(|trip| trip.is_measured());
-        let (sum, count) = measured.fold((Duration::ZERO, 0), |(sum, count), trip| {
-            (sum + trip.smoothed(), count + 1)
-        });
+        let (sum, count) = self
+            .links()
+            .filter(|(_, link)| link.stats().received > 0)
+            .map(|(_, link)| {
+                let trip = link.round_trip();
+                let has_jitter = trip.variation() > trip.smoothed() / 2;
+                if has_jitter {
+                    trip.longest()
+                } else {
+                    trip.smoothed()
+                }
+            })
+            .fold((Duration::ZERO, 0), |(sum, count), trip| {
+                (sum + trip, count + 1)
+            });
         sum.checked_div(count)
     }
 

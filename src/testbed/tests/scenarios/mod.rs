@@ -7,6 +7,7 @@
 //! $ cargo test --bin testbed scenarios -- --include-ignored --nocapture
 //! ```
 
+mod deadline;
 mod outages;
 mod partitions;
 mod promises;

@@ -1,0 +1,26 @@
+//! `lin-kv` gives up on a request just before its client does. On a slow but healthy network, it
+//! must not give up on one that the client would still have accepted.
+
+use crate::cli::{Command, parse};
+use crate::commands::series::measure;
+use crate::recording::writer::in_scratch_folder;
+
+#[test]
+fn the_deadline_of_lin_kv_costs_no_availability_on_a_slow_network() {
+    // Each bound is what a node achieves that always waits 4.5 s. A failed `cas` counts as a failure.
+    for (network, seed, bound) in [
+        ("--latency 300 --latency-dist exponential", 1, 0.54),
+        ("--latency 600", 2, 0.31),
+    ] {
+        let line = format!(
+            "workload lin-kv --virtual --node-count 5 --time-limit 30 --rate 10 --seed {seed} {network}"
+        );
+        let args: Vec<String> = line.split(' ').map(String::from).collect();
+        let Ok(Command::Run(options)) = parse(&args) else {
+            panic!("{line}");
+        };
+        let result = in_scratch_folder(|folder| measure(&options, folder).expect(&line));
+        let availability = result.availability.expect("some operations");
+        assert!(availability >= bound, "{line}: {availability}");
+    }
+}
