@@ -96,8 +96,11 @@ impl Watch {
             let neighbour = &neighbours[index];
             let is_suspect = neighbour.link.is_suspect();
             // An earlier node that does not answer has its items from others, or gets them when it
-            // answers again.
-            let is_ignored = !neighbour.kind.is_wanted() || neighbour.is_parent && is_suspect;
+            // answers again. But until a hub has replaced its parent, only its children may have
+            // its items, so they keep watching.
+            let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
+            let is_lost_parent = neighbour.is_parent && is_suspect && !is_parent_of_hub;
+            let is_ignored = !neighbour.kind.is_wanted() || is_lost_parent;
             // This node may be the only one that watches over the neighbour, so it needs guards itself.
             // On backup links two nodes would watch over each other for good.
             let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
