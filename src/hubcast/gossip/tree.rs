@@ -96,6 +96,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn every_tree_of_1_to_2000_nodes_is_a_spanning_tree_of_at_most_two_levels() {
         for nodes in 1..=2000 {
             for hubs in hub_counts(nodes) {

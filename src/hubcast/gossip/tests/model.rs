@@ -187,6 +187,7 @@ fn check_all(bounds: Bounds) {
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn all_living_nodes_get_each_item_although_two_messages_are_lost_and_a_hub_dies() {
     for (nodes, hubs, losses) in [(3, 1, 2), (4, 1, 2), (5, 1, 2), (6, 2, 2), (7, 3, 2)] {
         for (requests, is_warm) in REQUESTS.into_iter().flat_map(|r| [(r, false), (r, true)]) {

@@ -702,16 +702,19 @@ const CLOCK_SET_BACK: Bounds = Bounds {
 };
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_without_restarts_is_safe_and_converges() {
     check_all(NO_RESTARTS);
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_restarts_is_safe_and_converges() {
     check_all(RESTARTS);
 }
 
 #[test]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_a_clock_that_was_set_back_is_safe_and_converges() {
     // Only one end has an item, since the search takes ten times as long with two items.
     for items in [[1, 0], [0, 1]] {
