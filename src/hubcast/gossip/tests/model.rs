@@ -15,6 +15,7 @@
 
 use super::cluster::{Cluster, Event, Packet};
 use super::*;
+use crate::test_size::full_or_reduced;
 
 /// The longest time from the last fault until all living nodes hold the same items.
 ///
@@ -207,14 +208,15 @@ fn all_living_nodes_get_each_item_although_two_messages_are_lost_and_a_hub_dies(
 
 /// `cargo test gossip::tests::model -- --ignored --nocapture`
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow: ./run.sh test-long"]
 fn all_living_nodes_get_each_item_although_any_three_faults_happen() {
     let later: [&[Request]; 3] = [
         &[(0, 0), (150, 1)],
         &[(0, 1), (500, 1)],
         &[(0, 2), (1700, 1)],
     ];
-    for (nodes, hubs) in [(4, 1), (5, 1), (6, 2), (7, 3)] {
+    let clusters = [(4, 1), (5, 1), (6, 2), (7, 3)];
+    for &(nodes, hubs) in full_or_reduced(&clusters[..], &clusters[..1]) {
         for (slope, (losses, deaths)) in [0, 7, -7]
             .into_iter()
             .flat_map(|s| [(s, (2, 1)), (s, (1, 2))])

@@ -43,6 +43,7 @@ use std::fmt;
 
 use super::*;
 use crate::hubcast::model_checker::{Model, Violation, check_all_states, fingerprint};
+use crate::test_size::full_or_reduced;
 
 /// The limits of a search.
 #[derive(Clone, Copy, Debug)]
@@ -727,10 +728,10 @@ fn every_state_with_a_clock_that_was_set_back_is_safe_and_converges() {
 
 /// `cargo test model -- --ignored --nocapture --test-threads 1`
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_more_items_and_faults_is_safe_and_converges() {
     check_all(Bounds {
-        items: [2, 2],
+        items: full_or_reduced([2, 2], [1, 1]),
         drops: 2,
         duplicates: 2,
         ..NO_RESTARTS
@@ -739,9 +740,10 @@ fn every_state_with_more_items_and_faults_is_safe_and_converges() {
 
 /// As above.
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_restarts_and_more_faults_is_safe_and_converges() {
     check_all(Bounds {
+        items: full_or_reduced([1, 1], [1, 0]),
         duplicates: 1,
         early_timeouts: 1,
         ..RESTARTS
@@ -750,7 +752,7 @@ fn every_state_with_restarts_and_more_faults_is_safe_and_converges() {
 
 /// As above.
 #[test]
-#[ignore = "takes minutes"]
+#[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_all_kinds_of_restarts_is_safe_and_converges() {
     let kinds = &[
         RestartKind::WithItems,
@@ -758,6 +760,7 @@ fn every_state_with_all_kinds_of_restarts_is_safe_and_converges() {
         RestartKind::EmptyWithClockSetBack,
     ];
     check_all(Bounds {
+        items: full_or_reduced([1, 1], [1, 0]),
         restart_kinds: [kinds; 2],
         ..RESTARTS
     });
