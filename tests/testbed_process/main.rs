@@ -4,8 +4,10 @@ mod explanations;
 mod faulty_nodes;
 mod maelstrom;
 mod own_programs;
+mod quoted_text;
 mod reports;
 mod star_in_python;
+mod store;
 mod system;
 mod usage;
 mod vacuous;
@@ -43,7 +45,7 @@ pub fn read(path: &str) -> String {
 }
 
 /// Waits until a process has done something. One that has not done it after a minute never does.
-pub fn wait_until(is_done: impl Fn() -> bool) {
+pub fn wait_until(mut is_done: impl FnMut() -> bool) {
     let started = Instant::now();
     while !is_done() {
         assert!(

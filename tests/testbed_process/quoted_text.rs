@@ -1,0 +1,51 @@
+//! How the text of nodes and stories is quoted.
+
+use std::fs;
+
+use crate::processes::{empty_folder, shell_node, testbed};
+use crate::{run, run_command, write_script};
+
+fn assert_plain(text: &str, expected: &str) {
+    assert!(text.contains(expected), "{text}");
+    assert!(
+        !text.contains(['\x1b', '\x07']) && !text.contains("[31m"),
+        "{text:?}"
+    );
+}
+
+#[test]
+fn say_is_printed_whole_and_without_control_codes_in_every_kind_of_story() {
+    let story = "nodes 2\n0 say \x1b[31mChallenge\x07 #3b # comment\n0 broadcast n1 11\n";
+    for (extra_step, option) in [("", ""), ("900 read n0", ""), ("", "--bin star")] {
+        let folder = empty_folder("say");
+        fs::write(folder.join("my.story"), story.to_owned() + extra_step).expect("a file");
+        let (stdout, _) = run_command(0, testbed(&folder, &format!("trace my.story {option}")));
+        assert_plain(&stdout, "Challenge #3b\n");
+        let has_picture = extra_step.is_empty() && option.is_empty();
+        for file in ["report.html"]
+            .into_iter()
+            .chain(has_picture.then_some("story.svg"))
+        {
+            let text = fs::read_to_string(folder.join("target/runs/trace").join(file));
+            assert_plain(&text.expect("a file"), "Challenge #3b");
+        }
+    }
+}
+
+#[test]
+fn a_crash_and_a_malformed_line_are_quoted_without_control_codes() {
+    for (name, redirection) in [("red-crash", ">&2; exit 1"), ("red-line", "; cat")] {
+        let script = format!(r"printf '\033[31mno\033[0m luck\007\n' {redirection}");
+        let node = write_script(name, &script);
+        let args = format!("test -w echo --node-count 1 --log-stderr --bin {node}");
+        assert_plain(&run(1, name, &args).1, "no luck");
+    }
+}
+
+#[test]
+fn an_error_reply_is_quoted_without_control_codes() {
+    let reply = r#"*) body='"type":"error","code":13,"text":"\u001b[31mno\u001b[0m luck"' ;;"#;
+    let node = write_script("red-error", &shell_node(reply));
+    let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
+    assert_plain(&run(1, "red-error", &args).0, "no luck");
+}
