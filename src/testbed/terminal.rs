@@ -103,7 +103,8 @@ pub fn paint(style: Style, text: &str) -> String {
 /// Returns `text` without escape sequences and control characters, other than newlines and tabs.
 ///
 /// Text from a node or a story must pass through this before it is shown in a terminal, in HTML or
-/// in SVG. Controls that separate words, such as a bare carriage return, become spaces.
+/// in SVG. Controls that separate words, such as a bare carriage return, become spaces. Valid JSON stays
+/// valid.
 pub fn strip_controls(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut chars = text.chars().peekable();
@@ -111,6 +112,12 @@ pub fn strip_controls(text: &str) -> String {
         match c {
             '\x1b' => skip_escape(&mut chars),
             '\u{9b}' => skip_control_sequence(&mut chars),
+            // JSON spells ESC as `\u001b`, unless that backslash is itself escaped.
+            '\\' if chars.next_if_eq(&'\\').is_some() => plain.push_str("\\\\"),
+            '\\' if is_json_control_sequence(chars.clone()) => {
+                chars.nth("u001b".len());
+                skip_control_sequence(&mut chars);
+            }
             '\n' | '\t' => plain.push(c),
             '\r' if chars.peek().is_none_or(|next| *next == '\n') => {}
             '\r' | '\x0b' | '\x0c' | '\u{85}' => plain.push(' '),
@@ -121,6 +128,13 @@ pub fn strip_controls(text: &str) -> String {
         }
     }
     plain
+}
+
+fn is_json_control_sequence(chars: impl Iterator<Item = char>) -> bool {
+    chars
+        .take(6)
+        .map(|c| c.to_ascii_lowercase())
+        .eq("u001b[".chars())
 }
 
 /// Skips what follows ESC, as ECMA-48 defines it. An unfinished sequence ends with its line.
@@ -136,8 +150,11 @@ fn skip_escape(chars: &mut Peekable<Chars<'_>>) {
 
 /// Skips the parameters and the final character of a sequence such as `ESC [ 1 ; 32 m`.
 fn skip_control_sequence(chars: &mut Peekable<Chars<'_>>) {
-    while chars.next_if(|c| matches!(c, ' '..='?')).is_some() {}
-    chars.next_if(|c| matches!(c, '@'..='~'));
+    while chars
+        .next_if(|c| matches!(c, ' '..='?') && *c != '"')
+        .is_some()
+    {}
+    chars.next_if(|c| matches!(c, '@'..='~') && *c != '\\');
 }
 
 /// Prints to stdout, without any control codes but those of [`paint`]. Errors are ignored, because a
@@ -209,6 +226,10 @@ mod tests {
             ("\x1b]0;title\x07a\x1b]8;;url\x1b\\b\x1b]8;;\x1b\\", "ab"),
             ("a\x1b]0;unfinished\nb\x1b[3\nc\x1b", "a\nb\nc"),
             ("a\x00\x07\x08\x0e\x7f\u{202e}\u{ffff}b", "ab"),
+            (
+                r#"["\u001b[31ma\u001B[0m","\\u001b[0m","\u001b["]"#,
+                r#"["a","\\u001b[0m",""]"#,
+            ),
             ("10%\r20%\r\n\té 日本", "10% 20%\n\té 日本"),
         ] {
             assert_eq!(strip_controls(text), plain, "{text:?}");
