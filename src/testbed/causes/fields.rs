@@ -21,11 +21,14 @@
 //! counts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 
-use crate::recording::reader::{Message, Party, Recorded, read_pair};
+use super::item_index::ItemIndex;
+use crate::recording::event::read_pair;
+use crate::recording::reader::{Message, Party, Recorded, content};
 use crate::workloads::Mark;
 use crate::world::services;
 
@@ -74,9 +77,9 @@ pub struct Read {
 pub struct Carriers {
     /// For each item the messages between servers with it, in the order in which they were sent.
     /// They are indices in [`Recorded::messages`].
-    pub of_items: Vec<Vec<usize>>,
+    pub of_items: ItemIndex,
     /// The same, with the messages that only mention an item.
-    pub mentions: Vec<Vec<usize>>,
+    pub mentions: ItemIndex,
     /// The names of the fields with items; empty if none was found.
     pub fields: Vec<String>,
     /// How many items in final reads have not arrived in any known field.
@@ -126,6 +129,49 @@ struct Field {
 /// The numbers in a message: for each one the field and the number.
 type Numbers = Vec<(usize, i64)>;
 
+/// Consecutive items in one field of a message. A node's whole state is usually a few of these.
+#[derive(Clone, Copy, Debug)]
+struct Found {
+    field: u32,
+    first: u32,
+    last: u32,
+    /// How often each of the items occurs.
+    times: u32,
+}
+
+impl Found {
+    /// Merges pairs of a field and an item.
+    fn merge(mut pairs: Vec<(usize, usize)>) -> Box<[Found]> {
+        pairs.sort_unstable();
+        let mut merged: Vec<Found> = Vec::new();
+        for same in pairs.chunk_by(|a, b| a == b) {
+            let [field, item, times] = [same[0].0, same[0].1, same.len()].map(|each| each as u32);
+            match merged.last_mut() {
+                Some(found)
+                    if (found.field, found.last + 1, found.times) == (field, item, times) =>
+                {
+                    found.last = item;
+                }
+                _ => merged.push(Found {
+                    field,
+                    first: item,
+                    last: item,
+                    times,
+                }),
+            }
+        }
+        merged.into()
+    }
+
+    fn field(self) -> usize {
+        self.field as usize
+    }
+
+    fn items(self) -> Range<usize> {
+        self.first as usize..self.last as usize + 1
+    }
+}
+
 #[derive(Debug)]
 struct Search<'a> {
     run: &'a Recorded<'a>,
@@ -137,8 +183,8 @@ struct Search<'a> {
     limits: [i64; 2],
     /// All fields. The first one is above all types of messages.
     fields: Vec<Field>,
-    /// For each message the items in it, each with its field.
-    found: Vec<Vec<(usize, usize)>>,
+    /// For each message the items in it.
+    found: Vec<Box<[Found]>>,
     /// What happens to items, in the order of time.
     events: Vec<(u64, Event)>,
 }
@@ -157,11 +203,11 @@ impl Carriers {
     /// When each node received an item for the first time, and the message that brought it.
     pub fn arrivals(&self, run: &Recorded<'_>, item: usize) -> BTreeMap<usize, (Mark, usize)> {
         let mut arrivals = BTreeMap::new();
-        for carrier in &self.of_items[item] {
-            let message = &run.messages[*carrier];
+        for carrier in self.of_items.get(item) {
+            let message = &run.messages[carrier];
             if let (Party::Node(node), Some(at)) = (message.dest, message.arrived) {
-                let first = arrivals.entry(node).or_insert((at, *carrier));
-                *first = (*first).min((at, *carrier));
+                let first = arrivals.entry(node).or_insert((at, carrier));
+                *first = (*first).min((at, carrier));
             }
         }
         arrivals
@@ -194,8 +240,8 @@ impl<'a> Search<'a> {
         };
         for (index, message) in run.messages.iter().enumerate() {
             let found = match message.is_between_servers() {
-                true => search.read_message(message),
-                false => Vec::new(),
+                true => Found::merge(search.read_message(message)),
+                false => Box::default(),
             };
             if !found.is_empty() {
                 search.events.push((message.sent.index, Event::Sent(index)));
@@ -216,7 +262,8 @@ impl<'a> Search<'a> {
     fn read_message(&mut self, message: &Message<'_>) -> Vec<(usize, usize)> {
         let kind = self.child(0, message.kind());
         let mut numbers = Vec::new();
-        for (name, value) in message.content() {
+        let body = message.body.load();
+        for (name, value) in content(&body) {
             let field = self.child(kind, name);
             self.read_numbers(value, field, &mut numbers);
         }
@@ -224,7 +271,7 @@ impl<'a> Search<'a> {
         let mut keys = BTreeSet::new();
         match self.by_name.contains_key("") {
             true => keys.extend([""]),
-            false => read_keys(&message.body, &mut keys),
+            false => read_keys(&body, &mut keys),
         }
         let keys = keys.iter().filter_map(|key| self.by_name.get(key));
         let keys: Vec<&BTreeMap<i64, usize>> = keys.collect();
@@ -362,6 +409,14 @@ impl<'a> Search<'a> {
         self.fields[field].is_candidate
     }
 
+    /// The items in the candidate fields of a message, each after its field.
+    fn candidate_items(&self, message: usize) -> impl Iterator<Item = (usize, usize)> {
+        self.found[message]
+            .iter()
+            .filter(|found| self.is_candidate(found.field()))
+            .flat_map(|found| found.items().map(|item| (found.field(), item)))
+    }
+
     /// Rule 1. It also removes fields with hardly any different numbers, such as the number of a
     /// node.
     fn remove_unknown_numbers(&mut self) {
@@ -422,14 +477,15 @@ impl<'a> Search<'a> {
                 Event::Given(item, node) => has[*node][*item] = true,
                 Event::Arrived(message) => {
                     let has = &mut has[self.place(self.run.messages[*message].dest)];
-                    for (field, item) in &self.found[*message] {
-                        has[*item] |= self.is_candidate(*field);
+                    for (_, item) in self.candidate_items(*message) {
+                        has[item] = true;
                     }
                 }
                 Event::Sent(message) => {
                     let has = &has[self.place(self.run.messages[*message].src)];
-                    for (field, item) in &self.found[*message] {
-                        impossible[*field] += usize::from(!has[*item]);
+                    for found in &self.found[*message] {
+                        let missing = has[found.items()].iter().filter(|has| !**has).count();
+                        impossible[found.field()] += missing * found.times as usize;
                     }
                 }
                 Event::Read(_) => {}
@@ -505,17 +561,16 @@ impl<'a> Search<'a> {
                     let Party::Node(node) = self.run.messages[*message].dest else {
                         continue;
                     };
-                    let found = self.found[*message].iter();
-                    for (field, item) in found.filter(|(field, _)| self.is_candidate(*field)) {
-                        if !std::mem::replace(&mut has[node][*item], true) {
-                            new[node].insert(*item, (*at, vec![*field]));
-                        } else if let Some((first, fields)) = new[node].get_mut(item)
-                            && !fields.contains(field)
+                    for (field, item) in self.candidate_items(*message) {
+                        if !std::mem::replace(&mut has[node][item], true) {
+                            new[node].insert(item, (*at, vec![field]));
+                        } else if let Some((first, fields)) = new[node].get_mut(&item)
+                            && !fields.contains(&field)
                         {
                             // None of several fields is the proven cause.
                             match first == at {
-                                true => fields.push(*field),
-                                false => drop(new[node].remove(item)),
+                                true => fields.push(field),
+                                false => drop(new[node].remove(&item)),
                             }
                         }
                     }
@@ -558,13 +613,13 @@ impl<'a> Search<'a> {
             return;
         }
         let mut brought: BTreeMap<usize, BTreeSet<(usize, usize)>> = BTreeMap::new();
-        for (message, found) in self.run.messages.iter().zip(&self.found) {
+        for (index, message) in self.run.messages.iter().enumerate() {
             let (Party::Node(node), Some(_)) = (message.dest, message.arrived) else {
                 continue;
             };
-            for (field, item) in found.iter().filter(|(field, _)| self.is_candidate(*field)) {
-                if left.contains(&(node, *item)) {
-                    brought.entry(*field).or_default().insert((node, *item));
+            for (field, item) in self.candidate_items(index) {
+                if left.contains(&(node, item)) {
+                    brought.entry(field).or_default().insert((node, item));
                 }
             }
         }
@@ -607,28 +662,33 @@ impl<'a> Search<'a> {
     }
 
     /// For each item the messages with it in one of these fields.
-    fn find_messages(&self, is_chosen: impl Fn(&Field) -> bool) -> Vec<Vec<usize>> {
-        let mut of_items = vec![Vec::new(); self.items.len()];
-        for (index, found) in self.found.iter().enumerate() {
-            let chosen = found.iter();
-            let chosen = chosen.filter(|(field, _)| is_chosen(&self.fields[*field]));
-            for (_, item) in chosen {
-                if of_items[*item].last() != Some(&index) {
-                    of_items[*item].push(index);
-                }
+    fn find_messages(&self, is_chosen: impl Fn(&Field) -> bool) -> ItemIndex {
+        let mut index = ItemIndex::new(self.items.len());
+        for (message, all) in self.found.iter().enumerate() {
+            for found in all
+                .iter()
+                .filter(|found| is_chosen(&self.fields[found.field()]))
+            {
+                index.insert(found.items(), message);
             }
         }
-        of_items
+        index
     }
 
     fn carriers(mut self) -> Carriers {
-        let of_items = self.find_messages(|field| field.is_candidate);
+        let mut has_arrived = vec![vec![false; self.items.len()]; self.run.nodes.len()];
+        for (index, message) in self.run.messages.iter().enumerate() {
+            if let (Party::Node(node), Some(_)) = (message.dest, message.arrived) {
+                for (_, item) in self.candidate_items(index) {
+                    has_arrived[node][item] = true;
+                }
+            }
+        }
         let received = self.received_items();
-        let has_arrived = |(node, item): &&(usize, usize)| {
-            let mut messages = of_items[*item].iter().map(|each| &self.run.messages[*each]);
-            messages.any(|each| each.dest == Party::Node(*node) && each.arrived.is_some())
-        };
-        let unexplained = received.len() - received.iter().filter(has_arrived).count();
+        let unexplained = received
+            .iter()
+            .filter(|(node, item)| !has_arrived[*node][*item])
+            .count();
         if unexplained as f64 > received.len() as f64 * MAX_UNEXPLAINED {
             for field in &mut self.fields {
                 (field.is_candidate, field.is_mention) = (false, false);

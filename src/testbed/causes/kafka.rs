@@ -12,7 +12,8 @@ use super::replay::{find_operation, replay};
 use super::services::{CallResult, Calls, count};
 use super::words::{duration, list, seconds};
 use super::{Explainer, Explanation};
-use crate::recording::reader::{Operation, Outcome, Party, Recorded, read_pair};
+use crate::recording::event::read_pair;
+use crate::recording::reader::{Operation, Outcome, Party, Recorded};
 use crate::workloads::kafka::checker::{
     LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, WRONG_ORDER,
 };

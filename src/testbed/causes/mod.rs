@@ -10,6 +10,7 @@
 //! |---|---|
 //! | [`errors`] | the errors in the nodes' logs |
 //! | [`fields`] | the fields of an unknown protocol that carry items |
+//! | [`item_index`] | the messages that carry each item |
 //! | [`ending`] | what the nodes of an explanation have in the end |
 //! | [`set`] | the explanations of `broadcast` and `g-set` |
 //! | [`counter`] | the explanations of `g-counter` and `pn-counter` |
@@ -31,6 +32,7 @@ mod errors;
 mod evidence;
 mod fields;
 mod ids;
+mod item_index;
 mod kafka;
 mod reach;
 mod register;
@@ -118,9 +120,14 @@ pub trait Explainer {
     /// if there is no item.
     fn find_example(&self) -> Option<String>;
 
-    /// The items that are recognised in messages, each with the messages between nodes that carry it:
-    /// their indices in [`Recorded::messages`].
-    fn carriers(&self) -> Vec<(String, &[usize])> {
+    /// The items that are recognised in messages.
+    fn items(&self) -> Vec<i64> {
+        Vec::new()
+    }
+
+    /// The messages that carry the item at this position of [`Explainer::items`]: their indices in
+    /// [`Recorded::messages`].
+    fn carriers(&self, _item: usize) -> Vec<usize> {
         Vec::new()
     }
 
@@ -212,8 +219,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
             .problems
             .items();
     }
-    let carriers = explanations.carriers().into_iter();
-    let all: Vec<i64> = carriers.filter_map(|(item, _)| item.parse().ok()).collect();
+    let all = explanations.items();
     let told = found.iter().take(MAX_ITEMS);
     let told = told.filter_map(|item| explanations.tell(item).ok());
     let found = count_mistakes(told, command, |items| describe_others(&all, items));

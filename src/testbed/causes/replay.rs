@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use crate::recording::reader::{Operation, Outcome, Recorded, read_pair};
+use crate::recording::event::read_pair;
+use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Draws, Load, Mark, OperationId, Verdict};
 

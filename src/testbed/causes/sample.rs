@@ -109,11 +109,7 @@ impl Sample {
             let lines: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
             lines.join("\n").into_bytes()
         };
-        let files = Files {
-            messages: text(self.messages),
-            history: text(self.history),
-            ..Files::default()
-        };
+        let files = Files::from_text(text(self.messages), text(self.history));
         read(&files.parse())
     }
 

@@ -13,6 +13,7 @@
 
 use super::*;
 use crate::recording::reader::Files;
+use crate::recording::stream::Stream;
 
 /// The time that a message takes. Unit: ms.
 const LATENCY: u64 = 20;
@@ -81,11 +82,7 @@ pub fn files(text: &str) -> Files {
     }
     messages.sort_by_key(|(at, _)| *at);
     let messages: Vec<String> = messages.into_iter().map(|(_, line)| line).collect();
-    Files {
-        messages: messages.join("\n").into(),
-        history: history.into(),
-        ..Files::default()
-    }
+    Files::from_text(messages.join("\n"), history)
 }
 
 fn send(at: u64, id: u64, src: &str, dest: &str, body: &str) -> String {
@@ -259,17 +256,22 @@ fn a_counter_below_the_values_does_not_count_as_their_way() {
 #[test]
 fn a_recording_with_strange_lines_and_without_its_end_is_read_as_far_as_it_goes() {
     let whole = files(SENT_ONCE);
-    let mut broken = Files {
-        messages: b"\xff\n{}\nnull\n{\"event\":\"recv\",\"id\":99}\n".to_vec(),
-        history: b"[]\n\n{\"event\":\"ok\",\"client\":\"c9\"}\n".to_vec(),
-        ..Files::default()
+    let cut = |start: &[u8], stream: &Stream| {
+        let lines = stream.lines(0).flat_map(|line| line.expect("a line").text);
+        let mut text: Vec<u8> = start.iter().copied().chain(lines).collect();
+        text.truncate(text.len() - 5);
+        text
     };
-    broken
-        .messages
-        .extend(&whole.messages[..whole.messages.len() - 5]);
-    broken
-        .history
-        .extend(&whole.history[..whole.history.len() - 5]);
+    let broken = Files::from_text(
+        cut(
+            b"\xff\n{}\nnull\n{\"event\":\"recv\",\"id\":99}\n",
+            &whole.messages,
+        ),
+        cut(
+            b"[]\n\n{\"event\":\"ok\",\"client\":\"c9\"}\n",
+            &whole.history,
+        ),
+    );
     let run = broken.parse();
     assert_eq!(run.operations.len(), 5);
     let explanation = tell(&run, Some("5")).expect("a story");

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
-use super::words::list;
-use crate::recording::reader::{LogLine, Operation, Recorded};
+use super::words::{duration, list, seconds};
+use crate::recording::event::Trigger;
+use crate::recording::reader::{LogLine, Operation, Recorded, Unread};
 use crate::workloads::plural;
 
 /// The maximum number of lanes in a diagram.
@@ -163,6 +165,58 @@ impl Explanation {
 }
 
 impl Recorded<'_> {
+    /// What the testbed and its machine did to the run, one paragraph each; empty if nothing.
+    pub fn describe_interference(&self) -> String {
+        let mut notes: Vec<String> = self
+            .unread
+            .iter()
+            .map(|unread| self.describe_unread(unread))
+            .collect();
+        if let Some(longest) = self.stalls.iter().max_by_key(|stall| stall.time) {
+            notes.push(format!(
+                "The machine was overloaded: {}, the longest for {} ({}, until {}).",
+                plural(self.stalls.len(), "stall"),
+                duration(longest.time),
+                longest
+                    .node
+                    .and_then(|node| self.nodes.get(node))
+                    .map_or("the testbed", String::as_str),
+                seconds(longest.end)
+            ));
+        }
+        if !self.replaced_clients.is_empty() {
+            notes.push(format!(
+                "The testbed replaced {} during the run, as Maelstrom does.",
+                plural(self.replaced_clients.len(), "client")
+            ));
+        }
+        if self.is_truncated {
+            notes.push("The recording is incomplete: the end of the run is missing.".into());
+        }
+        notes.iter().map(|note| diagram::fill(note)).collect()
+    }
+
+    fn describe_unread(&self, unread: &Unread) -> String {
+        let trigger = match &unread.trigger {
+            Trigger::LateReply { id } => {
+                let reply = self.messages.iter().find(|message| message.id == *id);
+                let body = reply.map_or(String::new(), |reply| {
+                    format!(": {}", clip(&reply.body.to_string()))
+                });
+                format!("replied to a client that had already given up{body}")
+            }
+            Trigger::Malformed { problem, .. } => problem.replace('\n', "; "),
+        };
+        let until = unread
+            .end
+            .map_or(String::new(), |end| format!(" until {}", seconds(end.time)));
+        format!(
+            "From {}{until} the testbed ignored {}'s output, as Maelstrom would, because it {trigger}",
+            seconds(unread.start.time),
+            self.nodes[unread.node]
+        )
+    }
+
     fn describe_log_line(&self, node: usize, line: &LogLine) -> Sentence {
         let text: String = line.text.chars().take(MAX_LOG_LINE).collect();
         let words = format!("{}'s log: {text}", self.nodes[node]);

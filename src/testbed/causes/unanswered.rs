@@ -21,6 +21,7 @@ use super::services::Calls;
 use super::words::{duration, seconds};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::{Mark, plural};
+use crate::world::network::DropReason;
 
 /// The number of requests without an answer after which a node counts as one that has stopped.
 const MIN_SILENT: usize = 2;
@@ -103,11 +104,14 @@ impl<'a> Requests<'a> {
                     && outage.end.is_none_or(|end| operation.begun < end)
             });
             // An answer that came after the client had given up is none.
-            let mut later = run.messages_after(operation.begun).iter();
+            let mut later = run
+                .messages_after(operation.begun)
+                .iter()
+                .take_while(|each| Some(each.sent) <= operation.ended);
             let is_answered = operation.outcome == Outcome::Ok
                 || later.any(|each| {
                     let is_answer = id(each, "in_reply_to") == id(message, "msg_id");
-                    is_answer && each.dest == message.src && Some(each.sent) <= operation.ended
+                    is_answer && each.dest == message.src
                 });
             let is_lost = was_down || message.dropped.is_some();
             Some(Request {
@@ -351,8 +355,8 @@ fn describe_missing_answer(run: &Recorded<'_>, request: &Message<'_>) -> Option<
     let name = run.name(request.src);
     let answer = run.find_answer(request);
     let what = match (&request.dropped, answer) {
-        (Some((_, why)), _) if why == "partition" => "and the partition dropped it",
-        (Some((_, why)), _) if why == "down" => "and that node was down",
+        (Some((_, DropReason::Partition)), _) => "and the partition dropped it",
+        (Some((_, DropReason::Down)), _) => "and that node was down",
         (Some(_), _) => "and the network lost it",
         (None, None) => "which sent no answer",
         (None, Some(answer)) if answer.dropped.is_some() => "and the network dropped the answer",

@@ -297,7 +297,7 @@ fn find_subject(words: &[String]) -> Result<Subject, String> {
 fn tell(folder: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(folder)?;
     let run = files.parse();
-    Ok(causes::tell(&run, item)?.text(&run))
+    Ok(run.describe_interference() + &causes::tell(&run, item)?.text(&run))
 }
 
 /// The folder of the newest run below this one that is no `trace` and no `play`.

@@ -24,6 +24,7 @@ use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::story::Action;
+use crate::world::network::DropReason;
 use hubcast::time::Instant;
 pub use node_log::{NodeLog, log_path, read_log};
 use stalls::Stall;
@@ -52,8 +53,8 @@ pub trait Host {
     /// The network may lose it at once.
     fn handle_sending(&mut self, _id: u64, _src: usize, _line: &[u8], _is_lost: bool) {}
 
-    /// Learns that a message is dropped, for this reason in the recording.
-    fn handle_drop(&mut self, _id: u64, _why: &'static str) {}
+    /// Learns that a message is dropped, and why.
+    fn handle_drop(&mut self, _id: u64, _why: DropReason) {}
 
     /// Learns that a message waits until its node is up again.
     fn handle_delay(&mut self, _id: u64) {}

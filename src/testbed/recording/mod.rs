@@ -1,6 +1,26 @@
 //! The files that record a run. Everything said about a run afterwards comes from them.
+//!
+//! | file | content |
+//! |---|---|
+//! | `results.json` | the verdict and the measurements |
+//! | `messages.jsonl` | every message and fault, and the testbed's own actions |
+//! | `history.jsonl` | the start and the end of every operation |
+//! | `node-logs/n0.log` ... | the stderr of each node; `n0.times` has when each line was read |
+//!
+//! [`event`] defines the lines of both `.jsonl` files. [`writer`] writes them, [`stream`] reads them
+//! back one at a time, and [`reader`] indexes a whole run.
 
 pub mod cleanup;
-pub mod encoded;
+mod encoded;
+pub mod event;
 pub mod reader;
+pub mod stream;
+#[cfg(test)]
+mod tests;
 pub mod writer;
+
+/// The file with a run's messages and faults.
+pub const MESSAGES: &str = "messages.jsonl";
+
+/// The file with the clients' operations.
+pub const HISTORY: &str = "history.jsonl";

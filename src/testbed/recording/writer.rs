@@ -1,36 +1,4 @@
-//! The files that a run leaves in `target/runs/<command>/`.
-//!
-//! | file | content |
-//! |---|---|
-//! | `results.json` | the verdict and the measurements |
-//! | `messages.jsonl` | the sending, the delivery and the loss of every message, and the faults |
-//! | `history.jsonl` | the start and the end of every operation |
-//! | `node-logs/n0.log` ... | the stderr of each node; `n0.times` has the time of each line |
-//!
-//! A line of `messages.jsonl` is one event, with its time in microseconds since the run began:
-//!
-//! ```text
-//! {"t":105210,"event":"send","id":81,"message":{"src":"n3","dest":"n0","body":{...}}}
-//! {"t":205230,"event":"recv","id":81}
-//! {"t":205230,"event":"drop","id":82,"why":"partition"}
-//! {"t":300000,"event":"cut","kind":"hub","src_dest":[[0,1],[1,0]]}
-//! {"t":900000,"event":"heal"}
-//! {"t":950000,"event":"kill","kind":"minority","nodes":[3,7]}
-//! ```
-//!
-//! The lines of `start`, `pause` and `resume` have the same fields as `kill`. A message for a node
-//! that is down is dropped for this reason (`"down"`), or received when the node is up again. A
-//! duplicated message has two `recv`.
-//!
-//! The recording of a game, `play`, also has a line `begin` when all nodes are ready, and a line
-//! `values` whenever the values of a node have changed. After a line `unpolled`, these come only
-//! from the story's own reads and the final reads.
-//!
-//! Messages from and to clients take no time, and have only the line `send`. For a long answer,
-//! such as broadcast's `read_ok`, this line has the number of values instead of the values.
-//!
-//! A line of hubcast's log is in *logfmt*: `level=warn event=suspect peer=n3 unacked=12`. The time of
-//! a line is that at which the testbed read it.
+//! Writes the [events](super::event) of a run to its folder.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -39,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::event::{Event, NodeChange, Step};
+use super::{HISTORY, MESSAGES};
 use crate::nodes::with_path;
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
@@ -47,35 +17,36 @@ use hubcast::time::Instant;
 ///
 /// Unit: bytes. 20 s of the standard run take about 2 MB. Later lines are left out, and the file's
 /// last line marks this.
-const MAX_FILE: u64 = 1 << 30;
+pub const MAX_FILE: u64 = 1 << 30;
 
 /// A file of lines that stops growing at [`MAX_FILE`].
 #[derive(Debug)]
 struct LineFile {
     out: BufWriter<File>,
-    room: u64,
+    /// How many more bytes fit; `None` once the file is truncated.
+    room: Option<u64>,
 }
 
 impl LineFile {
     fn create(path: &Path) -> io::Result<LineFile> {
         Ok(LineFile {
             out: BufWriter::new(File::create(path)?),
-            room: MAX_FILE,
+            room: Some(MAX_FILE),
         })
     }
 
-    fn write_line(&mut self, line: &[u8]) -> io::Result<()> {
-        if self.room == 0 {
+    fn write(&mut self, now: Instant, event: &Event<'_, &[u8]>) -> io::Result<()> {
+        let Some(room) = self.room else {
             return Ok(());
+        };
+        let mut line = Vec::new();
+        event.encode(now, &mut line);
+        self.room = room.checked_sub(line.len() as u64);
+        if self.room.is_none() {
+            line.clear();
+            Event::Truncated.encode(now, &mut line);
         }
-        let size = line.len() as u64 + 1;
-        if size > self.room {
-            self.room = 0;
-            return self.out.write_all(b"{\"event\":\"truncated\"}\n");
-        }
-        self.room -= size;
-        self.out.write_all(line)?;
-        self.out.write_all(b"\n")
+        self.out.write_all(&line)
     }
 }
 
@@ -118,77 +89,46 @@ impl Recording {
         fs::create_dir_all(folder.join("node-logs")).map_err(&named)?;
         Ok(Recording {
             folder: folder.to_owned(),
-            messages: LineFile::create(&folder.join("messages.jsonl")).map_err(&named)?,
-            history: LineFile::create(&folder.join("history.jsonl")).map_err(&named)?,
+            messages: LineFile::create(&folder.join(MESSAGES)).map_err(&named)?,
+            history: LineFile::create(&folder.join(HISTORY)).map_err(&named)?,
             has_values: false,
             has_begun: Arc::default(),
             values: BTreeMap::new(),
         })
     }
 
-    /// Records that a message is sent. `line` is its JSON, without a line break.
-    pub fn record_send(&mut self, now: Instant, id: u64, line: &[u8]) -> io::Result<()> {
-        self.write_event(now, "send", |event| {
-            event.int("id", id as i64);
-            event.field("message").extend_from_slice(line);
-        })
+    /// Records an event.
+    pub fn record(&mut self, now: Instant, event: Event<'_, &[u8]>) -> io::Result<()> {
+        match event {
+            Event::Operation { .. } => self.history.write(now, &event),
+            _ => self.messages.write(now, &event),
+        }
     }
 
-    /// Records that a message is delivered.
-    pub fn record_recv(&mut self, now: Instant, id: u64) -> io::Result<()> {
-        self.write_event(now, "recv", |event| event.int("id", id as i64))
-    }
-
-    /// Records that a message is dropped. The reason is `"loss"`, `"partition"`, or `"down"` if its
-    /// node does not run.
-    pub fn record_drop(&mut self, now: Instant, id: u64, why: &'static str) -> io::Result<()> {
-        self.write_event(now, "drop", |event| {
-            event.int("id", id as i64);
-            event.word("why", why);
-        })
-    }
-
-    /// Records the start of a partition.
-    pub fn record_cut(
-        &mut self,
-        now: Instant,
-        kind: &'static str,
-        directions: &[(usize, usize)],
-    ) -> io::Result<()> {
-        self.write_event(now, "cut", |event| {
-            event.word("kind", kind);
-            event.list("src_dest", directions, |&(src, dest), out| {
-                json::list(out, [src as i64, dest as i64], json::encode_int);
-            });
-        })
-    }
-
-    /// Records the end of a partition.
-    pub fn record_heal(&mut self, now: Instant) -> io::Result<()> {
-        self.write_event(now, "heal", |_| ())
-    }
-
-    /// Records that the input of all nodes has ended.
-    pub fn record_input_end(&mut self, now: Instant) -> io::Result<()> {
-        self.write_event(now, "input-end", |_| ())
+    /// Records that a message is sent. `message` is its JSON, without a line break.
+    pub fn record_send(&mut self, now: Instant, id: u64, message: &[u8]) -> io::Result<()> {
+        self.record(now, Event::Send { id, message })
     }
 
     /// Records that nodes are killed, started, paused or resumed.
-    pub fn record_node_event(
+    pub fn record_nodes(
         &mut self,
         now: Instant,
-        event: &'static str,
-        kind: &'static str,
+        change: NodeChange,
+        kind: &str,
         nodes: &[usize],
     ) -> io::Result<()> {
         // A node that starts again has other values, even if they are equal.
         self.values.retain(|node, _| !nodes.contains(node));
-        self.write_event(now, event, |event| {
-            event.word("kind", kind);
-            event.list("nodes", nodes, |&node, out| {
-                json::encode_int(node as i64, out);
-            });
-        })
+        let nodes = nodes.to_vec();
+        self.record(
+            now,
+            Event::Nodes {
+                change,
+                kind,
+                nodes,
+            },
+        )
     }
 
     /// Records which values a node has, if they have changed.
@@ -196,69 +136,51 @@ impl Recording {
         if !self.has_values || self.values.get(&node) == Some(&values) {
             return Ok(());
         }
-        self.write_event(now, "values", |event| {
-            event.int("node", node as i64);
-            event.list("values", &values, |&value, out| {
-                json::encode_int(value, out)
-            });
-        })?;
-        self.values.insert(node, values);
-        Ok(())
+        self.values.insert(node, values.clone());
+        self.record(now, Event::Values { node, values })
     }
 
     /// Records that the story begins: all nodes are ready.
     pub fn record_begin(&mut self, now: Instant) -> io::Result<()> {
         self.has_begun.store(true, Ordering::Relaxed);
         match self.has_values {
-            true => self.write_event(now, "begin", |_| ()),
+            true => self.record(now, Event::Begin),
             false => Ok(()),
         }
-    }
-
-    /// Records that nobody will poll the nodes for their values.
-    pub fn record_unpolled(&mut self, now: Instant) -> io::Result<()> {
-        self.write_event(now, "unpolled", |_| ())
     }
 
     /// Records that the story has ended. The requests after that are for its verdict.
     pub fn record_end(&mut self, now: Instant) -> io::Result<()> {
         match self.has_values {
-            true => self.write_event(now, "end", |_| ()),
+            true => self.record(now, Event::End),
             false => Ok(()),
         }
-    }
-
-    fn write_event(
-        &mut self,
-        now: Instant,
-        event: &'static str,
-        fields: impl FnOnce(&mut Object<'_>),
-    ) -> io::Result<()> {
-        let mut line = Vec::new();
-        json::object(&mut line, |object| {
-            object.int("t", now.as_micros() as i64);
-            object.word("event", event);
-            fields(object);
-        });
-        self.messages.write_line(&line)
     }
 
     /// Records the start of a client's operation, or its end. `fields` writes the details.
     pub fn record_operation(
         &mut self,
         now: Instant,
-        client: &str,
-        event: &'static str,
+        client: usize,
+        step: Step,
         fields: impl FnOnce(&mut Object<'_>),
     ) -> io::Result<()> {
-        let mut line = Vec::new();
-        json::object(&mut line, |object| {
-            object.int("t", now.as_micros() as i64);
-            object.text("client", client);
-            object.word("event", event);
-            fields(object);
-        });
-        self.history.write_line(&line)
+        let mut details = Vec::new();
+        json::object(&mut details, fields);
+        let details = &details[..];
+        self.record(
+            now,
+            Event::Operation {
+                client,
+                step,
+                details,
+            },
+        )
+    }
+
+    /// Whether a file has reached [`MAX_FILE`].
+    pub fn is_truncated(&self) -> bool {
+        self.messages.room.is_none() || self.history.room.is_none()
     }
 
     /// The run's folder.
@@ -275,5 +197,37 @@ impl Recording {
     pub fn flush(&mut self) -> io::Result<()> {
         self.messages.out.flush()?;
         self.history.out.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recording::reader::Files;
+
+    #[test]
+    fn a_full_file_ends_with_a_marker_that_writer_and_reader_report() {
+        in_scratch_folder(|folder| {
+            let mut recording = Recording::create(folder).expect("a folder");
+            recording.messages.room = Some(30);
+            for is_truncated in [false, true, true] {
+                recording
+                    .record(Instant::ZERO, Event::Heal)
+                    .expect("a disk");
+                assert_eq!(recording.is_truncated(), is_truncated);
+            }
+            recording.flush().expect("a disk");
+            let text = fs::read_to_string(folder.join(MESSAGES)).expect("a file");
+            assert_eq!(
+                text,
+                "{\"t\":0,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n"
+            );
+            assert!(
+                Files::read(folder)
+                    .expect("a recording")
+                    .parse()
+                    .is_truncated
+            );
+        });
     }
 }

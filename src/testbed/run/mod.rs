@@ -14,7 +14,6 @@ pub mod options;
 pub mod result;
 pub mod spread;
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::args::caller;
@@ -23,7 +22,7 @@ use crate::nodes::lesson;
 use crate::nodes::simulation::Simulation;
 use crate::nodes::{Failure, Host};
 use crate::recording::reader::Files;
-use crate::recording::writer::Recording;
+use crate::recording::writer::{MAX_FILE, Recording};
 use crate::workloads::entry;
 use engine::Engine;
 use engine::orders::Orders;
@@ -49,6 +48,13 @@ pub fn run(
     let engine = Engine::new(options, load, nodes, recording, show_progress);
     let (mut result, recording) = engine.run()?;
     evidence::require(&mut result);
+    if recording.is_truncated() {
+        result.verdict.warnings.push(format!(
+            "the recording reached its limit of {} GiB per file, so the report and trace lack the \
+             end of the run; the verdict covers all of it",
+            MAX_FILE >> 30
+        ));
+    }
     explain(&mut result, recording.folder());
     Ok((result, recording))
 }
@@ -70,19 +76,28 @@ pub fn run_live(
 }
 
 /// Adds to a result what its recording shows: the causes of what is wrong, and the bill of somebody's
-/// node. Nothing is added if the recording is too long, or if it cannot be read.
+/// node. A recording that is too long for that gets a note.
 fn explain(result: &mut RunResult, folder: &Path) {
     // Much can follow from a request without an answer, also if the run is valid.
     let needs_causes = result.validity == Validity::NotValid || result.counts.timeouts > 0;
     let needs_bill =
         result.options.bin.is_some() && entry(result.options.workload).has_integer_items;
-    let size = fs::metadata(folder.join("messages.jsonl")).map_or(0, |file| file.len());
-    if !(needs_causes || needs_bill) || size > MAX_EXPLAINED {
+    if !(needs_causes || needs_bill) {
         return;
     }
     let Ok(files) = Files::read(folder) else {
         return;
     };
+    if files.size() > MAX_EXPLAINED {
+        result.verdict.notes.push(format!(
+            "the messages were not analysed, because the recording has {} MB and the limit is {} \
+             MB; use a shorter --time-limit, or {}",
+            files.size() / 1_000_000,
+            MAX_EXPLAINED / 1_000_000,
+            caller::adapt_text("./run.sh trace")
+        ));
+        return;
+    }
     let mut run = files.parse();
     run.consistency = result.options.consistency();
     if needs_causes {

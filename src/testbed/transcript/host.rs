@@ -9,6 +9,7 @@ use super::{Cause, Tone, Tracer};
 use crate::nodes::cluster::{self, Step};
 use crate::nodes::{Failure, Host};
 use crate::story::Action;
+use crate::world::network::DropReason;
 
 impl Host for Tracer<'_> {
     fn now(&self) -> Instant {
@@ -48,12 +49,12 @@ impl Host for Tracer<'_> {
         self.describe_sending(id, src, line, is_lost);
     }
 
-    fn handle_drop(&mut self, id: u64, why: &'static str) {
+    fn handle_drop(&mut self, id: u64, why: DropReason) {
         self.last_event = self.now();
         // A message that was lost at once is not there.
         if let Some(packet) = self.packets.remove(&id) {
             let reason = match why {
-                "partition" => "the link is cut",
+                DropReason::Partition => "the link is cut",
                 _ if self.full.insert(packet.dest) => {
                     "it is down and already has ten messages queued"
                 }

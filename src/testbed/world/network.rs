@@ -9,6 +9,35 @@ use std::time::Duration;
 use crate::world::rng::Rng;
 use hubcast::time::Instant;
 
+/// Why a message was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DropReason {
+    /// The network lost it.
+    Loss,
+    /// A partition separated its sender from its receiver.
+    Partition,
+    /// Its receiver was down or paused, and had a full queue.
+    Down,
+}
+
+impl DropReason {
+    /// Its name in a recording.
+    pub fn name(self) -> &'static str {
+        match self {
+            DropReason::Loss => "loss",
+            DropReason::Partition => "partition",
+            DropReason::Down => "down",
+        }
+    }
+
+    /// The reason with this name.
+    pub fn from_name(name: &str) -> Option<DropReason> {
+        [DropReason::Loss, DropReason::Partition, DropReason::Down]
+            .into_iter()
+            .find(|reason| reason.name() == name)
+    }
+}
+
 /// How latencies spread around their mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Distribution {

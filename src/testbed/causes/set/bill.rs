@@ -35,8 +35,7 @@ impl Bill {
     /// recognised in the messages.
     pub fn new(run: &Recorded<'_>) -> Option<Bill> {
         let values = Values::new(run);
-        let carriers: BTreeSet<usize> =
-            values.carriers.of_items.iter().flatten().copied().collect();
+        let carriers: BTreeSet<usize> = values.carriers.of_items.messages().collect();
         if carriers.is_empty() || values.carriers.unexplained > 0 {
             return None;
         }
@@ -77,8 +76,8 @@ fn has_rings(run: &Recorded<'_>) -> bool {
     let links = run.messages.iter().filter_map(Message::link);
     let links = links.map(|(src, dest)| (src.min(dest), src.max(dest)));
     let links: BTreeSet<(usize, usize)> = links.collect();
-    let mut messages = run.messages.iter();
-    let topology = messages.find_map(|each| each.body.get("topology"));
+    let request = run.messages.iter().find(|each| each.kind() == "topology");
+    let topology = request.and_then(|request| request.body.get("topology"));
     let is_edge = |(one, other): &(usize, usize)| {
         let neighbours = topology.and_then(|all| all.get(&run.nodes[*one])?.as_array());
         let name = Some(run.nodes[*other].as_str());

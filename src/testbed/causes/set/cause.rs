@@ -105,7 +105,7 @@ impl<'a> Way<'a> {
             return None;
         }
         let nodes = 0..self.run.nodes.len();
-        let had = nodes.filter_map(|node| Some((node, self.last_receipt(node, self.mentions)?)));
+        let had = nodes.filter_map(|node| Some((node, self.last_receipt(node, &self.mentions)?)));
         let kills = had.map(|(node, had)| Some((self.run.next_kill(node, had)?.time, node)));
         let kills: Vec<(Instant, usize)> = kills.collect::<Option<_>>()?;
         let (last, _) = *kills.iter().max()?;
@@ -118,7 +118,7 @@ impl<'a> Way<'a> {
     }
 
     /// When a node got the value for the last time, from a client or in one of these messages.
-    fn last_receipt(&self, node: usize, messages: &'a [usize]) -> Option<Mark> {
+    fn last_receipt(&self, node: usize, messages: &[usize]) -> Option<Mark> {
         let given = self.item.given.iter().filter(|(_, to)| *to == node);
         let received = self.messages_to(node, messages);
         let last = received.filter_map(|each| each.arrived).max();
@@ -127,7 +127,7 @@ impl<'a> Way<'a> {
 
     /// The first message to a node after a moment that mentioned the value, and when it arrived.
     pub(super) fn find_mention(&self, node: usize, since: Mark) -> Option<(Mark, &'a Message<'a>)> {
-        let messages = self.messages_to(node, self.mentions);
+        let messages = self.messages_to(node, &self.mentions);
         let later = messages.filter(|each| each.sent >= since && each.arrived.is_some());
         let first = later.min_by_key(|each| each.arrived)?;
         Some((first.arrived?, first))
@@ -135,14 +135,14 @@ impl<'a> Way<'a> {
 
     /// Finds the reason why one node lacks the value.
     fn find_reason(&self, node: usize) -> Reason {
-        let had = self.last_receipt(node, self.carriers);
+        let had = self.last_receipt(node, &self.carriers);
         let kill = had.and_then(|had| self.run.next_kill(node, had));
         let since = match (had, kill) {
             (None, _) => Mark::default(),
             (Some(_), Some(kill)) => kill,
             (Some(_), None) => return self.explain_received(node),
         };
-        let tries = self.messages_to(node, self.mentions);
+        let tries = self.messages_to(node, &self.mentions);
         let tries: Vec<&Message<'_>> = tries.filter(|each| each.sent >= since).collect();
         let name = self.name(node);
         let source = match tries.last().map(|last| last.src) {
@@ -287,7 +287,7 @@ impl<'a> Way<'a> {
             Order::Silent => format!("{source} received it at {at}, and {STOPPED}."),
             Order::Kept => {
                 let is_own = |each: &Message<'_>| each.src == Party::Node(holder);
-                let dest = self.messages(self.mentions).any(is_own).then_some(node);
+                let dest = self.messages(&self.mentions).any(is_own).then_some(node);
                 let to = dest.map_or("another node", |dest| self.name(dest));
                 let (_, message) = self.arrivals[&holder];
                 let body = message.map(|message| text_of(&self.run.messages[message]));

@@ -56,8 +56,8 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
         return Err("no client sent a value: a picture needs broadcast or g-set".into());
     };
     let of_items = &values.carriers.of_items;
-    let carriers = items.iter().flat_map(|item| &of_items[*item]);
-    let carriers: BTreeSet<usize> = carriers.copied().collect();
+    let carriers = items.iter().flat_map(|item| of_items.get(*item));
+    let carriers: BTreeSet<usize> = carriers.collect();
     if carriers.is_empty() && run.nodes.len() > 1 {
         return Err("no message with these values was recognised".into());
     }

@@ -52,9 +52,9 @@ impl Values<'_> {
     pub(super) fn count_lost_for_good(&self) -> Option<usize> {
         *self.habits.lost.get_or_init(|| {
             let mut all = BTreeSet::new();
-            for messages in &self.carriers.mentions {
+            for item in 0..self.items.len() {
                 let mut lost = Vec::new();
-                for index in messages {
+                for index in &self.carriers.mentions.get(item) {
                     let Message { src, dest, .. } = &self.run.messages[*index];
                     if lost.contains(&(src, dest)) {
                         return None;
@@ -83,11 +83,11 @@ impl Values<'_> {
                     && let received = self.received(read.node).filter(|(at, _)| *at < read.begun)
                     && let Some((arrived, last)) = received.max()
                 {
-                    let items = self.items.iter().zip(&self.carriers.of_items);
-                    let older = items.filter(|(item, messages)| {
+                    let items = self.items.iter().zip(0..);
+                    let older = items.filter(|(item, index)| {
                         let mut given = item.given.iter();
                         earlier.contains(item.number)
-                            && messages.binary_search(&last).is_err()
+                            && !self.carriers.of_items.contains(*index, last)
                             && !given.any(|(at, node)| *node == read.node && *at > arrived)
                     });
                     let shown = older.map(|(item, _)| read.shown.contains(item.number));

@@ -19,8 +19,10 @@ use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::words::{duration, list, seconds};
 use super::{Explainer, Explanation};
-use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, read_pair};
+use crate::recording::event::read_pair;
+use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::{Mark, plural};
+use crate::world::network::DropReason;
 use habits::Habits;
 
 /// The maximum time between events that are told in one sentence.
@@ -57,9 +59,9 @@ struct Way<'a> {
     /// The node to which the client sent the value.
     origin: usize,
     /// The messages with the value, in the order in which they were sent.
-    carriers: &'a [usize],
+    carriers: Vec<usize>,
     /// The same, with those that only [mention](Carriers::mentions) it.
-    mentions: &'a [usize],
+    mentions: Vec<usize>,
     /// When each node had the value for the first time, and the message that brought it: its index
     /// among the run's messages. There is none if a client did.
     arrivals: BTreeMap<usize, (Mark, Option<usize>)>,
@@ -134,7 +136,7 @@ impl<'a> Values<'a> {
 
     fn way(&'a self, index: usize) -> Way<'a> {
         let (run, item, operation) = (self.run, &self.items[index], self.operations[index]);
-        let carriers = &self.carriers.of_items[index];
+        let carriers = self.carriers.of_items.get(index);
         let mut arrivals = BTreeMap::new();
         for (at, node) in &item.given {
             arrivals.entry(*node).or_insert((*at, None));
@@ -154,7 +156,7 @@ impl<'a> Values<'a> {
             operation,
             origin: item.given[0].1,
             carriers,
-            mentions: &self.carriers.mentions[index],
+            mentions: self.carriers.mentions.get(index),
             arrivals,
             last_reads: later.map(|read| (read.node, read)).collect(),
         }
@@ -196,10 +198,12 @@ impl Explainer for Values<'_> {
         slowest.map(|way| way.item.number.to_string())
     }
 
-    fn carriers(&self) -> Vec<(String, &[usize])> {
-        let messages = self.carriers.of_items.iter().map(Vec::as_slice);
-        let items = self.items.iter().map(|item| item.number.to_string());
-        items.zip(messages).collect()
+    fn items(&self) -> Vec<i64> {
+        self.items.iter().map(|item| item.number).collect()
+    }
+
+    fn carriers(&self, item: usize) -> Vec<usize> {
+        self.carriers.of_items.get(item)
     }
 
     fn tell(&self, item: &str) -> Result<Explanation, String> {
@@ -239,17 +243,13 @@ impl<'a> Way<'a> {
         list(nodes.into_iter().map(|node| self.name(node)))
     }
 
-    fn messages(&self, indices: &'a [usize]) -> impl Iterator<Item = &'a Message<'a>> + use<'a> {
+    fn messages(&self, indices: &[usize]) -> impl Iterator<Item = &'a Message<'a>> {
         let run = self.run;
         indices.iter().map(|index| &run.messages[*index])
     }
 
     /// Those of some messages that were sent to this node.
-    fn messages_to(
-        &self,
-        node: usize,
-        indices: &'a [usize],
-    ) -> impl Iterator<Item = &'a Message<'a>> + use<'a> {
+    fn messages_to(&self, node: usize, indices: &[usize]) -> impl Iterator<Item = &'a Message<'a>> {
         let messages = self.messages(indices);
         messages.filter(move |each| each.dest == Party::Node(node))
     }
@@ -317,7 +317,7 @@ impl<'a> Way<'a> {
     /// Describes why a message did not bring the value earlier; empty if it came at once.
     fn describe_wait(&self, message: usize) -> String {
         let message = &self.run.messages[message];
-        let earlier = self.messages(self.carriers).filter(|each| {
+        let earlier = self.messages(&self.carriers).filter(|each| {
             each.sent < message.sent && (each.src, each.dest) == (message.src, message.dest)
         });
         let had = match message.src {
@@ -339,7 +339,7 @@ impl<'a> Way<'a> {
     /// the same reason share a sentence.
     fn describe_drops(&self) -> Vec<Sentence> {
         let mut drops: BTreeMap<String, Vec<(usize, usize, Instant, usize)>> = BTreeMap::new();
-        for index in self.carriers {
+        for index in &self.carriers {
             let message = &self.run.messages[*index];
             if let Some((src, dest)) = message.link()
                 && let Some((at, _)) = &message.dropped
@@ -372,14 +372,14 @@ impl<'a> Way<'a> {
     /// The reason why a message did not arrive; `None` if it arrived, or if nothing is known.
     fn find_drop(&self, message: &Message<'_>) -> Option<Drop> {
         let (at, why) = message.dropped.as_ref()?;
-        let (subject, verbs, end) = match (why.as_str(), message.dest) {
-            ("partition", _) => {
+        let (subject, verbs, end) = match (why, message.dest) {
+            (DropReason::Partition, _) => {
                 let mut partitions = self.run.partitions.iter().rev();
                 let partition = partitions.find(|partition| partition.start <= at.time);
                 let end = partition.and_then(|partition| Some(("had ended", partition.end?)));
                 ("the partition".into(), ["drops", "dropped"], end)
             }
-            ("down", Party::Node(node)) => {
+            (DropReason::Down, Party::Node(node)) => {
                 let mut outages = self.run.outages[node].iter().rev();
                 let outage = outages.find(|outage| outage.start <= *at);
                 let is_paused = outage.is_some_and(|outage| !outage.is_kill);

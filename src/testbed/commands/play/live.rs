@@ -1,7 +1,5 @@
 //! A game with processes, on the real clock. It is a run whose steps come while it goes on.
 
-use std::fs::{self, File};
-use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Mutex};
@@ -123,8 +121,7 @@ impl Live {
 
     /// The messages between nodes so far.
     pub fn read_sent(&self) -> Vec<Sent> {
-        let messages = fs::read(self.folder.join("messages.jsonl"));
-        story::read_sent(&messages.unwrap_or_default())
+        Files::read(&self.folder).map_or(Vec::new(), |files| story::read_sent(&files.parse()))
     }
 
     /// Whether the nodes run this story, and nobody has ordered anything.
@@ -167,11 +164,8 @@ impl Live {
             let now = shared.began.map_or(Duration::ZERO, |began| began.elapsed());
             (now.as_micros(), shared.runs, string(&shared.failure))
         };
-        let text = self.read_recording(first).unwrap_or_default();
-        // The last line may still be without its end.
-        let length = text.rfind('\n').map_or(0, |end| end + 1);
-        let (next, lines) = (first + length as u64, text[..length].trim_end());
-        let lines = lines.replace('\n', ",");
+        let (next, lines) = self.read_recording(first);
+        let lines = lines.join(",");
         let logs = self.logs(time);
         Ok(format!(
             "{{\"now\":{now},\"run\":{runs},\"next\":{next},\"failure\":{failure},\"lines\":[{lines}],\
@@ -179,12 +173,18 @@ impl Live {
         ))
     }
 
-    fn read_recording(&self, first: u64) -> io::Result<String> {
-        let mut file = File::open(self.folder.join("messages.jsonl"))?;
-        file.seek(SeekFrom::Start(first))?;
-        let mut text = String::new();
-        file.read_to_string(&mut text)?;
-        Ok(text)
+    /// The complete lines of the recording from a byte on, after the byte at which they end.
+    fn read_recording(&self, first: u64) -> (u64, Vec<String>) {
+        let (mut next, mut lines) = (first, Vec::new());
+        if let Ok(files) = Files::read(&self.folder) {
+            for line in files.messages.lines(first).map_while(Result::ok) {
+                if let Some(text) = line.text.strip_suffix(b"\n") {
+                    next += line.text.len() as u64;
+                    lines.push(String::from_utf8_lossy(text).into_owned());
+                }
+            }
+        }
+        (next, lines)
     }
 
     /// What the nodes have written on stderr since this time. Unit: microseconds.

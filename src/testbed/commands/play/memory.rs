@@ -38,7 +38,7 @@ impl Drop for Scratch {
 }
 
 /// The run of a story.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct MemoryRun {
     pub files: Files,
     /// What happened, in words. Only hubcast's nodes are described.
@@ -73,13 +73,12 @@ impl MemoryRun {
         Ok(MemoryRun { files, sentences })
     }
 
-    /// The run as JSON for the page.
-    pub fn json(&self) -> String {
-        let lines = String::from_utf8_lossy(&self.files.messages);
-        let lines = lines.trim_end().replace('\n', ",");
+    /// The run as JSON for the page, with the first `max` bytes of its recording.
+    pub fn json(&self, max: u64) -> String {
+        let lines = self.files.events_as_json(max);
         let sentences: Vec<String> = self.sentences.iter().map(sentence).collect();
         let sentences = sentences.join(",");
-        format!("{{\"lines\":[{lines}],\"sentences\":[{sentences}]}}")
+        format!("{{\"lines\":{lines},\"sentences\":[{sentences}]}}")
     }
 }
 

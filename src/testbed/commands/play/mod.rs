@@ -151,7 +151,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
 }
 
 /// The maximum length of a recording on a page of its own. Unit: bytes.
-const MAX_SAVED: usize = 4_000_000;
+const MAX_SAVED: u64 = 4_000_000;
 
 /// The page of a story that has been run, with its recording: it needs no server. `command` runs the story
 /// again, and `note` is what the page says first.
@@ -159,7 +159,7 @@ pub fn saved_page(
     script: &Story,
     command: &str,
     note: &str,
-    mut files: Files,
+    files: Files,
     sentences: Vec<Sentence>,
 ) -> String {
     let run = files.parse();
@@ -169,13 +169,10 @@ pub fn saved_page(
     });
     let whys = whys.collect::<Vec<_>>().join(",");
     let mut note = note.to_owned();
-    if files.messages.len() > MAX_SAVED {
-        let mut lines = files.messages[..MAX_SAVED].iter();
-        let end = lines.rposition(|byte| *byte == b'\n').unwrap_or_default();
-        files.messages.truncate(end);
+    if files.messages.size() > MAX_SAVED {
         note += "The story is too long to show in full; this is its beginning.";
     }
-    let run = MemoryRun { files, sentences }.json();
+    let run = MemoryRun { files, sentences }.json(MAX_SAVED);
     let (note, story, command) = (string(&note), string(&script.text), string(command));
     fill(&format!(
         "{{\"isLive\":false,\"story\":{story},\"command\":{command},\"note\":{note},\"whys\":{{{whys}}},\
@@ -214,7 +211,7 @@ struct Site {
     program: Option<Program>,
     story: String,
     /// The last run with nodes in memory.
-    last_run: Mutex<MemoryRun>,
+    last_run: Mutex<Option<Files>>,
     live: Option<Live>,
 }
 
@@ -256,7 +253,10 @@ impl Site {
     fn tell(&self, value: &str) -> Result<String, String> {
         let story = match &self.live {
             Some(live) => causes::tell(&live.read()?.parse(), Some(value)),
-            None => causes::tell(&locked(&self.last_run).files.parse(), Some(value)),
+            None => match &*locked(&self.last_run) {
+                Some(files) => causes::tell(&files.parse(), Some(value)),
+                None => Err("no story has run yet".into()),
+            },
         }?;
         Ok(format!("{{\"text\":{}}}", string(&story.conclusion)))
     }
@@ -287,7 +287,7 @@ impl Site {
         let run = match &self.live {
             Some(live) => MemoryRun {
                 files: live.read()?,
-                ..MemoryRun::default()
+                sentences: Vec::new(),
             },
             None => self.run(story)?,
         };
@@ -317,7 +317,7 @@ impl Site {
         let sent = match &self.live {
             Some(live) => live.read_sent(),
             // Another page may have run another story meanwhile.
-            None => story::read_sent(&self.run(&story)?.files.messages),
+            None => story::read_sent(&self.run(&story)?.files.parse()),
         };
         let story = story::add_loss(&story, &sent, id);
         self.begin(&story.ok_or("there is no such message")?)
@@ -333,8 +333,8 @@ impl Site {
         let recorded = match &self.live {
             Some(live) => live.begin(story).map(|()| "null".into()),
             None => self.run(story).map(|run| {
-                let json = run.json();
-                *locked(&self.last_run) = run;
+                let json = run.json(u64::MAX);
+                *locked(&self.last_run) = Some(run.files);
                 json
             }),
         }?;

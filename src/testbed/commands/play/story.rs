@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use hubcast::json::Json;
+use hubcast::time::Instant;
 
-use crate::recording::reader::find_begin;
+use crate::recording::reader::Recorded;
 
 /// Messages between the same two nodes belong to one group if less time is between them. Another run
 /// may send each of them a little earlier or later.
@@ -92,28 +92,15 @@ fn insert(story: &str, line: &str, is_later: impl Fn(u64) -> bool) -> String {
 }
 
 /// The messages between nodes in a recording.
-pub fn read_sent(messages: &[u8]) -> Vec<Sent> {
-    let begin = find_begin(messages);
-    let mut sent = Vec::new();
-    for line in messages.split(|byte| *byte == b'\n') {
-        let Ok(json) = Json::parse(line) else {
-            continue;
-        };
-        let count = |name| json.get(name).and_then(Json::as_count);
-        let event = json.get("event").and_then(Json::as_str);
-        let at = count("t").unwrap_or_default();
-        let node = |name| {
-            let name = json.get("message")?.get(name)?.as_str()?;
-            name.strip_prefix('n')?.parse().ok()
-        };
-        if let (Some("send"), Some(id), Some(src), Some(dest)) =
-            (event, count("id"), node("src"), node("dest"))
-        {
-            let at = Duration::from_micros(at.saturating_sub(begin));
-            sent.push(Sent { id, at, src, dest });
-        }
-    }
-    sent
+pub fn read_sent(run: &Recorded<'_>) -> Vec<Sent> {
+    run.messages
+        .iter()
+        .filter_map(|message| {
+            let (src, dest) = message.link()?;
+            let (id, at) = (message.id, message.sent.time - Instant::ZERO);
+            Some(Sent { id, at, src, dest })
+        })
+        .collect()
 }
 
 #[cfg(test)]

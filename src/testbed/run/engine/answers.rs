@@ -4,6 +4,7 @@ use super::clients::Request;
 use super::requests::write_fields;
 use super::{Engine, Phase};
 use crate::nodes::Failure;
+use crate::recording::event::{Step, Trigger};
 use crate::workloads::Operation;
 use crate::workloads::errors::find_error;
 use hubcast::json::Json;
@@ -75,7 +76,7 @@ impl Engine<'_> {
             None => {
                 // The client has abandoned the request, or this is a second answer.
                 if let Some(&request_time) = self.clients[client].abandoned.get(&in_reply_to) {
-                    self.handle_late_answer(now, src, client, request_time, body);
+                    self.handle_late_answer(now, src, client, request_time, body)?;
                 }
                 Ok(())
             }
@@ -128,10 +129,10 @@ impl Engine<'_> {
         client: usize,
         request_time: Instant,
         body: &Json<'_>,
-    ) {
+    ) -> Result<(), Failure> {
         if !self.faults.slots[node].was_up_since(request_time) {
             // A node that was paused or down could not answer earlier. Maelstrom pauses no nodes.
-            return;
+            return Ok(());
         }
         let name = &self.node_ids[node];
         let kind = body
@@ -144,13 +145,15 @@ impl Engine<'_> {
              already given up"
         );
         if self.options.has_accidents() {
-            self.ignore_node(now, node, &text);
+            let id = self.transport.last_id();
+            self.ignore_node(now, node, &text, Trigger::LateReply { id })?;
         } else {
             let consequence = "Maelstrom would stop reading its output";
             self.counts
                 .problems
                 .add_stricter(format!("{text}; {consequence}"));
         }
+        Ok(())
     }
 
     /// Adds the counters of a node's links, if the message is the answer to `stats`.
@@ -313,12 +316,12 @@ impl Engine<'_> {
         ) {
             spread.add_value(now, client % self.node_ids.len(), value);
         }
-        let name = format!("c{client}");
-        self.recording.record_operation(now, &name, "ok", |line| {
-            line.word("op", counts.name);
-            write_fields(operation.recorded_fields(), line);
-            self.load.write_answer(body, line);
-        })?;
+        self.recording
+            .record_operation(now, client, Step::Ok, |line| {
+                line.word("op", counts.name);
+                write_fields(operation.recorded_fields(), line);
+                self.load.write_answer(body, line);
+            })?;
         // Built-in nodes are recorded after every message anyway.
         match self.is_story() && !self.options.virtual_time {
             true => self.record_snapshot(now, self.clients.node_of(client), body),
@@ -342,8 +345,7 @@ impl Engine<'_> {
         counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
         self.counts.problems.add_useless_reply(text);
-        let client = format!("c{}", operation.client);
-        Ok((self.recording).record_operation(now, &client, "info", |_| ())?)
+        Ok((self.recording).record_operation(now, operation.client, Step::Info, |_| ())?)
     }
 
     /// Handles the answer to an operation if it is an error or has a wrong type.
@@ -385,10 +387,9 @@ impl Engine<'_> {
                 .problems
                 .add_stricter(format!("{name} replied to its final {kind} with {body}"));
         }
-        let event = if definite.is_some() { "fail" } else { "info" };
-        let client = format!("c{}", operation.client);
+        let step = definite.map_or(Step::Info, |_| Step::Fail);
         self.recording
-            .record_operation(now, &client, event, |line| {
+            .record_operation(now, operation.client, step, |line| {
                 if let Some(code) = code {
                     line.int("code", code);
                 }

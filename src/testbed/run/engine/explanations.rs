@@ -5,6 +5,7 @@ use std::io;
 use super::Engine;
 use super::faults::{NodeSlot, State};
 use crate::nodes::{Failure, FailureKind};
+use crate::recording::event::Event;
 use crate::workloads::{MAX_NAMED, Verdict, plural};
 use crate::world::services::key_in_words;
 use hubcast::json::Json;
@@ -50,7 +51,7 @@ impl Engine<'_> {
         }
         let lines = self.host.end_input();
         let now = self.host.now();
-        self.recording.record_input_end(now)?;
+        self.recording.record(now, Event::InputEnd)?;
         for (_, line) in lines {
             let message = Json::parse(&line).unwrap_or(Json::Null);
             let dest = message.get("dest").and_then(Json::as_str);

@@ -12,10 +12,12 @@ use super::answers::unexpected;
 use super::events::{Event, Packet};
 use super::{Engine, INIT_TIMEOUT};
 use crate::nodes::{Failure, FailureKind, cluster};
+use crate::recording::event::{self, NodeChange};
 use crate::run::options::Options;
 use crate::run::result::Fault;
 use crate::run::spread;
 use crate::world::nemesis::{FaultStart, FaultStep, Nemesis, Tool, separates_nodes};
+use crate::world::network::DropReason;
 use crate::world::rng::Rng;
 use hubcast::json::{Json, encode_str};
 use hubcast::time::Instant;
@@ -159,7 +161,13 @@ impl Engine<'_> {
         let (tool, kind) = (fault.tool(), fault.kind());
         let nodes = match fault {
             FaultStart::Partition(_, directions) => {
-                self.recording.record_cut(now, kind, &directions)?;
+                self.recording.record(
+                    now,
+                    event::Event::Cut {
+                        kind,
+                        directions: directions.clone(),
+                    },
+                )?;
 
                 self.counts.separations +=
                     usize::from(separates_nodes(self.options.nodes, &directions));
@@ -173,7 +181,7 @@ impl Engine<'_> {
                     self.transport.reset_streams(node);
                 }
                 self.recording
-                    .record_node_event(now, "kill", kind, &nodes)?;
+                    .record_nodes(now, NodeChange::Kill, kind, &nodes)?;
                 nodes
             }
             FaultStart::Pause(_, mut nodes) => {
@@ -183,7 +191,7 @@ impl Engine<'_> {
                     self.faults.slots[node].state = State::Paused;
                 }
                 self.recording
-                    .record_node_event(now, "pause", kind, &nodes)?;
+                    .record_nodes(now, NodeChange::Pause, kind, &nodes)?;
                 nodes
             }
         };
@@ -218,7 +226,7 @@ impl Engine<'_> {
         let (kind, nodes) = (fault.kind, fault.nodes.clone());
         match tool {
             Tool::Partition => {
-                self.recording.record_heal(now)?;
+                self.recording.record(now, event::Event::Heal)?;
                 self.transport.heal();
             }
             Tool::Kill => {
@@ -226,11 +234,11 @@ impl Engine<'_> {
                     self.restart(now, node)?;
                 }
                 self.recording
-                    .record_node_event(now, "start", kind, &nodes)?;
+                    .record_nodes(now, NodeChange::Start, kind, &nodes)?;
             }
             Tool::Pause => {
                 self.recording
-                    .record_node_event(now, "resume", kind, &nodes)?;
+                    .record_nodes(now, NodeChange::Resume, kind, &nodes)?;
                 for &node in &nodes {
                     // The node may have been killed meanwhile.
                     if self.faults.slots[node].state == State::Paused {
@@ -347,7 +355,7 @@ impl Engine<'_> {
         slot.early_requests += usize::from(is_early && !slot.has_init);
         if slot.state == State::Up || is_early {
             if let Some(id) = packet {
-                self.recording.record_recv(now, id)?;
+                self.recording.record(now, event::Event::Receive { id })?;
             }
             return self.write_to(node, &line);
         }
@@ -355,21 +363,21 @@ impl Engine<'_> {
             slot.kept.push(KeptLine { packet, line });
             packet.inspect(|id| self.host.handle_delay(*id));
         } else if let Some(id) = packet {
-            self.drop_message(now, id, "down")?;
+            self.drop_message(now, id, DropReason::Down)?;
         }
         Ok(())
     }
 
-    /// Counts and records that a message is dropped. The reason is that in the recording.
+    /// Counts and records that a message is dropped.
     pub(super) fn drop_message(
         &mut self,
         now: Instant,
         id: u64,
-        why: &'static str,
+        why: DropReason,
     ) -> Result<(), Failure> {
         self.counts.server.dropped += 1;
         self.host.handle_drop(id, why);
-        Ok(self.recording.record_drop(now, id, why)?)
+        Ok(self.recording.record(now, event::Event::Drop { id, why })?)
     }
 
     pub(super) fn deliver(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
@@ -382,7 +390,7 @@ impl Engine<'_> {
     /// A partition drops a packet.
     pub(super) fn drop_packet(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         self.transport.release(&packet);
-        self.drop_message(now, packet.id, "partition")
+        self.drop_message(now, packet.id, DropReason::Partition)
     }
 
     /// A packet has reached its destination: a service, or the inbox of a node.

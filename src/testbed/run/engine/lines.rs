@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::answers::is_integer;
 use super::{Engine, Phase};
 use crate::nodes::{Failure, FailureKind};
+use crate::recording::event::{Event, Trigger};
 use crate::run::options::Job;
 use hubcast::json::{Json, JsonError};
 use hubcast::message::{clip, likely_cause};
@@ -31,9 +32,14 @@ pub struct Outputs {
     pub ignored: BTreeMap<usize, String>,
 }
 
+/// The first 200 bytes of a line, as text.
+fn quote(line: &[u8]) -> Cow<'_, str> {
+    String::from_utf8_lossy(&line[..line.len().min(200)])
+}
+
 /// The failure for a line that is not a message. The offending line is quoted on a line of its own.
 pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
-    let start = String::from_utf8_lossy(&line[..line.len().min(200)]);
+    let start = quote(line);
     let mut text = format!("wrote a malformed line: {what}");
     if !start.trim().is_empty() {
         text += &format!("\nthe line was: {}", start.trim_end());
@@ -51,8 +57,12 @@ impl Engine<'_> {
         match self.read_line(now, src, line) {
             Err(failure) if self.goes_on_without(&failure) => {
                 let name = &self.node_ids[src];
-                self.ignore_node(now, src, &format!("{name} {failure}"));
-                Ok(())
+                let reason = format!("{name} {failure}");
+                let trigger = Trigger::Malformed {
+                    line: quote(line).into_owned(),
+                    problem: failure.text,
+                };
+                self.ignore_node(now, src, &reason, trigger)
             }
             result => result,
         }
@@ -66,7 +76,13 @@ impl Engine<'_> {
     }
 
     /// Ignores all further output of a node, as Maelstrom would. `reason` is a sentence.
-    pub(super) fn ignore_node(&mut self, now: Instant, node: usize, reason: &str) {
+    pub(super) fn ignore_node(
+        &mut self,
+        now: Instant,
+        node: usize,
+        reason: &str,
+        trigger: Trigger,
+    ) -> Result<(), Failure> {
         let since = (now - self.load_start).as_secs_f64();
         let name = &self.node_ids[node];
         let text = format!(
@@ -75,6 +91,9 @@ impl Engine<'_> {
         // The report lists these one per line.
         self.counts.unread_nodes.push(text.replace('\n', "; "));
         self.outputs.ignored.insert(node, text);
+        Ok(self
+            .recording
+            .record(now, Event::StopReading { node, trigger })?)
     }
 
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {

@@ -37,6 +37,7 @@ mod transport;
 use std::time::Duration;
 
 use crate::nodes::{Failure, Host};
+use crate::recording::event;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
@@ -155,14 +156,11 @@ impl<'a> Engine<'a> {
     pub fn run(mut self) -> Result<(RunResult, Recording), Failure> {
         let result = self.run_phases();
         self.progress.clear();
+        self.record_stalls()?;
         if let Err(failure) = result {
             self.recording.flush()?;
             return Err(self.explain_failure(failure));
         }
-        let stalls = self.host.stalls().into_iter();
-        self.counts.stalls = stalls
-            .filter(|stall| stall.end >= self.load_start)
-            .collect();
         self.record_late_answers()?;
         self.recording.flush()?;
         let mut verdict = self.load.verdict();
@@ -182,6 +180,19 @@ impl<'a> Engine<'a> {
         }
         let result = RunResult::new(options, self.counts, verdict);
         Ok((result, self.recording))
+    }
+
+    /// Counts and records the machine's stalls since the load began.
+    fn record_stalls(&mut self) -> Result<(), Failure> {
+        self.counts.stalls = self.host.stalls();
+        self.counts
+            .stalls
+            .retain(|stall| stall.end >= self.load_start);
+        for &stall in &self.counts.stalls {
+            self.recording
+                .record(self.host.now(), event::Event::Stall(stall))?;
+        }
+        Ok(())
     }
 
     fn run_phases(&mut self) -> Result<(), Failure> {

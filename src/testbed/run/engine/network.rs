@@ -7,6 +7,8 @@ use super::requests::write_fields;
 use super::transport::MAX_IN_FLIGHT;
 use super::{Engine, Phase};
 use crate::nodes::{Failure, cluster};
+use crate::recording::event;
+use crate::world::network::DropReason;
 use crate::world::services;
 use hubcast::json;
 use hubcast::json::Json;
@@ -120,7 +122,7 @@ impl Engine<'_> {
         let is_lost = copies[0].is_none();
         self.host.handle_sending(id, src, &packet.line, is_lost);
         if is_lost {
-            self.drop_message(now, id, "loss")?;
+            self.drop_message(now, id, DropReason::Loss)?;
         }
         if self.transport.is_overloaded() {
             let text = format!("sent too much: more than {MAX_IN_FLIGHT} bytes are in flight");
@@ -143,7 +145,8 @@ impl Engine<'_> {
         now: Instant,
         request: Packet,
     ) -> Result<(), Failure> {
-        self.recording.record_recv(now, request.id)?;
+        self.recording
+            .record(now, event::Event::Receive { id: request.id })?;
         self.log_recv(now, &request.line);
         if self.transport.is_service(request.src) {
             // A node put a service's name in `src`, so the reply would reach no node.

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::{Engine, Phase};
 use crate::nodes::{Failure, FailureKind};
+use crate::recording::event::Event;
 use crate::story::Action;
+use crate::world::network::DropReason;
 use hubcast::time::Instant;
 
 /// How often a run looks for orders.
@@ -84,7 +86,8 @@ impl Engine<'_> {
             return Ok(false);
         };
         self.transport.release(&packet);
-        self.recording.record_drop(now, id, "loss")?;
+        let why = DropReason::Loss;
+        self.recording.record(now, Event::Drop { id, why })?;
         // The page reads the recording next.
         self.recording.flush()?;
         Ok(true)

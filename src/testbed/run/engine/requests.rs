@@ -7,6 +7,7 @@ use super::events::Event;
 use super::inbox::Arrival;
 use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::nodes::{Failure, FailureKind, cluster};
+use crate::recording::event::Step;
 use crate::workloads::{LocalEnd, Operation};
 use hubcast::json::{Json, Object, encode_str};
 use hubcast::time::Instant;
@@ -61,20 +62,20 @@ impl Engine<'_> {
         let counts = &mut self.counts.kinds[operation.kind];
         self.counts.ops += 1;
         counts.begun += 1;
-        let event = match operation.local_end {
+        let end = match operation.local_end {
             Some(LocalEnd::Crash) => {
                 counts.outcomes.indeterminate += 1;
                 self.load.handle_replacement(client);
-                "info"
+                Step::Replaced
             }
             _ => {
                 counts.outcomes.ok += 1;
-                "ok"
+                Step::Ok
             }
         };
-        let (name, kind) = (format!("c{client}"), counts.name);
-        for event in ["invoke", event] {
-            self.recording.record_operation(now, &name, event, |line| {
+        let kind = counts.name;
+        for step in [Step::Invoke, end] {
+            self.recording.record_operation(now, client, step, |line| {
                 line.word("op", kind);
                 write_fields(operation.recorded_fields(), line);
             })?;
@@ -144,7 +145,7 @@ impl Engine<'_> {
             }
             Request::Operation(operation) => {
                 self.recording
-                    .record_operation(now, &name, "invoke", |line| {
+                    .record_operation(now, client, Step::Invoke, |line| {
                         line.word("op", kind);
                         write_fields(operation.recorded_fields(), line);
                     })?;
@@ -277,7 +278,7 @@ impl Engine<'_> {
             ));
         }
         self.recording
-            .record_operation(now, &format!("c{client}"), "timeout", |_| ())?;
+            .record_operation(now, client, Step::Timeout, |_| ())?;
         if self.phase == Phase::Final {
             self.end_final_request(&operation, false)?;
         }

@@ -12,6 +12,7 @@ use std::time::Duration;
 use super::events::Event;
 use super::{CLIENT_TIMEOUT, Engine, Phase};
 use crate::nodes::{Failure, cluster};
+use crate::recording::event;
 use crate::story::Action;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -25,7 +26,8 @@ impl Engine<'_> {
         if self.orders.is_some() {
             self.queue.schedule(self.host.now(), Event::Poll);
         } else if self.is_story() && !self.options.virtual_time {
-            self.recording.record_unpolled(self.host.now())?;
+            self.recording
+                .record(self.host.now(), event::Event::Unpolled)?;
         }
         (0..self.node_ids.len()).try_for_each(|node| self.read_built_in(node))
     }

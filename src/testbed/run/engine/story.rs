@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Engine;
 use super::clients::Request;
 use crate::nodes::Failure;
+use crate::recording::event::NodeChange;
 use crate::story::Action;
 use crate::world::nemesis::{FaultStart, Kind, Tool, Victims};
 use hubcast::time::Instant;
@@ -37,7 +38,7 @@ impl Engine<'_> {
                 self.restart(now, node)?;
                 Ok(self
                     .recording
-                    .record_node_event(now, "start", "one", &[node])?)
+                    .record_nodes(now, NodeChange::Start, "one", &[node])?)
             }
             _ => Ok(()),
         }

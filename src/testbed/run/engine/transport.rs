@@ -88,6 +88,11 @@ impl Transport {
             .is_some_and(|server| self.message_counts[server] > 0)
     }
 
+    /// The `id` of the latest message in the recording.
+    pub fn last_id(&self) -> u64 {
+        self.last_id
+    }
+
     /// Assigns the next message its `id` in the recording.
     pub fn next_id(&mut self) -> u64 {
         self.last_id += 1;

@@ -12,13 +12,16 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use super::Edn;
 use super::checkers::Checker;
+use crate::recording::HISTORY;
+use crate::recording::event::{Event, Step, read_pair};
+use crate::recording::stream::{Entry, Stream};
 use crate::workloads::errors::find_error;
-use hubcast::json::Json;
+use hubcast::json::{self, Json};
 
 /// The maximum length of `history.txt`. Unit: bytes.
 ///
@@ -36,23 +39,19 @@ const TOO_LONG: &str = "The history is too long for this form. history.jsonl has
 ///
 /// An error of the file system.
 pub fn write(clients: usize, checker: &mut Checker, folder: &Path) -> io::Result<()> {
-    let lines = BufReader::new(File::open(folder.join("history.jsonl"))?).lines();
+    let history = Stream::open(&folder.join(HISTORY))?;
     let create = |name| File::create(folder.join(name)).map(BufWriter::new);
     let (mut text, mut edn) = (create("history.txt")?, create("history.edn")?);
     let (mut processes, mut index, mut length) = (Processes::new(clients), 0, 0);
-    for line in lines {
-        let line = line?;
-        let Ok(json) = Json::parse(line.as_bytes()) else {
-            continue;
-        };
-        if json.get("event").and_then(Json::as_str) == Some("truncated") {
+    history.for_each(|entry| {
+        if entry.event == Event::Truncated {
             // Without the last reads every value would seem to be lost.
             *checker = Checker::Other;
         }
-        let Some(event) = processes.event(&json) else {
-            continue;
+        let Some((event, details)) = processes.event(&entry) else {
+            return Ok(());
         };
-        checker.handle_event(index, &event, &json);
+        checker.handle_event(index, &event, details);
         if length <= MAX_LENGTH {
             let line = event.line();
             length += line.len();
@@ -61,7 +60,8 @@ pub fn write(clients: usize, checker: &mut Checker, folder: &Path) -> io::Result
             processes.needs_values = length <= MAX_LENGTH;
         }
         index += 1;
-    }
+        Ok(())
+    })?;
     text.flush()?;
     edn.flush()?;
     if length > MAX_LENGTH {
@@ -71,9 +71,9 @@ pub fn write(clients: usize, checker: &mut Checker, folder: &Path) -> io::Result
     Ok(())
 }
 
-/// The beginning or the end of an operation.
+/// The beginning or the end of an operation, which Jepsen calls an op.
 #[derive(Debug)]
-pub struct Event {
+pub struct Op {
     /// Unit: microseconds.
     pub time: i64,
     /// `invoke`, `ok`, `fail` or `info`.
@@ -84,10 +84,10 @@ pub struct Event {
     pub error: Option<Edn>,
 }
 
-impl Event {
+impl Op {
     /// The event as a line of `history.txt`.
     fn line(&self) -> String {
-        let Event {
+        let Op {
             process,
             kind,
             operation,
@@ -121,7 +121,7 @@ pub struct Processes {
     /// Whether the events get the values of their operations. Those of reads are long.
     needs_values: bool,
     /// The process of each client, with its present operation and the value of that.
-    present: BTreeMap<String, (usize, String, Edn)>,
+    present: BTreeMap<usize, (usize, String, Edn)>,
 }
 
 impl Processes {
@@ -134,12 +134,18 @@ impl Processes {
         }
     }
 
-    /// The event in this line. `None` if the line is about no operation.
-    pub fn event(&mut self, line: &Json<'_>) -> Option<Event> {
-        let client = line.get("client")?.as_str()?;
-        let first = client.trim_start_matches('c').parse().ok()?;
-        let nothing = || (first, String::new(), Edn::word("nil"));
-        let present = self.present.entry(client.to_owned());
+    /// The op for a recorded event, and the event's details. `None` if it is not about an operation.
+    pub fn event<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
+        let Event::Operation {
+            client,
+            step,
+            details: line,
+        } = entry.event
+        else {
+            return None;
+        };
+        let nothing = || (client, String::new(), Edn::word("nil"));
+        let present = self.present.entry(client);
         let (process, operation, value) = present.or_insert_with(nothing);
         if let Some(name) = line.get("op").and_then(Json::as_str) {
             // A client of `kafka` chooses its keys, and asks where to begin.
@@ -150,17 +156,17 @@ impl Processes {
             }
         }
         let is_read = matches!(operation.as_str(), "read" | "assign");
-        let (kind, error) = match line.get("event")?.as_str()? {
-            "invoke" => ("invoke", None),
-            "ok" => ("ok", None),
-            "fail" => ("fail", Some(error(line))),
+        let (kind, error) = match step {
+            Step::Invoke => ("invoke", None),
+            Step::Ok => ("ok", None),
+            Step::Fail => ("fail", Some(error(line))),
             // A read without an answer has certainly changed nothing.
-            "timeout" if is_read => ("fail", Some(Edn::word(":net-timeout"))),
-            "timeout" => ("info", Some(Edn::word(":net-timeout"))),
-            _ => ("info", line.get("code").map(|_| error(line))),
+            Step::Timeout if is_read => ("fail", Some(Edn::word(":net-timeout"))),
+            Step::Timeout => ("info", Some(Edn::word(":net-timeout"))),
+            Step::Info | Step::Replaced => ("info", line.get("code").map(|_| error(line))),
         };
-        let event = Event {
-            time: line.get("t")?.as_int()?,
+        let event = Op {
+            time: entry.time.as_micros() as i64,
             kind,
             process: *process,
             operation: operation.clone(),
@@ -170,7 +176,7 @@ impl Processes {
         if kind == "info" {
             *process += self.clients;
         }
-        Some(event)
+        Some((event, line))
     }
 }
 
@@ -191,8 +197,15 @@ fn operation_value(line: &Json<'_>) -> Edn {
         "read" if line.get("key").is_some() => pair("key", field("shown")),
         "read" if line.get("ranges").is_some() => {
             let ranges = line.get("ranges").and_then(Json::as_array);
-            let ranges = ranges.unwrap_or_default().iter().filter_map(range);
-            Edn::vector(ranges.flatten().map(Edn::word))
+            let ranges = ranges.unwrap_or_default().iter().filter_map(read_pair);
+            // These are most of the history, so they are written without a value for each number.
+            let mut text = vec![b'['];
+            for value in ranges.flat_map(|(first, last)| first..=last) {
+                json::encode_int(value, &mut text);
+                text.push(b' ');
+            }
+            let text = String::from_utf8_lossy(text.trim_ascii_end());
+            Edn::Word(text.into_owned() + "]")
         }
         "write" => pair("key", field("value")),
         "cas" => pair("key", pair("from", field("to"))),
@@ -225,14 +238,6 @@ fn operation_value(line: &Json<'_>) -> Edn {
     }
 }
 
-/// The numbers of a range `[first, last]`.
-pub fn range(range: &Json<'_>) -> Option<std::ops::RangeInclusive<i64>> {
-    match range.as_array()? {
-        [first, last] => Some(first.as_int()?..=last.as_int()?),
-        _ => None,
-    }
-}
-
 /// A JSON value in EDN.
 pub fn value(json: &Json<'_>) -> Edn {
     match json {
@@ -255,11 +260,13 @@ mod tests {
     /// The lines of `history.txt` for these lines of `history.jsonl`, in a run with three clients.
     fn lines(history: &str) -> String {
         let mut processes = Processes::new(3);
-        let lines = history.lines().map(|line| {
-            let line = Json::parse(line.as_bytes()).expect(line);
-            processes.event(&line).expect("an operation").line()
+        let mut lines = String::new();
+        let read = Stream::from_text(history).for_each(|entry| {
+            lines += &processes.event(&entry).expect("an operation").0.line();
+            Ok(())
         });
-        lines.collect()
+        read.expect("a readable file");
+        lines
     }
 
     #[test]

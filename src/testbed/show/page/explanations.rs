@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::data::{Member, list, string, texts};
+use super::lines::MAX_LINES;
 use super::pack::pack;
 use super::sentence_json;
 use crate::causes::{self, Explainer};
@@ -15,7 +16,10 @@ use crate::run::result::RunResult;
 const MAX_EXPLANATIONS: usize = 400_000;
 
 /// The maximum length of a recording with explanations. Unit: bytes. To read a longer one takes seconds.
-const MAX_RECORDING: usize = 30_000_000;
+const MAX_RECORDING: u64 = 30_000_000;
+
+/// The maximum length of the lists of carriers, before they are packed. Unit: bytes.
+const MAX_CARRIERS: usize = 12_000_000;
 
 /// The suffix that turns a node's name into the item for its last read. The name alone is ambiguous:
 /// if the node has left requests unanswered, it leads to those. `recording.js` uses the same suffix.
@@ -27,8 +31,9 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
     let Ok(files) = Files::read(folder) else {
         return Vec::new();
     };
-    if files.messages.len() > MAX_RECORDING {
-        return Vec::new();
+    let incomplete = ("lacks_traces", "true".to_owned());
+    if files.size() > MAX_RECORDING {
+        return vec![incomplete];
     }
     let run = files.parse();
     let Ok(all) = causes::explanations(&run) else {
@@ -46,7 +51,9 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
     ];
     // The page knows the fields of hubcast's messages.
     if result.options.bin.is_some() {
-        members.push(("carriers", packed(&carriers(&*all, &run))));
+        let (carriers, is_complete) = carriers(&*all, &run);
+        members.push(("carriers", packed(&carriers)));
+        members.extend((!is_complete).then_some(incomplete));
     }
     members
 }
@@ -107,15 +114,24 @@ fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
     list(told.into_iter().map(|(_, explanation)| explanation))
 }
 
-/// For each item its text, and the messages that carry it.
-fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> String {
-    let items = all.carriers().into_iter();
-    list(items.map(|(item, messages)| {
-        let lines = messages
-            .iter()
-            .map(|index| line_of(run, *index).to_string());
-        format!("[{},{}]", string(&item), list(lines))
-    }))
+/// For each item its text, and the messages on the page that carry it. Also returns whether there
+/// was room for all items.
+fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
+    let (mut entries, mut length) = (Vec::new(), 0);
+    for (index, item) in all.items().into_iter().enumerate() {
+        let lines = all
+            .carriers(index)
+            .into_iter()
+            .take_while(|&message| run.messages[message].body.offset() < MAX_LINES as u64)
+            .map(|message| line_of(run, message).to_string());
+        let entry = format!("[\"{item}\",{}]", list(lines));
+        length += entry.len();
+        if length > MAX_CARRIERS {
+            break;
+        }
+        entries.push(entry);
+    }
+    (list(entries), length <= MAX_CARRIERS)
 }
 
 /// The line of `messages.jsonl` with the sending of a message. The page finds messages by it.

@@ -7,18 +7,19 @@
 //! n4 t=8.500000 any text of another program
 //! ```
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::path::Path;
 
 use super::pack::pack;
 use crate::nodes::read_log;
+use crate::recording::MESSAGES;
+use crate::recording::stream::Stream;
 
 /// The maximum length of the lines on a page. Unit: bytes.
 ///
 /// There is room for 21 000 messages of hubcast: 200 s of the standard run. A browser needs about a
 /// second more for such a page than for a short one.
-const MAX_LINES: usize = 12_000_000;
+pub const MAX_LINES: usize = 12_000_000;
 
 /// The maximum length of the packed lines. Unit: bytes.
 ///
@@ -48,19 +49,19 @@ pub fn pack_lines(folder: &Path, nodes: &[String]) -> io::Result<(String, bool)>
 
 /// Reads the lines. If there are more than [`MAX_LINES`] bytes, the last ones are missing.
 fn read_lines(folder: &Path, nodes: &[String]) -> io::Result<String> {
-    let mut recording = Vec::new();
-    let file = File::open(folder.join("messages.jsonl"))?;
-    file.take(MAX_LINES as u64 + 1)
-        .read_to_end(&mut recording)?;
+    let recording = Stream::open(&folder.join(MESSAGES))?;
     let mut log = read_logs(folder, nodes).into_iter().peekable();
     let mut lines = String::new();
-    for line in String::from_utf8_lossy(&recording).split_inclusive('\n') {
-        let time = line.strip_prefix("{\"t\":");
-        let time = time.and_then(|rest| rest.split(',').next()?.parse().ok());
+    for line in recording.lines(0) {
+        if lines.len() > MAX_LINES {
+            return Ok(lines);
+        }
+        let line = line?;
+        let time = line.time().map(|time| time.as_micros());
         while let Some((_, logged)) = log.next_if(|(at, _)| Some(*at) <= time) {
             lines += &logged;
         }
-        lines += line;
+        lines += &String::from_utf8_lossy(&line.text);
     }
     lines.extend(log.map(|(_, logged)| logged));
     Ok(lines)

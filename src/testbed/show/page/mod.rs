@@ -24,11 +24,14 @@ mod explanations;
 mod lines;
 mod pack;
 
-use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader};
+use std::fs;
+use std::io;
 use std::path::Path;
 
 use crate::causes::diagram::Sentence;
+use crate::recording::MESSAGES;
+use crate::recording::event::Event;
+use crate::recording::stream::Stream;
 use crate::run::options::{self, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::terminal::strip_controls;
@@ -82,12 +85,9 @@ pub fn write_failure(options: &Options, failure: &str, folder: &Path) -> io::Res
     counts.problems.add(failure.to_owned());
     let nodes = options.node_ids();
     // The counts of the run are lost, so the recording is counted.
-    let recording = BufReader::new(File::open(folder.join("messages.jsonl"))?);
-    for line in recording.split(b'\n') {
-        let line = line?;
-        let json = Json::parse(&line).unwrap_or(Json::Null);
-        let Some(message) = json.get("message") else {
-            continue;
+    Stream::open(&folder.join(MESSAGES))?.for_each(|entry| {
+        let Event::Send { message, .. } = entry.event else {
+            return Ok(());
         };
         let is_client = |end| {
             let name = message.get(end).and_then(Json::as_str);
@@ -98,7 +98,8 @@ pub fn write_failure(options: &Options, failure: &str, folder: &Path) -> io::Res
         let is_operation = is_client("src") && !["init", "topology"].contains(&kind);
         counts.ops += u64::from(is_operation);
         counts.server.total += u64::from(!is_client("src") && !is_client("dest"));
-    }
+        Ok(())
+    })?;
     let result = RunResult::new(options, counts, Verdict::default());
     // The page opens where the run ended.
     let ended = vec![("has_failed", "true".into())];

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::show::maelstrom::Edn;
-use crate::show::maelstrom::history::Event;
+use crate::show::maelstrom::history::Op;
 use hubcast::json::Json;
 
 /// How many messages of a key that no poll shows are listed.
@@ -57,7 +57,7 @@ pub struct Log {
 
 impl Log {
     /// Takes an event in.
-    pub fn handle_event(&mut self, event: &Event, line: &Json<'_>) {
+    pub fn handle_event(&mut self, event: &Op, line: &Json<'_>) {
         let time = event.time * 1000;
         match (event.kind, event.operation.as_str()) {
             ("invoke", _) => self.processes.entry(event.process).or_default().begun = time,

@@ -12,7 +12,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Edn;
-use super::history::{Event, value};
+use super::history::{Op, value};
 use crate::workloads::Verdict;
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -54,7 +54,7 @@ impl Checker {
     }
 
     /// Takes in the event at this index. `line` is its line in `history.jsonl`.
-    pub fn handle_event(&mut self, index: usize, event: &Event, line: &Json<'_>) {
+    pub fn handle_event(&mut self, index: usize, event: &Op, line: &Json<'_>) {
         match self {
             Checker::Set(set) => set.handle_event(index, event, line),
             Checker::Ids(range) => {
@@ -152,16 +152,18 @@ fn log_results(log: &log::Log, verdict: &Verdict) -> Pairs {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::recording::stream::Stream;
     use crate::show::maelstrom::history::Processes;
 
     /// The results for these lines of `history.jsonl`, from a run with three clients.
     pub fn results(workload: Name, history: &str) -> String {
         let (mut processes, mut checker) = (Processes::new(3), Checker::new(workload));
-        for (index, line) in history.lines().enumerate() {
-            let line = Json::parse(line.as_bytes()).expect(line);
-            let event = processes.event(&line).expect("an operation");
-            checker.handle_event(index, &event, &line);
-        }
+        let read = Stream::from_text(history).for_each(|entry| {
+            let (event, details) = processes.event(&entry).expect("an operation");
+            checker.handle_event(entry.index as usize, &event, details);
+            Ok(())
+        });
+        read.expect("a readable file");
         Edn::map(checker.results(&Verdict::default())).line()
     }
 

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use super::Pairs;
+use crate::recording::event::read_pair;
 use crate::show::maelstrom::Edn;
-use crate::show::maelstrom::history::{Event, range};
+use crate::show::maelstrom::history::Op;
 use crate::workloads::quantile;
 use hubcast::json::Json;
 
@@ -69,7 +70,7 @@ pub struct Set {
 
 impl Set {
     /// Takes the event at this index in.
-    pub fn handle_event(&mut self, index: usize, event: &Event, line: &Json<'_>) {
+    pub fn handle_event(&mut self, index: usize, event: &Op, line: &Json<'_>) {
         let place = Place {
             index,
             time: event.time * 1000,
@@ -85,8 +86,8 @@ impl Set {
             }
             ("ok", "read") => {
                 let ranges = line.get("ranges").and_then(Json::as_array);
-                let ranges = ranges.unwrap_or_default().iter().filter_map(range);
-                let mut ranges: Ranges = ranges.map(|range| range.into_inner()).collect();
+                let ranges = ranges.unwrap_or_default().iter().filter_map(read_pair);
+                let mut ranges: Ranges = ranges.collect();
                 ranges.sort_unstable();
                 if let Some(&begun) = self.begun.get(&event.process) {
                     self.handle_read([begun, place], ranges);

@@ -26,6 +26,10 @@ const showResults = () => {
   if (results.faults.length) showFaults();
   if (!data.has_all_lines)
     $('leftout').append(element('p', {className: 'note'}, describeBeginning()));
+  if (data.lacks_traces) {
+    const note = 'The run is too long for this page to trace every item. Use the trace command.';
+    $('leftout').append(element('p', {className: 'note'}, note));
+  }
   $('foot').textContent = describeSources();
 };
 

@@ -1,0 +1,345 @@
+//! The events of a recording, and their format on disk.
+//!
+//! Each line is one event, with its time in microseconds since the run began. `history.jsonl` has
+//! the clients' operations:
+//!
+//! ```text
+//! {"t":105000,"client":"c3","event":"invoke","op":"read"}
+//! {"t":105210,"client":"c3","event":"ok","op":"read","ranges":[[0,4],[7,7]]}
+//! ```
+//!
+//! `messages.jsonl` has everything else:
+//!
+//! ```text
+//! {"t":105210,"event":"send","id":81,"message":{"src":"n3","dest":"n0","body":{...}}}
+//! {"t":205230,"event":"recv","id":81}
+//! {"t":205230,"event":"drop","id":82,"why":"partition"}
+//! {"t":300000,"event":"cut","kind":"hub","src_dest":[[0,1],[1,0]]}
+//! {"t":900000,"event":"heal"}
+//! {"t":950000,"event":"kill","kind":"minority","nodes":[3,7]}
+//! {"t":990000,"event":"stop-reading","node":3,"why":"late-reply","id":95}
+//! {"t":999000,"event":"stall","node":3,"end":420000,"length":60000}
+//! ```
+//!
+//! Readers must skip events that they do not know.
+
+use std::time::Duration;
+
+use hubcast::json::{self, Json, Object};
+use hubcast::time::Instant;
+
+use crate::nodes::stalls::Stall;
+use crate::world::network::DropReason;
+
+/// Something that happened in a run.
+///
+/// `Payload` is a JSON object that the recording passes through: its text when writing, so that a
+/// message keeps its exact bytes, and the parsed value when reading.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Event<'a, Payload> {
+    /// A message was sent. Messages from and to clients take no time, and have no other event. A
+    /// long reply, such as broadcast's `read_ok`, has the number of values in place of the values.
+    Send { id: u64, message: Payload },
+    /// A message was delivered. This happens twice if the network duplicated it.
+    Receive { id: u64 },
+    /// A message was dropped.
+    Drop { id: u64, why: DropReason },
+    /// A partition began. It drops messages in these directions: (source, destination).
+    Cut {
+        kind: &'a str,
+        directions: Vec<(usize, usize)>,
+    },
+    /// The partition ended.
+    Heal,
+    /// Nodes were killed, started, paused or resumed. `kind` says how they were chosen.
+    Nodes {
+        change: NodeChange,
+        kind: &'a str,
+        nodes: Vec<usize>,
+    },
+    /// The testbed stopped reading a node's output, as Maelstrom would, until the node restarts.
+    StopReading { node: usize, trigger: Trigger },
+    /// The machine starved a node or the testbed. Stalls are recorded at the end of the run.
+    Stall(Stall),
+    /// The testbed closed the input of all nodes.
+    InputEnd,
+    /// All nodes are ready, and the story begins.
+    Begin,
+    /// The values that a node holds have changed. Only in stories.
+    Values { node: usize, values: Vec<i64> },
+    /// From now on, [`Event::Values`] comes only from the story's own reads and the final reads.
+    Unpolled,
+    /// The story has ended. Later requests are for its verdict.
+    End,
+    /// A client's operation began or ended. `details` has its type in `op`, and the fields of the
+    /// request or the reply.
+    Operation {
+        client: usize,
+        step: Step,
+        details: Payload,
+    },
+    /// The file reached its size limit, and ends here.
+    Truncated,
+}
+
+/// What the testbed does to a node's process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NodeChange {
+    Kill,
+    Start,
+    Pause,
+    Resume,
+}
+
+/// The output that made the testbed stop reading a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Trigger {
+    /// The message with this `id` was a reply to a client that had already given up.
+    LateReply { id: u64 },
+    /// A line was not a valid message. `line` is its beginning, and `problem` is for display.
+    Malformed { line: String, problem: String },
+}
+
+/// The beginning of an operation, or the way it ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    Invoke,
+    Ok,
+    /// The reply was a definite error.
+    Fail,
+    /// The reply leaves the outcome unknown.
+    Info,
+    /// No reply came in time.
+    Timeout,
+    /// The testbed replaced the client with a new one, as Maelstrom does in `kafka`. No request was
+    /// sent. On disk this is an `info` of the operation `crash`.
+    Replaced,
+}
+
+impl NodeChange {
+    fn name(self) -> &'static str {
+        match self {
+            NodeChange::Kill => "kill",
+            NodeChange::Start => "start",
+            NodeChange::Pause => "pause",
+            NodeChange::Resume => "resume",
+        }
+    }
+}
+
+impl Step {
+    fn name(self) -> &'static str {
+        match self {
+            Step::Invoke => "invoke",
+            Step::Ok => "ok",
+            Step::Fail => "fail",
+            Step::Info | Step::Replaced => "info",
+            Step::Timeout => "timeout",
+        }
+    }
+}
+
+impl<Payload> Event<'_, Payload> {
+    fn name(&self) -> &'static str {
+        match self {
+            Event::Send { .. } => "send",
+            Event::Receive { .. } => "recv",
+            Event::Drop { .. } => "drop",
+            Event::Cut { .. } => "cut",
+            Event::Heal => "heal",
+            Event::Nodes { change, .. } => change.name(),
+            Event::StopReading { .. } => "stop-reading",
+            Event::Stall(_) => "stall",
+            Event::InputEnd => "input-end",
+            Event::Begin => "begin",
+            Event::Values { .. } => "values",
+            Event::Unpolled => "unpolled",
+            Event::End => "end",
+            Event::Operation { step, .. } => step.name(),
+            Event::Truncated => "truncated",
+        }
+    }
+}
+
+impl Event<'_, &[u8]> {
+    /// Appends the event's line, with its newline.
+    pub fn encode(&self, time: Instant, out: &mut Vec<u8>) {
+        json::object(out, |line| {
+            if !matches!(self, Event::Truncated) {
+                line.int("t", time.as_micros() as i64);
+            }
+            if let Event::Operation { client, .. } = self {
+                line.text("client", &format!("c{client}"));
+            }
+            line.word("event", self.name());
+            self.encode_fields(line);
+        });
+        if let Event::Operation { details, .. } = self
+            && let [b'{', members @ ..] = details
+            && members != b"}"
+        {
+            // The details become members of the line itself.
+            out.pop();
+            out.push(b',');
+            out.extend_from_slice(members);
+        }
+        out.push(b'\n');
+    }
+
+    fn encode_fields(&self, line: &mut Object<'_>) {
+        match self {
+            Event::Send { id, message } => {
+                line.int("id", *id as i64);
+                line.field("message").extend_from_slice(message);
+            }
+            Event::Receive { id } => line.int("id", *id as i64),
+            Event::Drop { id, why } => {
+                line.int("id", *id as i64);
+                line.word("why", why.name());
+            }
+            Event::Cut { kind, directions } => {
+                line.text("kind", kind);
+                line.list("src_dest", directions, |&(src, dest), out| {
+                    json::list(out, [src as i64, dest as i64], json::encode_int);
+                });
+            }
+            Event::Nodes { kind, nodes, .. } => {
+                line.text("kind", kind);
+                let nodes = nodes.iter().map(|&node| node as i64);
+                line.list("nodes", nodes, json::encode_int);
+            }
+            Event::StopReading { node, trigger } => {
+                line.int("node", *node as i64);
+                match trigger {
+                    Trigger::LateReply { id } => {
+                        line.word("why", "late-reply");
+                        line.int("id", *id as i64);
+                    }
+                    Trigger::Malformed {
+                        line: text,
+                        problem,
+                    } => {
+                        line.word("why", "malformed");
+                        line.text("line", text);
+                        line.text("problem", problem);
+                    }
+                }
+            }
+            Event::Stall(stall) => {
+                if let Some(node) = stall.node {
+                    line.int("node", node as i64);
+                }
+                line.int("end", stall.end.as_micros() as i64);
+                line.int("length", stall.time.as_micros() as i64);
+            }
+            Event::Values { node, values } => {
+                line.int("node", *node as i64);
+                line.list("values", values.iter().copied(), json::encode_int);
+            }
+            Event::Heal
+            | Event::InputEnd
+            | Event::Begin
+            | Event::Unpolled
+            | Event::End
+            | Event::Operation { .. }
+            | Event::Truncated => {}
+        }
+    }
+}
+
+impl<'a> Event<'a, &'a Json<'a>> {
+    /// Reads the event in a line. Returns `None` if it is unknown or incomplete. The details of an
+    /// operation are the whole line.
+    pub fn decode(line: &'a Json<'a>) -> Option<Self> {
+        let text = |name| line.get(name)?.as_str();
+        let count = |name| line.get(name)?.as_count();
+        let list = |name| Some(line.get(name)?.as_array()?.iter());
+        let index = |json: &Json<'_>| usize::try_from(json.as_count()?).ok();
+        let node = || index(line.get("node")?);
+        let kind = text("kind").unwrap_or_default();
+        let nodes = |change| {
+            Some(Event::Nodes {
+                change,
+                kind,
+                nodes: list("nodes")?.filter_map(index).collect(),
+            })
+        };
+        let operation = |step| {
+            Some(Event::Operation {
+                client: client_number(text("client")?)?,
+                step,
+                details: line,
+            })
+        };
+        Some(match text("event")? {
+            "send" => Event::Send {
+                id: count("id")?,
+                message: line.get("message")?,
+            },
+            "recv" => Event::Receive { id: count("id")? },
+            "drop" => Event::Drop {
+                id: count("id")?,
+                why: DropReason::from_name(text("why")?)?,
+            },
+            "cut" => Event::Cut {
+                kind,
+                directions: list("src_dest")
+                    .into_iter()
+                    .flatten()
+                    .filter_map(read_pair)
+                    .map(|(src, dest)| (src as usize, dest as usize))
+                    .collect(),
+            },
+            "heal" => Event::Heal,
+            "kill" => nodes(NodeChange::Kill)?,
+            "start" => nodes(NodeChange::Start)?,
+            "pause" => nodes(NodeChange::Pause)?,
+            "resume" => nodes(NodeChange::Resume)?,
+            "stop-reading" => Event::StopReading {
+                node: node()?,
+                trigger: match text("why")? {
+                    "late-reply" => Trigger::LateReply { id: count("id")? },
+                    "malformed" => Trigger::Malformed {
+                        line: text("line")?.into(),
+                        problem: text("problem")?.into(),
+                    },
+                    _ => return None,
+                },
+            },
+            "stall" => Event::Stall(Stall {
+                node: node(),
+                end: Instant::from_micros(count("end")?),
+                time: Duration::from_micros(count("length")?),
+            }),
+            "input-end" => Event::InputEnd,
+            "begin" => Event::Begin,
+            "values" => Event::Values {
+                node: node()?,
+                values: list("values")?.filter_map(Json::as_int).collect(),
+            },
+            "unpolled" => Event::Unpolled,
+            "end" => Event::End,
+            "invoke" => operation(Step::Invoke)?,
+            "ok" => operation(Step::Ok)?,
+            "fail" => operation(Step::Fail)?,
+            "info" if text("op") == Some("crash") => operation(Step::Replaced)?,
+            "info" => operation(Step::Info)?,
+            "timeout" => operation(Step::Timeout)?,
+            "truncated" => Event::Truncated,
+            _ => return None,
+        })
+    }
+}
+
+/// The integers in a list of two, such as the ends of a range.
+pub fn read_pair(json: &Json<'_>) -> Option<(i64, i64)> {
+    match json.as_array()? {
+        [first, second] => Some((first.as_int()?, second.as_int()?)),
+        _ => None,
+    }
+}
+
+/// The number of a client, such as 12 for `c12`.
+pub fn client_number(name: &str) -> Option<usize> {
+    name.strip_prefix('c')?.parse().ok()
+}

@@ -1,0 +1,102 @@
+//! The body of a recorded message. It stays on disk until somebody needs it, because bodies make up
+//! most of a recording, and parsing makes them up to 16 times larger.
+
+use std::cell::OnceCell;
+use std::fmt;
+use std::ops::Deref;
+use std::rc::Rc;
+
+use hubcast::json::Json;
+
+use crate::recording::encoded;
+use crate::recording::stream::{Span, Stream};
+
+/// A message's body. Its type and its ids are in memory. Any other access loads the body and keeps
+/// it, so code that reads every body of a run should use [`Body::load`].
+#[derive(Debug)]
+pub struct Body<'a> {
+    kind: Rc<str>,
+    msg_id: Option<Json<'static>>,
+    in_reply_to: Option<Json<'static>>,
+    /// Whether the message is from or to a service, whose values may be [`encoded`].
+    is_for_service: bool,
+    stream: &'a Stream,
+    span: Span,
+    loaded: OnceCell<Box<Json<'static>>>,
+}
+
+impl<'a> Body<'a> {
+    /// Refers to `body`, which is in the line at `span` and has the type `kind`.
+    pub(super) fn new(
+        body: &Json<'_>,
+        kind: Rc<str>,
+        is_for_service: bool,
+        stream: &'a Stream,
+        span: Span,
+    ) -> Body<'a> {
+        Body {
+            kind,
+            msg_id: body.get("msg_id").map(Json::to_static),
+            in_reply_to: body.get("in_reply_to").map(Json::to_static),
+            is_for_service,
+            stream,
+            span,
+            loaded: OnceCell::new(),
+        }
+    }
+
+    /// The body's type; empty if it has none.
+    pub fn kind(&self) -> &str {
+        &self.kind
+    }
+
+    /// The position of the message in `messages.jsonl`. Unit: bytes.
+    pub fn offset(&self) -> u64 {
+        self.span.offset
+    }
+
+    /// The member with this name.
+    pub fn get(&self, name: &str) -> Option<&Json<'static>> {
+        match name {
+            "msg_id" => self.msg_id.as_ref(),
+            "in_reply_to" => self.in_reply_to.as_ref(),
+            _ => self.deref().get(name),
+        }
+    }
+
+    /// Reads the body from disk, without keeping it. Returns `null` if it can no longer be read.
+    pub fn load(&self) -> Json<'static> {
+        let read = || {
+            let line = self.stream.line_at(self.span).ok()?;
+            let json = line.parse()?;
+            Some(json.get("message")?.get("body")?.to_static())
+        };
+        let mut body = read().unwrap_or(Json::Null);
+        if self.is_for_service
+            && let Json::Object(members) = &mut body
+        {
+            for (name, value) in members {
+                if ["value", "from", "to"].contains(&&**name)
+                    && let Some(decoded) = encoded::decode(value)
+                {
+                    *value = decoded;
+                }
+            }
+        }
+        body
+    }
+}
+
+impl Deref for Body<'_> {
+    type Target = Json<'static>;
+
+    fn deref(&self) -> &Json<'static> {
+        self.loaded.get_or_init(|| Box::new(self.load()))
+    }
+}
+
+impl fmt::Display for Body<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.load().fmt(f)
+    }
+}

@@ -1,0 +1,351 @@
+//! Opens the recording of a run, and indexes it in one pass.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::body::Body;
+use super::{Message, Operation, Outage, Outcome, Partition, Party, Recorded, Unread};
+use crate::nodes::describe_path;
+use crate::nodes::stalls::Stall;
+use crate::recording::event::{Event, NodeChange, Step};
+use crate::recording::stream::{Span, Stream};
+use crate::recording::{HISTORY, MESSAGES};
+use crate::workloads::Mark;
+
+/// Lines above this length are not parsed in the search for [`Event::Begin`]. Unit: bytes.
+const MAX_BEGIN_LINE: usize = 40;
+
+/// The open files of a run.
+#[derive(Debug)]
+pub struct Files {
+    /// The run's folder, which also has the nodes' logs.
+    pub folder: PathBuf,
+    pub messages: Stream,
+    pub history: Stream,
+}
+
+impl Files {
+    /// Opens the recording in this folder.
+    ///
+    /// # Errors
+    ///
+    /// If there is no recording, or if it cannot be read. The text names the file.
+    pub fn read(folder: &Path) -> Result<Files, String> {
+        let open = |name: &str| {
+            let path = folder.join(name);
+            Stream::open(&path).map_err(|error| {
+                let path = describe_path(&path);
+                format!("cannot read the recording {path}: {error}")
+            })
+        };
+        Ok(Files {
+            folder: folder.to_owned(),
+            messages: open(MESSAGES)?,
+            history: open(HISTORY)?,
+        })
+    }
+
+    /// A recording with these lines.
+    #[cfg(test)]
+    pub fn from_text(messages: impl AsRef<[u8]>, history: impl AsRef<[u8]>) -> Files {
+        Files {
+            folder: PathBuf::new(),
+            messages: Stream::from_text(messages),
+            history: Stream::from_text(history),
+        }
+    }
+
+    /// The size of both files. Unit: bytes.
+    pub fn size(&self) -> u64 {
+        self.messages.size() + self.history.size()
+    }
+
+    /// When the story began; zero if the run is not a story.
+    fn find_begin(&self) -> Instant {
+        self.messages
+            .lines(0)
+            .map_while(Result::ok)
+            .filter(|line| line.text.len() <= MAX_BEGIN_LINE)
+            .find(|line| {
+                (line.parse()).is_some_and(|json| Event::decode(&json) == Some(Event::Begin))
+            })
+            .and_then(|line| line.time())
+            .unwrap_or(Instant::ZERO)
+    }
+
+    /// The events in the first `max` bytes of `messages.jsonl` as a JSON array, with times counted
+    /// from the beginning of the story.
+    pub fn events_as_json(&self, max: u64) -> String {
+        let begin = self.find_begin();
+        let lines: Vec<String> = self
+            .messages
+            .lines(0)
+            .map_while(Result::ok)
+            .take_while(|line| line.span.offset + line.text.len() as u64 <= max)
+            .filter(|line| line.text.ends_with(b"\n"))
+            .map(|line| line.text_since(begin).trim_end().to_owned())
+            .collect();
+        format!("[{}]", lines.join(","))
+    }
+
+    /// Indexes the recording, with times counted from the beginning of the story. If a file cannot
+    /// be read to its end, the result [is truncated](Recorded::is_truncated).
+    pub fn parse(&self) -> Recorded<'_> {
+        let mut run = Recorded {
+            folder: self.folder.clone(),
+            begin: self.find_begin() - Instant::ZERO,
+            ..Recorded::default()
+        };
+        let read = run.read_messages(&self.messages);
+        run.is_truncated |= read.and(run.read_history(&self.history)).is_err();
+        run.join_requests();
+        run
+    }
+}
+
+/// The text in this field; empty if there is none.
+fn text_of<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
+    json.get(name).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// Copies the details of an operation, without the members that every line has.
+fn copy_details(line: &Json<'_>) -> Json<'static> {
+    let mut members: Vec<_> = line
+        .as_object()
+        .unwrap_or_default()
+        .iter()
+        .filter(|(name, _)| !["t", "client", "event", "op"].contains(&&**name))
+        .map(|(name, value)| (name.to_string().into(), value.to_static()))
+        .collect();
+    members.shrink_to_fit();
+    Json::Object(members)
+}
+
+impl<'a> Recorded<'a> {
+    fn read_messages(&mut self, stream: &'a Stream) -> io::Result<()> {
+        // There are few message types, so all messages of a type share its name.
+        let mut kinds = BTreeSet::new();
+        let mut by_id: BTreeMap<u64, usize> = BTreeMap::new();
+        stream.for_each(|entry| {
+            let now = Mark {
+                index: entry.index,
+                time: self.since_begin(entry.time),
+            };
+            match entry.event {
+                Event::Send { id, message } => {
+                    let place = (stream, entry.span);
+                    if let Some(message) = self.read_message(id, now, message, place, &mut kinds) {
+                        by_id.insert(id, self.messages.len());
+                        self.messages.push(message);
+                    }
+                }
+                Event::Receive { id } => {
+                    if let Some(&message) = by_id.get(&id) {
+                        self.messages[message].arrived.get_or_insert(now);
+                    }
+                }
+                Event::Drop { id, why } => {
+                    if let Some(&message) = by_id.get(&id) {
+                        self.messages[message].dropped = Some((now, why));
+                    }
+                }
+                Event::Cut { .. } => self.partitions.push(Partition {
+                    start: now.time,
+                    end: None,
+                }),
+                Event::Heal => {
+                    if let Some(partition) = self.partitions.last_mut() {
+                        partition.end = Some(now.time);
+                    }
+                }
+                Event::Nodes { change, nodes, .. } => {
+                    for node in nodes {
+                        self.change_node(now, node, change);
+                    }
+                }
+                Event::StopReading { node, trigger } if node < self.nodes.len() => {
+                    self.unread.push(Unread {
+                        node,
+                        start: now,
+                        end: None,
+                        trigger,
+                    });
+                }
+                Event::Stall(stall) => self.stalls.push(Stall {
+                    end: self.since_begin(stall.end),
+                    ..stall
+                }),
+                Event::InputEnd => self.input_ended = Some(now),
+                Event::Truncated => self.is_truncated = true,
+                _ => {}
+            }
+            Ok(())
+        })
+    }
+
+    /// Begins or ends an outage. A kill ends an open pause, and a resume does not end a kill.
+    fn change_node(&mut self, now: Mark, node: usize, change: NodeChange) {
+        let Some(outages) = self.outages.get_mut(node) else {
+            return;
+        };
+        let open = outages.last_mut().filter(|outage| outage.end.is_none());
+        match (change, open) {
+            (NodeChange::Kill | NodeChange::Pause, None) => outages.push(Outage {
+                start: now,
+                end: None,
+                is_kill: change == NodeChange::Kill,
+            }),
+            (NodeChange::Kill, Some(pause)) if !pause.is_kill => {
+                pause.end = Some(now);
+                self.change_node(now, node, change);
+            }
+            (NodeChange::Resume, Some(pause)) if !pause.is_kill => pause.end = Some(now),
+            (NodeChange::Start, Some(kill)) if kill.is_kill => {
+                kill.end = Some(now);
+                if let Some(unread) = self.unread.iter_mut().rfind(|each| each.node == node) {
+                    unread.end.get_or_insert(now);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Indexes a message. Returns `None` if its sender or its receiver is unknown.
+    fn read_message(
+        &mut self,
+        id: u64,
+        now: Mark,
+        envelope: &Json<'_>,
+        (stream, span): (&'a Stream, Span),
+        kinds: &mut BTreeSet<Rc<str>>,
+    ) -> Option<Message<'a>> {
+        let body = envelope.get("body").unwrap_or(&Json::Null);
+        let kind = text_of(body, "type");
+        if self.nodes.is_empty() && kind == "init" {
+            let nodes = body.get("node_ids")?.as_array()?.iter();
+            self.nodes = nodes.filter_map(Json::as_str).map(String::from).collect();
+            self.outages = vec![Vec::new(); self.nodes.len()];
+            self.logs = vec![OnceCell::new(); self.nodes.len()];
+        }
+        let src = self.find_party(text_of(envelope, "src"))?;
+        let dest = self.find_party(text_of(envelope, "dest"))?;
+        if !kinds.contains(kind) {
+            kinds.insert(kind.into());
+        }
+        let kind = Rc::clone(kinds.get(kind)?);
+        let is_for_service = matches!(src, Party::Service(_)) || matches!(dest, Party::Service(_));
+        let mut message = Message {
+            id,
+            src,
+            dest,
+            body: Body::new(body, kind, is_for_service, stream, span),
+            sent: now,
+            arrived: None,
+            dropped: None,
+        };
+        message.arrived = (!message.is_between_servers()).then_some(now);
+        Some(message)
+    }
+
+    fn read_history(&mut self, stream: &Stream) -> io::Result<()> {
+        // The open operation of each client.
+        let mut open = BTreeMap::new();
+        stream.for_each(|entry| {
+            self.is_truncated |= entry.event == Event::Truncated;
+            let Event::Operation {
+                client,
+                step,
+                details,
+            } = entry.event
+            else {
+                return Ok(());
+            };
+            // The index is set when the operation is joined with its messages.
+            let now = Mark {
+                index: 0,
+                time: self.since_begin(entry.time),
+            };
+            if step == Step::Invoke {
+                open.insert(client, self.operations.len());
+                self.operations.push(Operation {
+                    client,
+                    kind: text_of(details, "op").into(),
+                    node: None,
+                    begun: now,
+                    ended: None,
+                    outcome: Outcome::Unknown,
+                    request: copy_details(details),
+                    answer: Json::Null,
+                });
+            } else if let Some(index) = open.remove(&client) {
+                let operation = &mut self.operations[index];
+                operation.ended = Some(now);
+                operation.answer = copy_details(details);
+                match step {
+                    Step::Ok => operation.outcome = Outcome::Ok,
+                    Step::Fail => operation.outcome = Outcome::Failed,
+                    Step::Replaced => self.replaced_clients.push(index),
+                    Step::Invoke | Step::Info | Step::Timeout => {}
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Finds the messages of each operation: the requests of its client, and the answers to them. An
+    /// operation begins at the time of its first request.
+    fn join_requests(&mut self) {
+        let mut waiting: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        for (index, operation) in self.operations.iter().enumerate().rev() {
+            waiting.entry(operation.client).or_default().push(index);
+        }
+        // For each client, its present operation.
+        let mut present: BTreeMap<usize, usize> = BTreeMap::new();
+        for message in &self.messages {
+            let Mark { index, time } = message.sent;
+            match (message.src, message.dest) {
+                (Party::Client(client), Party::Node(node)) => {
+                    let Some(waiting) = waiting.get_mut(&client) else {
+                        continue;
+                    };
+                    while let Some(next) =
+                        waiting.pop_if(|next| self.operations[*next].begun.time <= time)
+                    {
+                        present.insert(client, next);
+                        let operation = &mut self.operations[next];
+                        if operation.begun.time == time {
+                            operation.node = Some(node);
+                        }
+                        operation.begun.index = index;
+                    }
+                }
+                (Party::Node(_), Party::Client(client)) => {
+                    let Some(operation) = present.get(&client) else {
+                        continue;
+                    };
+                    let end = self.operations[*operation].ended.as_mut();
+                    if let Some(end) = end.filter(|end| end.time == time) {
+                        end.index = index;
+                    }
+                }
+                _ => {}
+            }
+        }
+        let line_at = |time: Instant| {
+            let later = self.messages.partition_point(|each| each.sent.time <= time);
+            let last = later.checked_sub(1).map(|last| self.messages[last].sent);
+            last.map_or(0, |last| last.index)
+        };
+        for operation in &mut self.operations {
+            if let Some(end) = operation.ended.as_mut().filter(|end| end.index == 0) {
+                end.index = line_at(end.time);
+            }
+        }
+    }
+}

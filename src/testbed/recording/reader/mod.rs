@@ -1,0 +1,277 @@
+//! An index of a recorded run: messages, operations, faults and logs. It works for any node.
+//!
+//! [`Files::parse`] builds it from a [stream](super::stream) of events. It takes about 250 bytes
+//! per message whatever the message's size, because [bodies](Body) stay on disk.
+
+mod body;
+mod files;
+
+use std::borrow::Cow;
+use std::cell::OnceCell;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+use hubcast::workload::Name;
+
+use super::event::{Trigger, client_number};
+use crate::nodes::read_log;
+use crate::nodes::stalls::Stall;
+use crate::workloads::Mark;
+use crate::workloads::transactions::Consistency;
+use crate::world::network::DropReason;
+use crate::world::services;
+pub use body::Body;
+pub use files::Files;
+
+/// A process of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Party {
+    /// A node: its index in [`Recorded::nodes`].
+    Node(usize),
+    /// One of Maelstrom's services: its index in [`services::NAMES`].
+    Service(usize),
+    /// The client `c` with this number.
+    Client(usize),
+}
+
+/// The recording of a run.
+#[derive(Debug, Default)]
+pub struct Recorded<'a> {
+    /// The names of the nodes.
+    pub nodes: Vec<String>,
+    /// All messages, in the order in which they were sent.
+    pub messages: Vec<Message<'a>>,
+    /// The operations of the clients, in the order in which they began.
+    pub operations: Vec<Operation<'a>>,
+    /// The partitions, the earliest first.
+    pub partitions: Vec<Partition>,
+    /// For each node, when it was killed or paused.
+    pub outages: Vec<Vec<Outage>>,
+    /// When the testbed stopped reading a node's output, the earliest first.
+    pub unread: Vec<Unread>,
+    /// When the machine starved a node or the testbed.
+    pub stalls: Vec<Stall>,
+    /// The entries of [`Recorded::operations`] in which the testbed replaced a client.
+    pub replaced_clients: Vec<usize>,
+    /// When the input of all nodes ended. What they write after that had waited in a buffer.
+    pub input_ended: Option<Mark>,
+    /// The models that the transactions had to follow, if whoever has read the recording knows them.
+    pub consistency: Option<Consistency>,
+    /// Whether the end is missing, because the run was longer than its files may be.
+    pub is_truncated: bool,
+    pub folder: PathBuf,
+    begin: Duration,
+    /// The nodes' logs, as far as they have been read.
+    logs: Vec<OnceCell<Vec<LogLine>>>,
+}
+
+/// A message, with its fate.
+#[derive(Debug)]
+pub struct Message<'a> {
+    /// Its `id` in the recording.
+    pub id: u64,
+    pub src: Party,
+    pub dest: Party,
+    pub body: Body<'a>,
+    /// When it was sent. The index of each [`Mark`] here is a line of `messages.jsonl`, so that it
+    /// tells which of two events was first.
+    pub sent: Mark,
+    /// When it arrived for the first time. Messages from and to clients take no time.
+    pub arrived: Option<Mark>,
+    /// When and why the network dropped it.
+    pub dropped: Option<(Mark, DropReason)>,
+}
+
+/// An operation of a client.
+#[derive(Debug)]
+pub struct Operation<'a> {
+    /// The client's number.
+    pub client: usize,
+    /// The type of its request, such as `broadcast`.
+    pub kind: String,
+    /// The node that got the request; `None` if there was no request.
+    pub node: Option<usize>,
+    pub begun: Mark,
+    /// When the client got the answer, or gave up; `None` if the recording ends before.
+    pub ended: Option<Mark>,
+    pub outcome: Outcome,
+    /// The details of the request, from `history.jsonl`.
+    pub request: Json<'a>,
+    /// The details of the answer; `null` if there is none.
+    pub answer: Json<'a>,
+}
+
+/// The outcome of an operation, for its client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    Ok,
+    /// It had no effect.
+    Failed,
+    /// It may have happened, or may still happen.
+    Unknown,
+}
+
+/// A partition of the network.
+#[derive(Clone, Copy, Debug)]
+pub struct Partition {
+    pub start: Instant,
+    /// `None` if it lasted until the end.
+    pub end: Option<Instant>,
+}
+
+/// The time in which a node did not run.
+#[derive(Clone, Copy, Debug)]
+pub struct Outage {
+    pub start: Mark,
+    /// When it was started or resumed, or killed while paused; `None` if it never was.
+    pub end: Option<Mark>,
+    /// Whether it was killed, and lost its memory. Otherwise it was paused.
+    pub is_kill: bool,
+}
+
+/// The time in which the testbed ignored a node's output, as Maelstrom would. The node's silence
+/// during that time says nothing about the node.
+#[derive(Clone, Debug)]
+pub struct Unread {
+    pub node: usize,
+    pub start: Mark,
+    /// When the node was restarted; `None` if it never was.
+    pub end: Option<Mark>,
+    pub trigger: Trigger,
+}
+
+/// A line of a node's log.
+#[derive(Clone, Debug, PartialEq)]
+pub struct LogLine {
+    pub at: Instant,
+    pub text: String,
+}
+
+impl Operation<'_> {
+    /// The time until its client got the answer, or gave up.
+    pub fn duration(&self) -> Option<Duration> {
+        Some(self.ended?.time - self.begun.time)
+    }
+}
+
+impl Message<'_> {
+    /// The type of its body; empty if it has none.
+    pub fn kind(&self) -> &str {
+        self.body.kind()
+    }
+
+    /// The members of its body, without its type and its ids.
+    pub fn content(&self) -> impl Iterator<Item = &(Cow<'_, str>, Json<'_>)> {
+        content(&self.body)
+    }
+
+    /// Its sender and its receiver, if both are nodes.
+    pub fn link(&self) -> Option<(usize, usize)> {
+        match (self.src, self.dest) {
+            (Party::Node(src), Party::Node(dest)) => Some((src, dest)),
+            _ => None,
+        }
+    }
+
+    /// Whether it is a message between nodes and services, and not one from or to a client.
+    pub fn is_between_servers(&self) -> bool {
+        let is_client = |party| matches!(party, Party::Client(_));
+        !is_client(self.src) && !is_client(self.dest)
+    }
+}
+
+/// The members of a body, without its type and its ids.
+pub fn content<'a, 'b>(body: &'a Json<'b>) -> impl Iterator<Item = &'a (Cow<'b, str>, Json<'b>)> {
+    let members = body.as_object().unwrap_or_default().iter();
+    members.filter(|(name, _)| !["type", "msg_id", "in_reply_to"].contains(&&**name))
+}
+
+impl<'a> Recorded<'a> {
+    /// The messages that were sent after this moment.
+    pub fn messages_after(&self, at: Mark) -> &[Message<'a>] {
+        &self.messages[self.messages.partition_point(|each| each.sent <= at)..]
+    }
+
+    /// The answer to a message, if its receiver has sent one.
+    pub fn find_answer(&self, request: &Message<'_>) -> Option<&Message<'a>> {
+        let id = request.body.get("msg_id")?;
+        let mut later = self.messages_after(request.arrived?).iter();
+        later.find(|each| {
+            let is_back = each.src == request.dest && each.dest == request.src;
+            is_back
+                && match each.body.get("in_reply_to") {
+                    Some(wanted) => wanted == id,
+                    None => each.kind().strip_suffix("_ok") == Some(request.kind()),
+                }
+        })
+    }
+
+    /// When a node was killed for the first time after this moment.
+    pub fn next_kill(&self, node: usize, after: Mark) -> Option<Mark> {
+        let outages = self.outages[node].iter();
+        let mut kills = outages.filter(|outage| outage.is_kill && outage.start > after);
+        kills.next().map(|kill| kill.start)
+    }
+
+    /// The workload, by the requests that change something. Both counters have the same ones, and
+    /// count as `g-counter`.
+    pub fn workload(&self) -> Option<Name> {
+        self.operations.iter().find_map(|operation| {
+            let request = &operation.request;
+            Some(match operation.kind.as_str() {
+                "broadcast" => Name::Broadcast,
+                "echo" => Name::Echo,
+                "generate" => Name::UniqueIds,
+                "add" if request.get("delta").is_some() => Name::GCounter,
+                "add" => Name::GSet,
+                "send" => Name::Kafka,
+                "write" | "cas" => Name::LinKv,
+                "txn" if self.has_append() => Name::TxnListAppend,
+                "txn" => Name::Txn,
+                _ => return None,
+            })
+        })
+    }
+
+    /// Whether a transaction appends something to a list.
+    fn has_append(&self) -> bool {
+        let mut transactions = self.operations.iter();
+        transactions.any(|each| each.request.to_string().contains("\"append\""))
+    }
+
+    /// The name of a process.
+    pub fn name(&self, party: Party) -> String {
+        match party {
+            Party::Node(node) => self.nodes[node].clone(),
+            Party::Service(service) => services::NAMES[service].into(),
+            Party::Client(client) => format!("c{client}"),
+        }
+    }
+
+    fn find_party(&self, name: &str) -> Option<Party> {
+        let node = self.nodes.iter().position(|node| node == name);
+        let service = || services::NAMES.iter().position(|service| *service == name);
+        node.map(Party::Node)
+            .or_else(|| service().map(Party::Service))
+            .or_else(|| client_number(name).map(Party::Client))
+    }
+
+    /// Converts a time since the run began to one since the story began.
+    fn since_begin(&self, time: Instant) -> Instant {
+        Instant::ZERO + (time - Instant::ZERO).saturating_sub(self.begin)
+    }
+
+    /// The lines of a node's log. A node that did not start has none.
+    pub fn read_log(&self, node: usize) -> &[LogLine] {
+        self.logs[node].get_or_init(|| {
+            let lines = read_log(&self.folder, &self.nodes[node]).into_iter();
+            let line = |(at, text)| LogLine {
+                at: self.since_begin(at),
+                text,
+            };
+            lines.map(line).collect()
+        })
+    }
+}

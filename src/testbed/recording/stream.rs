@@ -1,0 +1,179 @@
+//! Reads a file of a recording one line at a time, so memory does not depend on its length.
+//!
+//! The file may still be growing, or end in the middle of a line. Lines that cannot be read are
+//! skipped.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::event::Event;
+
+/// The deepest nesting in a line: Maelstrom's limit for a message, and the event around it.
+const MAX_DEPTH: usize = 1001;
+
+/// How the line of an event begins. Its time follows.
+const TIME: &str = "{\"t\":";
+
+/// `messages.jsonl` or `history.jsonl`, as long as it was when it was opened. It stays readable
+/// after its folder is deleted.
+#[derive(Debug)]
+pub struct Stream {
+    file: File,
+    length: u64,
+}
+
+/// The position of a line in its file. Unit: bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct Span {
+    pub offset: u64,
+    length: usize,
+}
+
+/// A line of a file, with its newline if it has one.
+#[derive(Debug)]
+pub struct Line {
+    pub span: Span,
+    pub text: Vec<u8>,
+}
+
+/// An event, and where it was found.
+#[derive(Debug)]
+pub struct Entry<'a> {
+    /// The number of its line, from 0.
+    pub index: u64,
+    pub span: Span,
+    /// The time since the run began.
+    pub time: Instant,
+    pub event: Event<'a, &'a Json<'a>>,
+}
+
+/// A position in a stream. Each reader has its own.
+struct Cursor<'a> {
+    stream: &'a Stream,
+    offset: u64,
+}
+
+impl Read for Cursor<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let left = self.stream.length.saturating_sub(self.offset);
+        let wanted = left.min(buffer.len() as u64) as usize;
+        let count = (self.stream.file).read_at(&mut buffer[..wanted], self.offset)?;
+        self.offset += count as u64;
+        Ok(count)
+    }
+}
+
+impl Stream {
+    /// Opens a file of a recording.
+    ///
+    /// # Errors
+    ///
+    /// An error of the file system.
+    pub fn open(path: &Path) -> io::Result<Stream> {
+        let file = File::open(path)?;
+        let length = file.metadata()?.len();
+        Ok(Stream { file, length })
+    }
+
+    /// The size of the file. Unit: bytes.
+    pub fn size(&self) -> u64 {
+        self.length
+    }
+
+    /// The lines from this byte on, unparsed. Pages embed them as they are.
+    pub fn lines(&self, mut offset: u64) -> impl Iterator<Item = io::Result<Line>> {
+        let mut reader = BufReader::new(Cursor {
+            stream: self,
+            offset,
+        });
+        std::iter::from_fn(move || {
+            let mut text = Vec::new();
+            let length = match reader.read_until(b'\n', &mut text) {
+                Ok(0) => return None,
+                Ok(length) => length,
+                Err(error) => return Some(Err(error)),
+            };
+            let span = Span { offset, length };
+            offset += length as u64;
+            Some(Ok(Line { span, text }))
+        })
+    }
+
+    /// Passes each event to `handle`, in order.
+    ///
+    /// # Errors
+    ///
+    /// An error of the file system, or the first error from `handle`.
+    pub fn for_each(&self, mut handle: impl FnMut(Entry<'_>) -> io::Result<()>) -> io::Result<()> {
+        for (index, line) in (0..).zip(self.lines(0)) {
+            let line = line?;
+            if let Some(json) = line.parse()
+                && let Some(event) = Event::decode(&json)
+            {
+                handle(Entry {
+                    index,
+                    span: line.span,
+                    time: line.time().unwrap_or(Instant::ZERO),
+                    event,
+                })?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads one line again.
+    ///
+    /// # Errors
+    ///
+    /// An error of the file system.
+    pub fn line_at(&self, span: Span) -> io::Result<Line> {
+        let mut text = vec![0; span.length];
+        self.file.read_exact_at(&mut text, span.offset)?;
+        Ok(Line { span, text })
+    }
+
+    /// A stream with this text.
+    #[cfg(test)]
+    pub fn from_text(text: impl AsRef<[u8]>) -> Stream {
+        super::writer::in_scratch_folder(|folder| {
+            std::fs::create_dir_all(folder).expect("a folder");
+            std::fs::write(folder.join("lines"), text).expect("a file");
+            Stream::open(&folder.join("lines")).expect("the file")
+        })
+    }
+}
+
+impl Line {
+    /// The line as JSON; `None` if it is not valid.
+    pub fn parse(&self) -> Option<Json<'_>> {
+        Json::parse_nested(&self.text, MAX_DEPTH).ok()
+    }
+
+    /// The time of the line's event, without parsing the rest.
+    pub fn time(&self) -> Option<Instant> {
+        Some(self.split_time()?.0)
+    }
+
+    /// The line's text, with its time counted from `begin`.
+    pub fn text_since(&self, begin: Instant) -> String {
+        match self.split_time() {
+            Some((time, rest)) => {
+                let micros = time.as_micros().saturating_sub(begin.as_micros());
+                format!("{TIME}{micros}{}", String::from_utf8_lossy(rest))
+            }
+            None => String::from_utf8_lossy(&self.text).into_owned(),
+        }
+    }
+
+    fn split_time(&self) -> Option<(Instant, &[u8])> {
+        let rest = self.text.strip_prefix(TIME.as_bytes())?;
+        let (digits, rest) = rest.split_at(rest.iter().position(|byte| !byte.is_ascii_digit())?);
+        let micros = std::str::from_utf8(digits).ok()?.parse().ok()?;
+        Some((Instant::from_micros(micros), rest))
+    }
+}

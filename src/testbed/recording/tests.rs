@@ -1,0 +1,172 @@
+//! Tests of the recording's format, and of what the reader makes of it.
+
+use std::time::Duration;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::event::{Event, NodeChange, Step, Trigger};
+use super::reader::Files;
+use super::stream::Stream;
+use crate::nodes::stalls::Stall;
+use crate::world::network::DropReason;
+
+const INIT: &str = r#"{"t":0,"event":"send","id":1,"message":{"src":"c0","dest":"n0","body":{"type":"init","node_ids":["n0","n1"]}}}
+"#;
+
+/// One event of each kind, in the order of [`LINES`].
+fn events<Payload: Copy>(message: Payload, details: Payload) -> Vec<Event<'static, Payload>> {
+    let stop = |trigger| Event::StopReading { node: 1, trigger };
+    vec![
+        Event::Send { id: 7, message },
+        Event::Receive { id: 7 },
+        Event::Drop {
+            id: 7,
+            why: DropReason::Partition,
+        },
+        Event::Cut {
+            kind: "hub",
+            directions: vec![(0, 1)],
+        },
+        Event::Heal,
+        Event::Nodes {
+            change: NodeChange::Kill,
+            kind: "one",
+            nodes: vec![1],
+        },
+        stop(Trigger::LateReply { id: 7 }),
+        stop(Trigger::Malformed {
+            line: "\"hi".into(),
+            problem: "not JSON".into(),
+        }),
+        Event::Stall(Stall {
+            node: Some(1),
+            end: Instant::from_micros(4),
+            time: Duration::from_micros(3),
+        }),
+        Event::InputEnd,
+        Event::Begin,
+        Event::Values {
+            node: 1,
+            values: vec![-2, 3],
+        },
+        Event::Unpolled,
+        Event::End,
+        Event::Operation {
+            client: 2,
+            step: Step::Replaced,
+            details,
+        },
+        Event::Truncated,
+    ]
+}
+
+const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
+{"t":5,"event":"recv","id":7}
+{"t":5,"event":"drop","id":7,"why":"partition"}
+{"t":5,"event":"cut","kind":"hub","src_dest":[[0,1]]}
+{"t":5,"event":"heal"}
+{"t":5,"event":"kill","kind":"one","nodes":[1]}
+{"t":5,"event":"stop-reading","node":1,"why":"late-reply","id":7}
+{"t":5,"event":"stop-reading","node":1,"why":"malformed","line":"\"hi","problem":"not JSON"}
+{"t":5,"event":"stall","node":1,"end":4,"length":3}
+{"t":5,"event":"input-end"}
+{"t":5,"event":"begin"}
+{"t":5,"event":"values","node":1,"values":[-2,3]}
+{"t":5,"event":"unpolled"}
+{"t":5,"event":"end"}
+{"t":5,"client":"c2","event":"info","op":"crash"}
+{"event":"truncated"}
+"#;
+
+#[test]
+fn every_event_is_written_in_its_format_and_read_back() {
+    let message = br#"{"src": "n0"}"#;
+    let mut written = Vec::new();
+    for event in events::<&[u8]>(message, br#"{"op":"crash"}"#) {
+        event.encode(Instant::from_micros(5), &mut written);
+    }
+    assert_eq!(String::from_utf8_lossy(&written), LINES);
+
+    let operation = LINES
+        .lines()
+        .find(|line| line.contains("crash"))
+        .expect("a line");
+    let [message, details] =
+        [message, operation.as_bytes()].map(|text| Json::parse(text).expect("JSON"));
+    let mut expected = events(&message, &details).into_iter();
+    let read = Stream::from_text(written).for_each(|entry| {
+        assert_eq!(Some(entry.event), expected.next());
+        Ok(())
+    });
+    assert!(read.is_ok() && expected.next().is_none());
+}
+
+#[test]
+fn times_count_from_the_beginning_of_the_story() {
+    let lines = "{\"t\":1,\"event\":\"heal\"}\n{\"t\":5,\"event\":\"begin\"}\n\
+                 {\"t\":8,\"event\":\"input-end\"}\n{\"t\":9,\"eve";
+    let files = Files::from_text(lines, "");
+    let shifted = r#"[{"t":0,"event":"heal"},{"t":0,"event":"begin"},{"t":3,"event":"input-end"}]"#;
+    assert_eq!(files.events_as_json(u64::MAX), shifted);
+    assert_eq!(files.events_as_json(30), r#"[{"t":0,"event":"heal"}]"#);
+    let ended = files.parse().input_ended.map(|at| at.time);
+    assert_eq!(ended, Some(Instant::from_micros(3)));
+}
+
+#[test]
+fn a_kill_ends_an_open_pause_and_a_resume_does_not_end_the_kill() {
+    let changes: String = (1..)
+        .zip([
+            "pause", "kill", "resume", "start", "pause", "kill", "start", "resume",
+        ])
+        .map(|(t, event)| format!("{{\"t\":{t},\"event\":\"{event}\",\"nodes\":[1]}}\n"))
+        .collect();
+    let files = Files::from_text(INIT.to_owned() + &changes, "");
+    let outages: Vec<_> = files.parse().outages[1]
+        .iter()
+        .map(|each| {
+            (
+                each.is_kill,
+                each.start.index,
+                each.end.map(|end| end.index),
+            )
+        })
+        .collect();
+    let expected = [
+        (false, 1, Some(2)),
+        (true, 2, Some(4)),
+        (false, 5, Some(6)),
+        (true, 6, Some(7)),
+    ];
+    assert_eq!(outages, expected);
+}
+
+#[test]
+fn a_node_is_unread_until_it_restarts() {
+    let lines = r#"{"t":1,"event":"stop-reading","node":1,"why":"late-reply","id":1}
+{"t":2,"event":"kill","nodes":[1]}
+{"t":3,"event":"start","nodes":[1]}
+{"t":4,"event":"stop-reading","node":0,"why":"late-reply","id":1}"#;
+    let files = Files::from_text(INIT.to_owned() + lines, "");
+    let unread: Vec<_> = (files.parse().unread.iter())
+        .map(|each| (each.node, each.start.index, each.end.map(|end| end.index)))
+        .collect();
+    assert_eq!(unread, [(1, 1, Some(3)), (0, 4, None)]);
+}
+
+#[test]
+fn a_body_is_read_on_demand_even_after_the_folder_is_gone() {
+    let write = r#"{"t":1,"event":"send","id":2,"message":{"src":"n0","dest":"lin-kv","body":{"type":"write","msg_id":4,"value":"WzEsMl0="}}}"#;
+    let files = Files::from_text(INIT.to_owned() + write, "");
+    let run = files.parse();
+    let body = &run.messages[1].body;
+    assert_eq!(
+        (body.kind(), body.get("msg_id")),
+        ("write", Some(&Json::Int(4)))
+    );
+    assert_eq!(
+        body.get("value").map(Json::to_string).as_deref(),
+        Some("[1,2]")
+    );
+}
