@@ -344,7 +344,7 @@ impl Explainer for Additions<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::causes::sample::Sample;
+    use crate::causes::tests::sample::Sample;
 
     const ADD_4: &str = r#""op":"add","delta":4"#;
     const READ: &str = r#""op":"read""#;

@@ -95,7 +95,7 @@ impl Explainer for Ids<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::causes::sample::Sample;
+    use crate::causes::tests::sample::Sample;
 
     #[test]
     fn the_explanation_of_an_id_names_the_nodes_that_gave_it() {

@@ -502,7 +502,7 @@ impl Logs<'_> {
 #[cfg(test)]
 mod tests {
     use crate::causes::Explanation;
-    use crate::causes::sample::Sample;
+    use crate::causes::tests::sample::Sample;
 
     /// Two nodes that store the log of key 7 in lin-kv, without a cas.
     fn logs_without_cas() -> Sample {

@@ -37,8 +37,6 @@ mod kafka;
 mod reach;
 mod register;
 pub mod replay;
-#[cfg(test)]
-mod sample;
 mod services;
 mod set;
 pub use set::bill::Bill;

@@ -153,7 +153,7 @@ impl Explainer for Keys<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::causes::sample::Sample;
+    use crate::causes::tests::sample::Sample;
 
     /// n1 reads the old value 1 although n0 has confirmed 2.
     fn old_read() -> Sample {

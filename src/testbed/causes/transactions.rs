@@ -291,7 +291,7 @@ impl Explainer for Transactions<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::causes::sample::Sample;
+    use crate::causes::tests::sample::Sample;
 
     #[test]
     fn the_explanation_of_a_cycle_says_why_no_order_explains_it_and_who_could_not_know() {

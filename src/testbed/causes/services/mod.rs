@@ -446,7 +446,7 @@ impl<'a> Calls<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::causes::sample::Sample;
+    use crate::causes::tests::sample::Sample;
 
     const READ: &str = r#""type":"read","key":"sum""#;
     const FIVE: &str = r#""type":"read_ok","value":5"#;

@@ -1,6 +1,6 @@
 //! Small recordings for the tests of explanations.
 
-use super::{Explanation, tell};
+use crate::causes::{Explanation, tell};
 use crate::recording::reader::{Files, Recorded};
 
 /// A recording with two or more nodes. All times are in milliseconds.

@@ -11,6 +11,8 @@
 //! 150 cut    200 heal    300 kill 1    400 start 1
 //! ```
 
+pub mod sample;
+
 use super::*;
 use crate::recording::reader::Files;
 use crate::recording::stream::Stream;
