@@ -27,7 +27,7 @@ pub enum Tone {
     Ack,
     /// A message that does not arrive.
     Loss,
-    /// A step of the script, or an important event.
+    /// A step of the story, or an important event.
     Bold,
 }
 

@@ -10,16 +10,19 @@ use hubcast::time::Instant;
 
 use super::story::Sent;
 use super::{parse_story, read_loss, story, string};
-use crate::commands::trace::story_options;
+use crate::commands::handle_signals;
+use crate::commands::stories::story_options;
 use crate::nodes::processes::Processes;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, FailureKind, cluster, locked, read_log, signals};
+use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::engine::orders::{Answer, Order, Orders};
 use crate::run::options::Concurrency;
 use crate::run::run_live;
 use crate::story::MAX_NODES;
+use crate::terminal::strip_controls;
 
 /// A game has no end of its own.
 const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
@@ -94,8 +97,8 @@ impl Live {
         let last = parse_story(&text)?.actions.last().map(|(at, _)| *at);
         let last = last.map_or(Duration::ZERO, |at| at - Instant::ZERO);
         // What a step means, and whether it makes sense, depends on those before.
-        let script = parse_story(&story::add_step(&text, last, step))?;
-        let (_, action) = script.actions.last().ok_or("there is no step")?;
+        let parsed = parse_story(&story::add_step(&text, last, step))?;
+        let (_, action) = parsed.actions.last().ok_or("there is no step")?;
         let time = self.order(Order::Step(action.clone()))?;
         Ok(story::add_step(&text, time.max(last), step))
     }
@@ -180,7 +183,7 @@ impl Live {
             for line in files.messages.lines(first).map_while(Result::ok) {
                 if let Some(text) = line.text.strip_suffix(b"\n") {
                     next += line.text.len() as u64;
-                    lines.push(String::from_utf8_lossy(text).into_owned());
+                    lines.push(strip_controls(&String::from_utf8_lossy(text)));
                 }
             }
         }
@@ -211,7 +214,7 @@ fn waits_for_answer(files: &Files) -> bool {
 impl Game {
     /// Runs one story after the other, each with new processes.
     pub fn run(self, story: &str, program: &Program) -> Result<(), Failure> {
-        signals::store_signals();
+        handle_signals();
         let mut story = story.to_owned();
         loop {
             let failure = match self.run_once(&story, program) {
@@ -252,8 +255,8 @@ impl Game {
     }
 
     fn run_once(&self, story: &str, program: &Program) -> Result<(), Failure> {
-        let script = parse_story(story).map_err(Failure::new)?;
-        let options = story_options(&script, Some(program), &self.folder);
+        let parsed = parse_story(story).map_err(Failure::new)?;
+        let options = story_options(&parsed, Some(program), &self.folder);
         let mut options = options.map_err(Failure::new)?;
         options.time_limit = MAX_TIME;
         options.concurrency = Concurrency::EachNode(9);
@@ -261,6 +264,7 @@ impl Game {
         recording.has_values = true;
         let args = options.program_args();
         let path = std::path::absolute(&**program)?;
+        let _node_files = NodeFiles::watch(&self.folder);
         let mut nodes = Processes::start(&options.node_ids(), &path, args, &self.folder, false)?;
         {
             let mut shared = locked(&self.shared);

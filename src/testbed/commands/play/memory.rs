@@ -14,6 +14,7 @@ use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::run_virtual;
 use crate::story::Story;
+use crate::terminal::strip_controls;
 use crate::transcript;
 
 /// A folder for the files of one run, which is removed with this value.
@@ -75,7 +76,7 @@ impl MemoryRun {
 
     /// The run as JSON for the page, with the first `max` bytes of its recording.
     pub fn json(&self, max: u64) -> String {
-        let lines = self.files.events_as_json(max);
+        let lines = strip_controls(&self.files.events_as_json(max));
         let sentences: Vec<String> = self.sentences.iter().map(sentence).collect();
         let sentences = sentences.join(",");
         format!("{{\"lines\":{lines},\"sentences\":[{sentences}]}}")

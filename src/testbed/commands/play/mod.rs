@@ -104,7 +104,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         }
     };
     parse_story(&story)
-        .and_then(|script| story_options(&script, options.bin.as_ref(), Path::new("")))
+        .and_then(|parsed| story_options(&parsed, options.bin.as_ref(), Path::new("")))
         .map_err(Failure::usage)?;
     if has_processes {
         job::find_program(options.bin.as_deref())?;
@@ -156,14 +156,14 @@ const MAX_SAVED: u64 = 4_000_000;
 /// The page of a story that has been run, with its recording: it needs no server. `command` runs the story
 /// again, and `note` is what the page says first.
 pub fn saved_page(
-    script: &Story,
+    parsed: &Story,
     command: &str,
     note: &str,
     files: Files,
     sentences: Vec<Sentence>,
 ) -> String {
     let run = files.parse();
-    let whys = items(script, &run).into_iter().filter_map(|item| {
+    let whys = items(parsed, &run).into_iter().filter_map(|item| {
         let story = causes::tell(&run, Some(&item)).ok()?;
         Some(format!("{}:{}", string(&item), string(&story.conclusion)))
     });
@@ -173,7 +173,7 @@ pub fn saved_page(
         note += "The story is too long to show in full; this is its beginning.";
     }
     let run = MemoryRun { files, sentences }.json(MAX_SAVED);
-    let (note, story, command) = (string(&note), string(&script.text), string(command));
+    let (note, story, command) = (string(&note), string(&parsed.text), string(command));
     fill(&format!(
         "{{\"isLive\":false,\"story\":{story},\"command\":{command},\"note\":{note},\"whys\":{{{whys}}},\
          \"run\":{run}}}"
@@ -283,7 +283,7 @@ impl Site {
 
     /// The page of the story so far, with the recording of its run.
     fn save(&self, story: &str) -> Result<String, String> {
-        let script = parse_story(story)?;
+        let parsed = parse_story(story)?;
         let run = match &self.live {
             Some(live) => MemoryRun {
                 files: live.read()?,
@@ -291,7 +291,7 @@ impl Site {
             },
             None => self.run(story)?,
         };
-        let page = saved_page(&script, &self.command(), "", run.files, run.sentences);
+        let page = saved_page(&parsed, &self.command(), "", run.files, run.sentences);
         Ok(format!(
             "{{\"page\":{}}}",
             hubcast::json::Json::String(page.into())

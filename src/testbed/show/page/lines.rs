@@ -14,6 +14,7 @@ use super::pack::pack;
 use crate::nodes::read_log;
 use crate::recording::MESSAGES;
 use crate::recording::stream::Stream;
+use crate::terminal::strip_controls;
 
 /// The maximum length of the lines on a page. Unit: bytes.
 ///
@@ -61,7 +62,7 @@ fn read_lines(folder: &Path, nodes: &[String]) -> io::Result<String> {
         while let Some((_, logged)) = log.next_if(|(at, _)| Some(*at) <= time) {
             lines += &logged;
         }
-        lines += &String::from_utf8_lossy(&line.text);
+        lines += &strip_controls(&String::from_utf8_lossy(&line.text));
     }
     lines.extend(log.map(|(_, logged)| logged));
     Ok(lines)
