@@ -1,62 +1,162 @@
-//! Checks that each module uses only those below it.
+//! Checks the direction of imports: top-level modules follow the table in `main.rs`, and sibling
+//! modules at any depth form no cycle. Tests may import anything.
 
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
 use std::path::Path;
 
-/// The modules, from top to bottom.
-const MODULES: [&str; 15] = [
-    "cli",
-    "commands",
-    "transcript",
-    "torture",
-    "show",
-    "run",
-    "causes",
-    "store",
-    "recording",
-    "nodes",
-    "story",
-    "args",
-    "workloads",
-    "world",
-    "terminal",
-];
+/// A path from the crate's root, such as `["run", "engine"]`.
+type Module = Vec<String>;
 
-/// Calls `handle` with the path and the text of each source file in a folder and its subfolders.
-fn for_each_source(folder: &Path, handle: &mut impl FnMut(&Path, &str)) {
-    for entry in std::fs::read_dir(folder).expect("a folder") {
-        let path = entry.expect("an entry").path();
-        if path.is_dir() {
-            for_each_source(&path, handle);
-        } else if path.extension().is_some_and(|end| end == "rs") {
-            handle(&path, &std::fs::read_to_string(&path).expect("a source"));
+/// For each module, the siblings that it or its submodules import.
+type Imports = BTreeMap<Module, BTreeSet<Module>>;
+
+/// Adds the source of each module below `path`, without comments and tests.
+fn read_sources(path: &Path, mut module: Module, sources: &mut BTreeMap<Module, String>) {
+    if module.last().is_some_and(|name| name == "tests") {
+        return;
+    }
+    if path.is_dir() {
+        for entry in fs::read_dir(path).expect("a directory") {
+            let path = entry.expect("an entry").path();
+            let name = path.file_stem().expect("a name").to_string_lossy();
+            read_sources(&path, [&module[..], &[name.into()]].concat(), sources);
+        }
+    } else if path.extension().is_some_and(|end| end == "rs") {
+        module.pop_if(|name| name == "mod" || name == "main");
+        let text = fs::read_to_string(path).expect("a source file");
+        let code: Vec<&str> = text
+            .lines()
+            .take_while(|line| !line.ends_with("mod tests {"))
+            .filter(|line| !line.trim_start().starts_with("//"))
+            .collect();
+        sources.insert(module, code.join("\n"));
+    }
+}
+
+/// The absolute form of each path in `code` that starts with `crate` or `super`, including those
+/// in braces.
+fn find_paths(module: &[String], code: &str) -> Vec<Module> {
+    let mut paths = Vec::new();
+    for (at, _) in code
+        .match_indices("crate::")
+        .chain(code.match_indices("super::"))
+    {
+        if code[..at].ends_with(':') {
+            continue;
+        }
+        let (mut path, mut prefixes) = (module.to_vec(), Vec::new());
+        for token in code[at..].split_inclusive(|c: char| !c.is_alphanumeric() && c != '_') {
+            match token.trim_end_matches(|c: char| !c.is_alphanumeric()) {
+                "" => {}
+                "crate" => path.clear(),
+                "super" => drop(path.pop()),
+                name => path.push(name.into()),
+            }
+            match token.chars().last() {
+                Some(':') => continue,
+                Some('{') if token == "{" => prefixes.push(path.clone()),
+                Some(' ' | '\n') if !prefixes.is_empty() => {}
+                end => {
+                    paths.push(path);
+                    if end == Some('}') {
+                        prefixes.pop();
+                    }
+                    let Some(prefix) = prefixes.last() else { break };
+                    path = prefix.clone();
+                }
+            }
+        }
+    }
+    paths
+}
+
+fn find_imports(sources: &BTreeMap<Module, String>) -> Imports {
+    let mut imports = Imports::new();
+    for (module, code) in sources {
+        for path in find_paths(module, code) {
+            if let Some(fork) = module.iter().zip(&path).position(|(a, b)| a != b)
+                && sources.contains_key(&path[..=fork])
+            {
+                imports
+                    .entry(module[..=fork].to_vec())
+                    .or_default()
+                    .insert(path[..=fork].to_vec());
+            }
+        }
+    }
+    imports
+}
+
+/// The modules that import themselves by way of their siblings.
+fn find_cycles(imports: &Imports) -> Vec<String> {
+    let is_in_cycle = |start: &&Module| {
+        let (mut reached, mut pending) = (BTreeSet::new(), vec![*start]);
+        while let Some(module) = pending.pop() {
+            let used = imports.get(module).into_iter().flatten();
+            pending.extend(used.filter(|used| reached.insert(*used)));
+        }
+        reached.contains(start)
+    };
+    imports
+        .keys()
+        .filter(is_in_cycle)
+        .map(|module| module.join("::"))
+        .collect()
+}
+
+fn testbed_sources() -> BTreeMap<Module, String> {
+    let mut sources = BTreeMap::new();
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed");
+    read_sources(&root, Module::new(), &mut sources);
+    sources
+}
+
+#[test]
+fn each_module_is_in_the_table_and_uses_only_those_below_it() {
+    let layers: Vec<&str> = include_str!("../main.rs")
+        .lines()
+        .filter_map(|line| line.strip_prefix("//! | [`")?.split('`').next())
+        .collect();
+    let layer = |name: &str| {
+        let layer = layers.iter().position(|layer| *layer == name);
+        layer.unwrap_or_else(|| panic!("{name} is missing from the table in main.rs"))
+    };
+    let sources = testbed_sources();
+    let imports = find_imports(&sources);
+    assert!(
+        imports.len() > 50,
+        "only {} modules import anything",
+        imports.len()
+    );
+    for module in sources.keys().filter(|module| module.len() == 1) {
+        let own = layer(&module[0]);
+        for used in imports.get(module).into_iter().flatten() {
+            assert!(layer(&used[0]) > own, "{module:?} uses {used:?}");
         }
     }
 }
 
 #[test]
-fn a_module_uses_only_modules_below_it() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed");
-    let mut uses = 0;
-    for_each_source(&root, &mut |path, text| {
-        let place = path.strip_prefix(&root).expect("below the root");
-        let module = place.iter().next().expect("a name").to_string_lossy();
-        let module = module.trim_end_matches(".rs");
-        let Some(own) = MODULES.iter().position(|known| *known == module) else {
-            return;
-        };
-        // Tests may use everything.
-        if path.ends_with("tests.rs") {
-            return;
-        }
-        let text = text.split("#[cfg(test)]").next().unwrap_or(text);
-        for used in text.split("crate::").skip(1) {
-            let used = used
-                .split(|c: char| !c.is_alphanumeric() && c != '_')
-                .next();
-            let below = MODULES.iter().position(|known| Some(*known) == used);
-            uses += usize::from(below > Some(own));
-            assert!(below >= Some(own), "{} uses {used:?}", place.display());
-        }
-    });
-    assert!(uses > 50, "only {uses} uses were found");
+fn sibling_modules_form_no_cycle() {
+    assert_eq!(find_cycles(&find_imports(&testbed_sources())), [""; 0]);
+}
+
+#[test]
+fn a_cycle_is_found_through_submodules_braces_and_inline_paths() {
+    let sources = [
+        ("top::a", ""),
+        ("top::a::inner", "use super::super::b::Thing;"),
+        (
+            "top::b",
+            "use crate::{\n    other::{x as y, z},\n    top::c,\n};",
+        ),
+        ("top::c", "fn run() { crate::top::a::run() }"),
+        ("top::d", "use super::a;"),
+    ]
+    .map(|(module, code)| (module.split("::").map(String::from).collect(), code.into()));
+    assert_eq!(
+        find_cycles(&find_imports(&sources.into())),
+        ["top::a", "top::b", "top::c"]
+    );
 }

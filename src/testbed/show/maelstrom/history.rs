@@ -16,7 +16,6 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 
 use super::Edn;
-use super::checkers::Checker;
 use crate::recording::HISTORY;
 use crate::recording::event::{Event, Step, read_pair};
 use crate::recording::stream::{Entry, Stream};
@@ -33,25 +32,28 @@ const MAX_LENGTH: usize = 256 << 20;
 const TOO_LONG: &str = "The history is too long for this form. history.jsonl has all of it.\n";
 
 /// Writes both files to the run's folder, from its `history.jsonl`. `clients` is their number.
-/// `checker` takes in all events.
+/// `observe` is called with each event, its index and its details. Returns whether the history is
+/// complete.
 ///
 /// # Errors
 ///
 /// An error of the file system.
-pub fn write(clients: usize, checker: &mut Checker, folder: &Path) -> io::Result<()> {
+pub fn write(
+    clients: usize,
+    folder: &Path,
+    mut observe: impl FnMut(usize, &Op, &Json<'_>),
+) -> io::Result<bool> {
+    let mut is_complete = true;
     let history = Stream::open(&folder.join(HISTORY))?;
     let create = |name| File::create(folder.join(name)).map(BufWriter::new);
     let (mut text, mut edn) = (create("history.txt")?, create("history.edn")?);
     let (mut processes, mut index, mut length) = (Processes::new(clients), 0, 0);
     history.for_each(|entry| {
-        if entry.event == Event::Truncated {
-            // Without the last reads every value would seem to be lost.
-            *checker = Checker::Other;
-        }
+        is_complete &= entry.event != Event::Truncated;
         let Some((event, details)) = processes.event(&entry) else {
             return Ok(());
         };
-        checker.handle_event(index, &event, details);
+        observe(index, &event, details);
         if length <= MAX_LENGTH {
             let line = event.line();
             length += line.len();
@@ -68,7 +70,7 @@ pub fn write(clients: usize, checker: &mut Checker, folder: &Path) -> io::Result
         fs::remove_file(folder.join("history.edn"))?;
         fs::write(folder.join("history.txt"), TOO_LONG)?;
     }
-    Ok(())
+    Ok(is_complete)
 }
 
 /// The beginning or the end of an operation, which Jepsen calls an op.

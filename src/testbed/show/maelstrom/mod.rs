@@ -42,7 +42,13 @@ pub fn last_line(result: &RunResult) -> &'static str {
 /// An error of the file system.
 pub fn write(result: &RunResult, report: &str, folder: &Path) -> io::Result<()> {
     let mut checker = Checker::new(result.options.workload);
-    history::write(result.options.clients(), &mut checker, folder)?;
+    let is_complete = history::write(result.options.clients(), folder, |index, op, details| {
+        checker.handle_event(index, op, details);
+    })?;
+    if !is_complete {
+        // Without the final reads, every value would seem to be lost.
+        checker = Checker::Other;
+    }
     let results = results::results(result, &checker).page();
     let verdict = last_line(result);
     fs::write(
