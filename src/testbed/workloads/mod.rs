@@ -22,6 +22,7 @@
 //! [transactions] and of [operations on a register](linearizable). A [story] has the steps of a person
 //! in place of a random load.
 
+mod anomaly_kind;
 pub mod broadcast;
 mod contradiction;
 pub mod counter;
@@ -44,12 +45,13 @@ mod words;
 
 use hubcast::workload::Name;
 
+pub use anomaly_kind::AnomalyKind;
 pub use contradiction::{Contradiction, OperationId};
 pub use entry::{Entry, Group};
 pub use keys::Draws;
 pub use load::{Crashes, Fields, Load, LocalEnd, Operation, Repetition, Role, count, elements};
 pub use moments::{Mark, Peak};
-pub use problems::Problems;
+pub use problems::{Problems, Rule};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};
 pub use words::{MAX_NAMED, join_with_or, name_some, plural};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Contradiction, Verdict};
+use super::{AnomalyKind, Contradiction, Verdict};
 
 /// The maximum number of problems that are stored for each form and rule. All further ones are only
 /// counted.
@@ -20,7 +20,7 @@ const MAX_LENGTH: usize = 1000;
 
 /// The rule that a problem breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Rule {
+pub enum Rule {
     /// A rule of Maelstrom: Maelstrom calls the run invalid.
     Maelstrom,
     /// A rule of the testbed alone: Maelstrom accepts the run.
@@ -29,12 +29,27 @@ enum Rule {
     UselessReply,
 }
 
+impl Rule {
+    /// The rules that decide a strict run.
+    pub const STRICT: &[Rule] = &[Rule::Maelstrom, Rule::Stricter];
+
+    /// The rules that decide whether a run is valid.
+    pub fn deciding(is_strict: bool) -> &'static [Rule] {
+        if is_strict {
+            Rule::STRICT
+        } else {
+            &[Rule::Maelstrom]
+        }
+    }
+}
+
 /// A problem.
 #[derive(Clone, Debug, PartialEq)]
 struct Problem {
     text: String,
     /// The client to whose operation a node has given the wrong answer, if that is known.
     client: Option<usize>,
+    anomaly: Option<AnomalyKind>,
 }
 
 /// The problems of one form: they differ only in names, numbers and quoted values.
@@ -68,18 +83,37 @@ impl Problems {
     /// Adds a contradiction as a problem that makes the run invalid in Maelstrom. If it is about an
     /// item, the story of this item may explain the problem.
     pub fn add_about(&mut self, contradiction: Contradiction) {
-        self.add_about_with(contradiction, "");
+        self.insert_contradiction(contradiction, None, "");
     }
 
-    /// Does the same, and adds details to the sentence that the recording of the run has anyway.
-    pub fn add_about_with(&mut self, contradiction: Contradiction, details: &str) {
-        let text = format!("{}{details}", contradiction.text);
+    /// Like [`add_about`](Self::add_about), for an anomaly of this kind. `details` follow the
+    /// contradiction's sentence.
+    pub fn add_anomaly_about(&mut self, kind: AnomalyKind, found: Contradiction, details: &str) {
+        self.insert_contradiction(found, Some(kind), details);
+    }
+
+    /// Adds an anomaly that names no operations.
+    pub fn add_anomaly(&mut self, rule: Rule, kind: AnomalyKind, text: String) {
         let problem = Problem {
-            text,
-            client: contradiction.operations.last().map(|last| last.client),
+            anomaly: Some(kind),
+            ..Problem::new(text)
         };
-        self.insert(problem, Rule::Maelstrom, contradiction.item.is_some());
-        self.contradictions.push(contradiction);
+        self.insert(problem, rule, false);
+    }
+
+    fn insert_contradiction(
+        &mut self,
+        found: Contradiction,
+        anomaly: Option<AnomalyKind>,
+        details: &str,
+    ) {
+        let problem = Problem {
+            text: format!("{}{details}", found.text),
+            client: found.operations.last().map(|last| last.client),
+            anomaly,
+        };
+        self.insert(problem, Rule::Maelstrom, found.item.is_some());
+        self.contradictions.push(found);
     }
 
     /// Adds contradictions for which another sentence stands.
@@ -107,6 +141,12 @@ impl Problems {
         let mut others = self.clone();
         others.groups.retain(|group| !group.is_about_items);
         others
+    }
+
+    /// Removes the problems that mean only that too little happened for a check.
+    pub fn ignore_lack_of_data(&mut self) {
+        self.groups
+            .retain(|group| !group.anomaly().is_some_and(AnomalyKind::is_lack_of_data));
     }
 
     /// Adds a problem that Maelstrom accepts.
@@ -177,27 +217,41 @@ impl Problems {
             .extend(other.contradictions.iter().cloned());
     }
 
-    /// The problems by Maelstrom's rules if `maelstroms` is set, and those by the testbed's own
-    /// rules if `ours` is set: the first one of each form, with the number of the others.
-    pub fn list(&self, maelstroms: bool, ours: bool) -> Vec<String> {
-        self.select([maelstroms, ours, false])
-    }
-
-    /// The replies that Maelstrom's clients refuse or cannot use, in the same way.
-    pub fn useless_replies(&self) -> Vec<String> {
-        self.select([false, false, true])
-    }
-
-    /// The problems of the wanted rules, in the order of [`Rule`].
-    fn select(&self, wanted: [bool; 3]) -> Vec<String> {
-        let groups = self.groups.iter();
-        let groups = groups.filter(|group| wanted[group.rule as usize]);
-        let more = self.more.iter().zip(wanted);
-        let more: u64 = more
-            .filter_map(|(more, wanted)| wanted.then_some(more))
-            .sum();
+    /// The problems that break these rules: the first of each form, with the number of the others.
+    pub fn select(&self, rules: &[Rule]) -> Vec<String> {
+        let more: u64 = rules.iter().map(|&rule| self.more[rule as usize]).sum();
         let more = (more > 0).then(|| format!("and {more} more"));
-        groups.map(Group::summary).chain(more).collect()
+        self.groups_of(rules)
+            .map(Group::summary)
+            .chain(more)
+            .collect()
+    }
+
+    /// The problems by Maelstrom's rules if `maelstroms` is set, and by the testbed's if `ours` is.
+    pub fn list(&self, maelstroms: bool, ours: bool) -> Vec<String> {
+        let rules = [
+            maelstroms.then_some(Rule::Maelstrom),
+            ours.then_some(Rule::Stricter),
+        ];
+        self.select(&rules.into_iter().flatten().collect::<Vec<_>>())
+    }
+
+    /// The anomalies in that [selection](Self::select), each with its kind.
+    pub fn anomalies(&self, rules: &[Rule]) -> Vec<(AnomalyKind, String)> {
+        self.groups_of(rules)
+            .filter_map(|group| Some((group.anomaly()?, group.summary())))
+            .collect()
+    }
+
+    /// The replies that Maelstrom's clients reject or cannot use.
+    pub fn useless_replies(&self) -> Vec<String> {
+        self.select(&[Rule::UselessReply])
+    }
+
+    fn groups_of(&self, rules: &[Rule]) -> impl Iterator<Item = &Group> {
+        self.groups
+            .iter()
+            .filter(|group| rules.contains(&group.rule))
     }
 
     /// All stored problems, one by one.
@@ -219,11 +273,19 @@ impl Problems {
 
 impl Problem {
     fn new(text: String) -> Problem {
-        Problem { text, client: None }
+        Problem {
+            text,
+            client: None,
+            anomaly: None,
+        }
     }
 }
 
 impl Group {
+    fn anomaly(&self) -> Option<AnomalyKind> {
+        self.stored[0].anomaly
+    }
+
     /// The first problem, with the number of the others.
     fn summary(&self) -> String {
         let first = &self.stored[0].text;
@@ -279,14 +341,14 @@ mod tests {
             "n1 is missing 1 value that was acknowledged or seen: 7 (and 1 more like this)",
             "value 0 is lost, and n1 shows {\"a\":[0]} (and 24 more like this)",
         ];
-        assert_eq!(problems.list(true, true), expected);
+        assert_eq!(problems.select(Rule::STRICT), expected);
     }
 
     #[test]
     fn replies_that_maelstrom_refuses_have_a_list_of_their_own() {
         let mut problems = Problems::default();
         (1..=5).for_each(|reply| problems.add_useless_reply(format!("reply {reply}")));
-        assert_eq!(problems.list(true, true), [""; 0]);
+        assert_eq!(problems.select(Rule::STRICT), [""; 0]);
         assert_eq!(
             problems.useless_replies(),
             ["reply 1 (and 4 more like this)"]

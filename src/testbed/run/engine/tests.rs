@@ -1,3 +1,4 @@
+use crate::workloads::Rule;
 use std::collections::VecDeque;
 
 use super::*;
@@ -130,8 +131,8 @@ fn a_client_accepts_the_answer_of_any_node_as_maelstroms_clients_do() {
     let echo = &result.counts.kinds[0];
     assert!(echo.begun > 100 && echo.outcomes.ok == echo.begun);
     let problems = &result.counts.problems;
-    assert!(problems.list(true, false).is_empty());
-    let note = problems.list(true, true).remove(0);
+    assert!(problems.select(&[Rule::Maelstrom]).is_empty());
+    let note = problems.select(Rule::STRICT).remove(0);
     assert!(note.contains(", whose request went to n"), "{note}");
 }
 

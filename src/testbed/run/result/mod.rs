@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use super::options::{Job, Options};
 use crate::causes::{Bill, Cause};
+use crate::workloads::Rule;
 use crate::workloads::{Problems, Role, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts};
@@ -142,8 +143,8 @@ impl RunResult {
         if self.options.is_strict() {
             return Vec::new();
         }
-        let mut notes = self.verdict.problems.list(false, true);
-        notes.extend(self.counts.problems.list(false, true));
+        let mut notes = self.verdict.problems.select(&[Rule::Stricter]);
+        notes.extend(self.counts.problems.select(&[Rule::Stricter]));
         if self.is_available_by(false) && !self.is_available_by(true) {
             notes.push("some operations failed, and in efficient all should succeed".into());
         }
@@ -184,7 +185,7 @@ fn violations(
 ) -> Vec<String> {
     let is_strict = options.is_strict();
     let broken = |checked: &Problems| {
-        let all = [checked, &counts.problems].map(|all| all.list(true, is_strict));
+        let all = [checked, &counts.problems].map(|all| all.select(Rule::deciding(is_strict)));
         all.concat()
     };
     let kinds = counts.kinds.iter();

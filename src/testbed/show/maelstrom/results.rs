@@ -7,7 +7,7 @@ use super::Edn;
 use super::checkers::{Checker, Pairs, compare_ids};
 use super::history::value;
 use crate::run::result::{KindCounts, RunResult, Validity};
-use crate::workloads::{PossibleSums, Role};
+use crate::workloads::{PossibleSums, Role, Rule};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -135,22 +135,16 @@ fn duplicated(ids: &BTreeMap<String, u64>) -> Edn {
     Edn::Map(pairs.collect())
 }
 
-/// The name of the anomaly that a problem describes: `own steps (internal): T1 read ...`.
-fn anomaly_type(problem: &str) -> Option<&str> {
-    let brackets = problem.split('(').skip(1);
-    let mut words = brackets.filter_map(|text| Some(text.split_once(')')?.0));
-    words.find(|word| word.starts_with(char::is_alphabetic) && !word.contains(' '))
-}
-
 /// The anomalies of transactions: their types, and the problems of each type.
-fn anomalies(problems: &[String]) -> Pairs {
-    let mut types: BTreeMap<&str, Vec<Edn>> = BTreeMap::new();
-    for problem in problems {
-        if let Some(name) = anomaly_type(problem) {
-            types.entry(name).or_default().push(Edn::text(problem));
+fn anomalies(result: &RunResult) -> Pairs {
+    let rules = Rule::deciding(result.options.is_strict());
+    let mut types: BTreeMap<String, Vec<Edn>> = BTreeMap::new();
+    for (kind, problem) in result.verdict.problems.anomalies(rules) {
+        if let Some(name) = kind.elle_name() {
+            types.entry(name).or_default().push(Edn::text(&problem));
         }
     }
-    let word = |name: &&str| Edn::word(format!(":{name}"));
+    let word = |name: &String| Edn::word(format!(":{name}"));
     let names = Edn::list(types.keys().map(word));
     let anomalies = match types.is_empty() {
         true => Edn::word("nil"),
@@ -232,7 +226,7 @@ fn workload(result: &RunResult, checker: &Checker) -> Edn {
         }
         Name::Txn | Name::TxnListAppend => {
             pairs.push(valid);
-            pairs.extend(anomalies(&result.problems));
+            pairs.extend(anomalies(result));
         }
         Name::Echo => return Edn::map([valid, errors()]),
         _ => pairs.insert(0, valid),
@@ -248,7 +242,7 @@ mod tests {
     use super::*;
     use crate::run::options::{Job, Options};
     use crate::run::result::Counts;
-    use crate::workloads::Verdict;
+    use crate::workloads::{AnomalyKind, Verdict};
 
     /// The keys of a map in order, each with those of its value.
     fn keys(value: &Edn) -> String {
@@ -374,14 +368,20 @@ mod tests {
 
     #[test]
     fn the_anomalies_of_transactions_have_their_names() {
-        let problems = [
-            "T3 read 1, which T2 overwrote with 2 before it ended (G1b) (and 2 more like this)",
-            "own steps (internal): T5 at n0 read [] from key 9",
-            "own steps (internal): T6 at n0 read [] from key 9 (and 1 more like this)",
-            "no txn succeeded, of 3",
-        ];
-        let results = of_workload(Name::TxnListAppend, &problems).line();
-        let expected = "{:valid? false, :anomaly-types (:G1b :internal), :anomalies {:G1b [";
+        let error = "no txn succeeded, of 3: n0 replied with cannot call get(key)";
+        let mut result = run(Name::TxnListAppend, &[error]);
+        let problems = &mut result.verdict.problems;
+        problems.add(error.into());
+        for (kind, text) in [
+            (AnomalyKind::Internal, "T5 read f(x)"),
+            (AnomalyKind::IntermediateRead, "T3 read too early"),
+            (AnomalyKind::UnknownElement, "T4 read g(y)"),
+        ] {
+            problems.add_anomaly(Rule::Maelstrom, kind, text.into());
+        }
+        let results = workload(&result, &Checker::Other).line();
+        let expected = "{:valid? false, :anomaly-types (:G1b :internal), :anomalies \
+                        {:G1b [\"T3 read too early\"], :internal [\"T5 read f(x)\"]}";
         assert!(results.starts_with(expected), "{results}");
     }
 }

@@ -14,6 +14,7 @@ use hubcast::time::Instant;
 use crate::nodes::cluster;
 use crate::run::options::{Job, Options};
 use crate::torture::plan::Plan;
+use crate::workloads::Rule;
 use crate::workloads::transactions::NO_DEPENDENCY;
 use crate::workloads::{Load, LocalEnd, Mark, Operation, broadcast, kafka};
 use crate::world::rng::Rng;
@@ -348,8 +349,9 @@ impl Clients {
     ///
     /// The problems that the checker has found.
     pub fn check(&self) -> Result<(), String> {
-        let verdict = self.load.verdict();
-        let problems = verdict.problems.list(true, true).into_iter();
+        let mut verdict = self.load.verdict();
+        verdict.problems.ignore_lack_of_data();
+        let problems = verdict.problems.select(Rule::STRICT).into_iter();
         let problems = problems.filter(|problem| !TOO_SHORT.contains(&problem.as_str()));
         let problems = problems.chain(verdict.undecided).take(MAX_PROBLEMS);
         let problems: Vec<String> = problems.collect();

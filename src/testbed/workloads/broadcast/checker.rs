@@ -282,6 +282,7 @@ impl Element {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::Rule;
     use crate::workloads::quantile;
 
     fn ms(millis: u64) -> Mark {
@@ -400,9 +401,9 @@ mod tests {
         let mut checker = refused_8();
         read(&mut checker, 300, &[7, 8]);
         let verdict = checker.verdict();
-        assert_eq!(verdict.problems.list(true, false), [""; 0]);
+        assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), [""; 0]);
         assert_eq!(
-            verdict.problems.list(false, true),
+            verdict.problems.select(&[Rule::Stricter]),
             ["8 was returned by a read, although its broadcast failed with definite error 11"]
         );
         assert_eq!((verdict.lost.len(), verdict.stable.len()), (0, 2));
@@ -415,7 +416,7 @@ mod tests {
         read(&mut checker, 400, &[7]);
         assert_eq!(checker.verdict().lost, [8]);
         checker.handle_final_read(OperationId::default(), "n1", &[7]);
-        let problems = checker.verdict().problems.list(true, false);
+        let problems = checker.verdict().problems.select(&[Rule::Maelstrom]);
         let expected = [
             "1 value was lost: 8",
             "n1 is missing 1 value that was acknowledged or \

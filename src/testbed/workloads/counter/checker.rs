@@ -213,6 +213,7 @@ fn spell(sum: i64, ranges: &[(i64, i64)]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::Rule;
 
     /// A history in which these additions were acknowledged.
     fn acknowledged(deltas: &[i64]) -> Counter {
@@ -298,7 +299,10 @@ mod tests {
             counter.handle_refusal(4);
             counter.handle_final_read(OperationId::default(), "n0", value);
             let problems = counter.verdict().problems;
-            [problems.list(true, false), problems.list(false, true)]
+            [
+                problems.select(&[Rule::Maelstrom]),
+                problems.select(&[Rule::Stricter]),
+            ]
         };
         assert_eq!(verdict(3), [vec![""; 0], vec![]]);
         let ours = "n0's final read returned 7, but without the increments that failed with a \
@@ -355,9 +359,9 @@ mod tests {
     #[test]
     fn a_history_without_final_reads_breaks_only_our_own_rule() {
         let problems = acknowledged(&[1]).verdict().problems;
-        assert_eq!(problems.list(true, false), [""; 0]);
+        assert_eq!(problems.select(&[Rule::Maelstrom]), [""; 0]);
         assert_eq!(
-            problems.list(false, true),
+            problems.select(&[Rule::Stricter]),
             ["no node replied to its final read"]
         );
     }

@@ -67,6 +67,7 @@ fn request(text: String) -> Operation {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::Rule;
     use crate::workloads::tests::executed;
 
     /// Passes this answer to a request to send "hello" back.
@@ -81,7 +82,7 @@ mod tests {
         for body in [r#"{"echo":"hello"}"#, r#"{"echo":["hello"]}"#] {
             answer(&mut load, body).expect("an answer");
         }
-        let problems = load.verdict().problems.list(true, false);
+        let problems = load.verdict().problems.select(&[Rule::Maelstrom]);
         assert_eq!(
             problems,
             [r#"n0 replied to the echo of "hello" with ["hello"]"#]
@@ -101,7 +102,7 @@ mod tests {
         let mut load = Echo::default();
         load.handle_refusal(&request("hello".into()), 11);
         assert_eq!(
-            load.verdict().problems.list(true, false),
+            load.verdict().problems.select(&[Rule::Maelstrom]),
             ["the echo of \"hello\" failed with definite error 11, but every echo must succeed"]
         );
     }

@@ -181,6 +181,7 @@ impl Registers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::Rule;
     use crate::workloads::linearizable::MAX_FLAGS;
 
     /// The verdict on a history of key 7. Each operation has a client, an action, a beginning and an
@@ -267,8 +268,8 @@ mod tests {
             "n1 replied with error 20 (key does not exist) for key 7 after a write to it had \
              succeeded; the last write set it to 1",
         ];
-        assert_eq!(verdict.problems.list(false, true), expected);
-        assert_eq!(verdict.problems.list(true, false), [""; 0]);
+        assert_eq!(verdict.problems.select(&[Rule::Stricter]), expected);
+        assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), [""; 0]);
         let note = "no read was checked: all 2 returned null, which Maelstrom accepts as any \
                     value";
         assert_eq!(verdict.warnings, [note]);

@@ -1,6 +1,6 @@
 //! The anomalies of a history by kind.
 
-use crate::workloads::{Contradiction, OperationId, Problems};
+use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems};
 
 /// The maximum number of anomalies of one kind that are stored. All further ones are only counted.
 const MAX_STORED: usize = 20;
@@ -11,13 +11,10 @@ pub struct Anomalies {
     kinds: Vec<Kind>,
 }
 
-/// The name of a kind of anomalies: in words, and in Elle. The second one may be empty.
-pub type Name = (&'static str, String);
-
 /// All anomalies of one kind.
 #[derive(Clone, Debug)]
 struct Kind {
-    name: Name,
+    name: AnomalyKind,
     /// The first ones. A node that makes a mistake makes it again.
     stored: Vec<Anomaly>,
     /// The number of all anomalies of this kind.
@@ -37,7 +34,7 @@ pub struct Anomaly {
 
 /// Names transactions that contradict each other, and says why.
 pub fn contradict(
-    kind: &'static str,
+    kind: AnomalyKind,
     txns: &[usize],
     operation_of: impl Fn(usize) -> OperationId,
     text: String,
@@ -47,7 +44,7 @@ pub fn contradict(
     operations.dedup();
     Contradiction {
         item: txns.first().map(|first| format!("T{first}")),
-        kind,
+        kind: kind.term(),
         error_type: None,
         operations,
         text,
@@ -55,23 +52,18 @@ pub fn contradict(
 }
 
 impl Anomalies {
-    /// Adds an anomaly of a kind with this name in words and in Elle. `text` returns the reason why
+    /// Adds an anomaly of this kind. `text` returns the reason why
     /// these transactions contradict each other, and is called only if the anomaly is stored.
-    pub fn add(
-        &mut self,
-        (words, elle): (&'static str, &str),
-        txns: &[usize],
-        text: impl FnOnce() -> String,
-    ) {
-        self.add_anomaly((words, elle.to_owned()), || Anomaly {
+    pub fn add(&mut self, kind: AnomalyKind, txns: &[usize], text: impl FnOnce() -> String) {
+        self.add_anomaly(kind, || Anomaly {
             txns: txns.to_vec(),
             text: text(),
             steps: String::new(),
         });
     }
 
-    /// Adds an anomaly of the kind with this name. `anomaly` is called only if it is stored.
-    pub fn add_anomaly(&mut self, name: Name, anomaly: impl FnOnce() -> Anomaly) {
+    /// Adds an anomaly of this kind. `anomaly` is called only if it is stored.
+    pub fn add_anomaly(&mut self, name: AnomalyKind, anomaly: impl FnOnce() -> Anomaly) {
         let place = self.kinds.iter().position(|kind| kind.name == name);
         let place = place.unwrap_or_else(|| {
             self.kinds.push(Kind {
@@ -91,14 +83,10 @@ impl Anomalies {
     /// Adds the first anomaly of each kind to the problems, with the number of the others.
     pub fn report(&self, problems: &mut Problems, operation_of: impl Fn(usize) -> OperationId) {
         for kind in &self.kinds {
-            let (words, elle) = &kind.name;
-            let name = match elle.is_empty() {
-                true => (*words).to_owned(),
-                false => format!("{words} ({elle})"),
-            };
+            let name = kind.name.label();
             let mut found = kind.stored.iter().map(|anomaly| {
                 let text = format!("{name}: {}", anomaly.text);
-                contradict(words, &anomaly.txns, &operation_of, text)
+                contradict(kind.name, &anomaly.txns, &operation_of, text)
             });
             let others = match kind.count - 1 {
                 0 => String::new(),
@@ -106,7 +94,7 @@ impl Anomalies {
             };
             if let Some(first) = found.next() {
                 let details = format!("{}{others}", kind.stored[0].steps);
-                problems.add_about_with(first, &details);
+                problems.add_anomaly_about(kind.name, first, &details);
             }
             problems.add_contradictions(found);
         }

@@ -4,6 +4,7 @@
 use hubcast::json::Json;
 
 use super::anomalies::contradict;
+use crate::workloads::AnomalyKind;
 use crate::workloads::{Contradiction, Operation, elements};
 
 /// Returns the steps as JSON.
@@ -84,7 +85,12 @@ pub fn other_key_problem(operation: &Operation, key: &str) -> Contradiction {
     let text = format!(
         "{node} replied to T{number} with the key {key}, but all keys in requests are integers"
     );
-    contradict("unknown key", &[number], |_| operation.operation_id(), text)
+    contradict(
+        AnomalyKind::UnknownKey,
+        &[number],
+        |_| operation.operation_id(),
+        text,
+    )
 }
 
 #[cfg(test)]

@@ -146,6 +146,7 @@ impl Load for TxnListAppend {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::Rule;
     use crate::workloads::tests::{encode_body, executed, problems};
 
     type Lists = BTreeMap<i64, Vec<i64>>;
@@ -218,7 +219,7 @@ mod tests {
             let body = Json::parse(body.as_bytes()).expect("JSON");
             result = result.and(load.handle_ok(&operation, &body));
         }
-        (result, load.verdict().problems.list(true, false))
+        (result, load.verdict().problems.select(&[Rule::Maelstrom]))
     }
 
     #[test]

@@ -154,6 +154,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
+    use crate::workloads::Rule;
     use crate::workloads::tests::{encode_body, executed, problems};
 
     /// The problems of a run against nodes with one state. `sees` returns the state that a
@@ -250,7 +251,7 @@ mod tests {
         let body = format!(r#"{{"txn":{txn}}}"#);
         let body = Json::parse(body.as_bytes()).expect("JSON");
         let result = load.handle_ok(&operation, &body);
-        (result, load.problems.list(true, false))
+        (result, load.problems.select(&[Rule::Maelstrom]))
     }
 
     #[test]

@@ -133,6 +133,7 @@ fn value(json: &Json<'_>) -> Option<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::Rule;
 
     /// The problems of a run with these ids, each with the name of its node.
     fn problems(given: &[(&str, &str)]) -> Vec<String> {
@@ -141,7 +142,7 @@ mod tests {
             let id = Json::parse(id.as_bytes()).expect("JSON");
             ids.handle_id(OperationId::default(), node, &id);
         }
-        ids.verdict().problems.list(true, false)
+        ids.verdict().problems.select(&[Rule::Maelstrom])
     }
 
     /// Whether a run is valid whose answers have these ids.

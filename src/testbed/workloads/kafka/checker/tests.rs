@@ -1,4 +1,5 @@
 use super::*;
+use crate::workloads::Rule;
 
 /// A client that only sends.
 const SENDER: usize = 9;
@@ -48,7 +49,10 @@ fn problems(log: &Log) -> Vec<String> {
 /// The problems by Maelstrom's rules, and those by the testbed's own.
 fn problems_by_rules(log: &Log) -> [Vec<String>; 2] {
     let problems = log.verdict().problems;
-    [problems.list(true, false), problems.list(false, true)]
+    [
+        problems.select(&[Rule::Maelstrom]),
+        problems.select(&[Rule::Stricter]),
+    ]
 }
 
 const THREE: [(i64, i64); 3] = [(0, 10), (1, 11), (2, 12)];
@@ -127,7 +131,7 @@ fn an_acknowledged_message_in_no_poll_is_lost_even_at_the_end_of_its_log() {
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     let verdict = log.verdict();
     assert_eq!(
-        verdict.problems.list(true, false),
+        verdict.problems.select(&[Rule::Maelstrom]),
         ["message 12 is lost: it was acknowledged at offset 2 of key 1, but no poll returned it"]
     );
     assert_eq!(verdict.lost, [12]);

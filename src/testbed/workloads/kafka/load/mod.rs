@@ -40,6 +40,7 @@ use hubcast::message::clip;
 use crate::workloads::Verdict;
 use crate::workloads::kafka::checker::{Entries, Log, Offsets};
 use crate::workloads::keys::Pool;
+use crate::workloads::{AnomalyKind, Rule};
 use crate::workloads::{Crashes, Draws, Fields, Load, LocalEnd, Operation, Repetition, Role};
 use crate::world::rng::Rng;
 use bodies::{
@@ -406,7 +407,11 @@ impl Load for Kafka {
     fn verdict(&self) -> Verdict {
         let mut verdict = self.checker.verdict();
         if verdict.stable.is_empty() {
-            verdict.problems.add_stricter(NOTHING_POLLED.into());
+            verdict.problems.add_anomaly(
+                Rule::Stricter,
+                AnomalyKind::NothingStable,
+                NOTHING_POLLED.into(),
+            );
         }
         verdict
     }

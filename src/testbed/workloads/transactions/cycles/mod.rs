@@ -16,8 +16,9 @@
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 
-use super::anomalies::{Anomalies, Anomaly, Name};
+use super::anomalies::{Anomalies, Anomaly};
 use super::models::{Consistency, Cycle, Order};
+use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::graph;
 
 /// The maximum number of edges that the search for the shortest cycles follows, in all components
@@ -226,7 +227,10 @@ impl<R: Copy> Dependencies<R> {
         }
         found.sort_by_key(Vec::len);
         for steps in found {
-            anomalies.add_anomaly(name(&steps), || describe(&steps, history));
+            let (cycle, order) = classify(&steps);
+            anomalies.add_anomaly(AnomalyKind::Cycle(cycle, order), || {
+                describe(&steps, history)
+            });
         }
         search.is_complete && is_complete
     }
@@ -418,21 +422,6 @@ fn classify<R>(steps: &[Step<R>]) -> (Cycle, Order) {
         _ => Order::Any,
     };
     (cycle, order)
-}
-
-/// The name of a cycle in words, and in Elle.
-fn name<R>(steps: &[Step<R>]) -> Name {
-    let (cycle, order) = classify(steps);
-    let suffix = match order {
-        Order::Any => "",
-        Order::Session => "-process",
-        Order::RealTime => "-realtime",
-    };
-    let (words, name) = match cycle.names() {
-        (_, name) if cycle == Cycle::ReadSkew && order != Order::Any => ("stale read", name),
-        names => names,
-    };
-    (words, format!("{name}{suffix}"))
 }
 
 /// The maximum number of transactions in a cycle whose order is explained step by step.

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::versions::VersionId;
 use super::{Lists, Outcome, StoredStep, Txn, spell};
-use crate::workloads::Problems;
 use crate::workloads::transactions::NO_DEPENDENCY;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
+use crate::workloads::{AnomalyKind, Problems, Rule};
 
 /// The reason for a dependency: the key, and elements.
 #[derive(Clone, Copy, Debug)]
@@ -76,11 +76,12 @@ impl<'a> Analysis<'a> {
         for (_, version) in self.history.versions.iter() {
             let (key, element, reader) = (version.key, version.last, version.reader);
             let Some(&(writer, _)) = self.writers.get(&(key, element)) else {
-                self.anomalies.add(("unknown element", ""), &[reader], || {
-                    format!(
-                        "T{reader} read {element} from key {key}, which no transaction appended"
-                    )
-                });
+                self.anomalies
+                    .add(AnomalyKind::UnknownElement, &[reader], || {
+                        format!(
+                            "T{reader} read {element} from key {key}, which no transaction appended"
+                        )
+                    });
                 continue;
             };
             if !is_strict {
@@ -88,7 +89,7 @@ impl<'a> Analysis<'a> {
             }
             if let Outcome::Refused(code) = *self.outcome(writer) {
                 self.anomalies
-                    .add(("aborted read", "G1a"), &[reader, writer], || {
+                    .add(AnomalyKind::AbortedRead, &[reader, writer], || {
                         format!(
                             "T{reader} read {element} from key {key}, which T{writer} appended, \
                          although T{writer} failed with definite error {code}"
@@ -105,7 +106,7 @@ impl<'a> Analysis<'a> {
                 && let Outcome::Refused(code) = *self.outcome(refused)
             {
                 let txns = [writer, refused];
-                self.anomalies.add(("dirty update", "dirty-update"), &txns, || {
+                self.anomalies.add(AnomalyKind::DirtyUpdate, &txns, || {
                     format!(
                         "T{writer} appended {element} to key {key} after T{refused}'s {before}, \
                          although T{refused} failed with definite error {code}"
@@ -125,7 +126,7 @@ impl<'a> Analysis<'a> {
                 && writer != number
             {
                 let txns = [number, writer];
-                self.anomalies.add(("intermediate read", "G1b"), &txns, || {
+                self.anomalies.add(AnomalyKind::IntermediateRead, &txns, || {
                     format!(
                         "T{number} read key {key} between two appends of T{writer}: {last} is in the \
                          list, and {next} is not"
@@ -162,7 +163,7 @@ impl<'a> Analysis<'a> {
             }
             let longest = self.longest[&version.key];
             let txns = [version.reader, versions.get(longest).reader];
-            let name = ("two orders", "incompatible-order");
+            let name = AnomalyKind::IncompatibleOrder;
             self.anomalies.add(name, &txns, || {
                 let other = versions.elements(Some(longest))[version.length - 1];
                 format!(
@@ -235,7 +236,11 @@ impl<'a> Analysis<'a> {
         let is_done = |txn: &Txn| matches!(txn.outcome, Outcome::Done { .. });
         let has_done = history.txns.iter().any(is_done) && !history.has_other_keys;
         if has_done && dependencies.is_empty(models.order()) {
-            self.problems.add(NO_DEPENDENCY.into());
+            self.problems.add_anomaly(
+                Rule::Maelstrom,
+                AnomalyKind::EmptyGraph,
+                NO_DEPENDENCY.into(),
+            );
         }
         dependencies.report_cycles(models, &mut self.anomalies, history)
     }
@@ -260,7 +265,7 @@ impl<'a> Analysis<'a> {
                         let other = *first.entry((key, version)).or_insert(number);
                         if other != number {
                             let txns = [other, number];
-                            self.anomalies.add(("lost update", "lost-update"), &txns, || {
+                            self.anomalies.add(AnomalyKind::LostUpdate, &txns, || {
                                 let list = self.history.versions.elements(version);
                                 format!(
                                     "T{other} and T{number} both read {} from key {key} and then \

@@ -1,6 +1,7 @@
 //! The rules for single answers: the lists in an answer must fit each other and the transaction's
 //! own appends.
 
+use crate::workloads::AnomalyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Lists, Step, spell};
@@ -20,21 +21,24 @@ impl Lists {
         let mut shown: BTreeSet<(i64, i64)> = BTreeSet::new();
         for step in steps {
             match step {
-                Step::Other(key) => self.anomalies.add(("unknown element", ""), &[number], || {
-                    format!(
-                        "T{number} at {node} has a value for key {key} that is not a list of \
+                Step::Other(key) => self.anomalies.add(
+                    AnomalyKind::UnknownElement,
+                    &[number],
+                    || {
+                        format!(
+                            "T{number} at {node} has a value for key {key} that is not a list of \
                          integers"
-                    )
-                }),
+                        )
+                    },
+                ),
                 Step::Append(key, element) => {
                     if self.models.forbids_dirty_reads() && shown.contains(&(*key, *element)) {
-                        self.anomalies
-                            .add(("future read", "future-read"), &[number], || {
-                                format!(
-                                    "T{number} at {node} read {element} from key {key} before it \
+                        self.anomalies.add(AnomalyKind::FutureRead, &[number], || {
+                            format!(
+                                "T{number} at {node} read {element} from key {key} before it \
                                  appended {element}"
-                                )
-                            });
+                            )
+                        });
                     }
                     let expected = expected.entry(*key).or_default();
                     expected.elements.push(*element);
@@ -56,7 +60,7 @@ impl Lists {
     fn check_once(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
         let mut once = BTreeSet::new();
         if let Some(twice) = elements.iter().find(|element| !once.insert(**element)) {
-            let name = ("element twice", "duplicate-elements");
+            let name = AnomalyKind::DuplicateElements;
             self.anomalies.add(name, &[number], || {
                 format!(
                     "T{number} at {node} read {twice} twice in one list of key {key}, but it was \
@@ -96,9 +100,7 @@ impl Lists {
             )
         };
         match self.models.forbids_internal_changes() {
-            true => self
-                .anomalies
-                .add(("own steps", "internal"), &[number], text),
+            true => self.anomalies.add(AnomalyKind::Internal, &[number], text),
             false => self.problems.add_stricter(text()),
         }
     }

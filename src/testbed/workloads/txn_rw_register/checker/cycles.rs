@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::HistoryAnalysis;
 use crate::workloads::transactions::graph;
-use crate::workloads::transactions::models::DIRTY_WRITE;
+use crate::workloads::transactions::models::{Cycle, Order};
+use crate::workloads::{AnomalyKind, Rule};
 
 /// The reason why one transaction depends on another one.
 #[derive(Clone, Copy, Debug)]
@@ -68,10 +69,9 @@ impl HistoryAnalysis<'_> {
         for with_final in [false, true] {
             let [ww, wr] = self.edges(with_final);
             let both: Edges = wr.into_iter().chain(ww.clone()).collect();
-            self.check_cycles_of((DIRTY_WRITE, "G0"), &ww, with_final, &mut reported);
+            self.check_cycles_of(Cycle::DirtyWrite, &ww, with_final, &mut reported);
             if self.is_read_committed {
-                let name = ("circular information flow", "G1c");
-                self.check_cycles_of(name, &both, with_final, &mut reported);
+                self.check_cycles_of(Cycle::CircularFlow, &both, with_final, &mut reported);
                 if !with_final {
                     self.check_early_reads(&both, &mut reported);
                 }
@@ -85,11 +85,12 @@ impl HistoryAnalysis<'_> {
     /// and wr dependencies, so cycles with `reported` transactions are skipped.
     fn check_cycles_of(
         &mut self,
-        (kind, elle): (&'static str, &str),
+        cycle: Cycle,
         edges: &Edges,
         is_ours: bool,
         reported: &mut BTreeSet<usize>,
     ) {
+        let kind = AnomalyKind::Cycle(cycle, Order::Any);
         let successors = successors(self.txns.len(), edges.keys().copied());
         for component in graph::components(&successors) {
             if component.iter().any(|number| reported.contains(number)) {
@@ -99,9 +100,9 @@ impl HistoryAnalysis<'_> {
             let steps = cycle.iter().zip(cycle.iter().cycle().skip(1));
             let steps = steps.filter_map(|(&from, &to)| Some((from, to, edges.get(&(from, to))?)));
             let steps = steps.map(|(from, to, reason)| reason.spell(from, to));
-            let problem = format!("{kind} ({elle}): {}", steps.collect::<Vec<_>>().join("; "));
+            let problem = format!("{}: {}", kind.label(), steps.collect::<Vec<_>>().join("; "));
             match is_ours {
-                true => self.problems.add_stricter(problem),
+                true => self.problems.add_anomaly(Rule::Stricter, kind, problem),
                 false => self.add_contradiction(kind, &cycle, problem),
             }
             reported.extend(component);
@@ -146,10 +147,12 @@ impl HistoryAnalysis<'_> {
         let on_cycles: BTreeSet<usize> = components.into_iter().flatten().collect();
         for (number, key, value) in early {
             if on_cycles.contains(&number) && reported.insert(number) {
+                let kind = AnomalyKind::Cycle(Cycle::CircularFlow, Order::Any);
                 let text = format!(
-                    "circular information flow (G1c): T{number} read {value} from key {key} before it wrote that value"
+                    "{}: T{number} read {value} from key {key} before it wrote that value",
+                    kind.label()
                 );
-                self.add_contradiction("circular information flow", &[number], text);
+                self.add_contradiction(kind, &[number], text);
             }
         }
     }

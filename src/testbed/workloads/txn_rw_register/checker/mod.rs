@@ -89,6 +89,7 @@ use std::fmt;
 
 use crate::workloads::transactions::anomalies::contradict;
 use crate::workloads::transactions::models::Consistency;
+use crate::workloads::{AnomalyKind, Rule};
 use crate::workloads::{Mark, OperationId, Problems, Verdict};
 
 /// One step of a transaction.
@@ -382,10 +383,10 @@ impl<'a> HistoryAnalysis<'a> {
     }
 
     /// Reports transactions that contradict each other.
-    fn add_contradiction(&mut self, kind: &'static str, txns: &[usize], text: String) {
+    fn add_contradiction(&mut self, kind: AnomalyKind, txns: &[usize], text: String) {
         let operation_of = |number| self.history.operation_id(number);
         let contradiction = contradict(kind, txns, operation_of, text);
-        self.problems.add_about(contradiction);
+        self.problems.add_anomaly_about(kind, contradiction, "");
     }
 
     /// Reports a history without any dependency, which Elle cannot analyse.
@@ -406,8 +407,11 @@ impl<'a> HistoryAnalysis<'a> {
             })
         };
         if done.clone().next().is_some() && !done.clone().any(has_dependency) {
-            self.problems
-                .add(crate::workloads::transactions::NO_DEPENDENCY.into());
+            self.problems.add_anomaly(
+                Rule::Maelstrom,
+                AnomalyKind::EmptyGraph,
+                crate::workloads::transactions::NO_DEPENDENCY.into(),
+            );
         }
     }
 }

@@ -1,6 +1,7 @@
 //! The rules for single reads: each one shows a value that was written and committed, and the final
 //! reads of all nodes agree.
 
+use crate::workloads::AnomalyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{HistoryAnalysis, Outcome, Step, spell};
@@ -62,12 +63,7 @@ impl HistoryAnalysis<'_> {
 
     /// The anomaly of a read of this value by Maelstrom's rules, if there is one: its kind, the
     /// transaction that wrote the value, and the reason.
-    fn anomaly(
-        &self,
-        reader: usize,
-        key: i64,
-        value: i64,
-    ) -> Option<(&'static str, usize, String)> {
+    fn anomaly(&self, reader: usize, key: i64, value: i64) -> Option<(AnomalyKind, usize, String)> {
         let writer = *self.writer.get(&(key, value))?;
         if !self.is_read_committed || writer == reader {
             return None;
@@ -76,13 +72,13 @@ impl HistoryAnalysis<'_> {
         if let Outcome::Refused(code) = self.txns[writer].outcome {
             let text =
                 format!("{read} wrote, although T{writer} failed with definite error {code} (G1a)");
-            return Some(("aborted read", writer, text));
+            return Some((AnomalyKind::AbortedRead, writer, text));
         }
         let last = self.writes[writer].get(&key).copied();
         (last != Some(value)).then(|| {
             let last = spell(last);
             let text = format!("{read} overwrote with {last} before it finished (G1b)");
-            ("intermediate read", writer, text)
+            (AnomalyKind::IntermediateRead, writer, text)
         })
     }
 
@@ -177,7 +173,7 @@ impl HistoryAnalysis<'_> {
                     spell(write.1),
                     write.0
                 );
-                self.add_contradiction("write in two answers", &[one, other], text);
+                self.add_contradiction(AnomalyKind::WriteInTwoReplies, &[one, other], text);
             }
         }
     }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::{HistoryAnalysis, Outcome, Registers, Spelled, Step, spell};
+use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Describe, Kind, Span};
 use crate::workloads::transactions::models::{Cycle, Order};
@@ -125,7 +126,7 @@ impl HistoryAnalysis<'_> {
                 let before = known.insert(key, value).flatten();
                 let is_read = matches!(step, Step::Read(..));
                 if is_read && before.is_some() && before != value {
-                    anomalies.add(("own steps", "internal"), &[number], || {
+                    anomalies.add(AnomalyKind::Internal, &[number], || {
                         format!(
                             "T{number} read {} from key {key}, but its own earlier steps require {}",
                             spell(value),
@@ -150,7 +151,7 @@ impl HistoryAnalysis<'_> {
                 }
                 let other = *first.entry((key, value)).or_insert(number);
                 if other != number {
-                    anomalies.add(("lost update", "lost-update"), &[other, number], || {
+                    anomalies.add(AnomalyKind::LostUpdate, &[other, number], || {
                         format!(
                             "T{other} and T{number} both read {} from key {key} and overwrote it",
                             spell(value)
@@ -192,6 +193,7 @@ mod tests {
     use super::super::tests::{nil, r, w};
     use super::*;
     use crate::workloads::Mark;
+    use crate::workloads::Rule;
     use crate::workloads::transactions::Consistency;
 
     /// Groups of transactions, one after another. The transactions of a group overlap.
@@ -209,7 +211,7 @@ mod tests {
                 registers.handle_txn_ok(when, "n1", false, number, steps.to_vec());
             }
         }
-        registers.verdict().problems.list(true, false)
+        registers.verdict().problems.select(&[Rule::Maelstrom])
     }
 
     #[test]

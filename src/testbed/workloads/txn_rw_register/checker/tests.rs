@@ -1,4 +1,5 @@
 use super::*;
+use crate::workloads::Rule;
 
 const NONE: [&str; 0] = [];
 
@@ -316,9 +317,9 @@ fn final_reads_must_agree() {
 #[test]
 fn an_empty_final_read_of_a_written_key_breaks_only_our_own_rule() {
     let verdict = history(&[&[w(1, 1)]], &[nil(1)]).verdict();
-    assert_eq!(verdict.problems.list(true, false), NONE);
+    assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), NONE);
     assert_eq!(
-        verdict.problems.list(false, true),
+        verdict.problems.select(&[Rule::Stricter]),
         ["the final reads of key 1 returned nothing, but T0 wrote 1 to it"]
     );
     assert_eq!(verdict.lost, [0; 0]);
@@ -328,10 +329,10 @@ fn an_empty_final_read_of_a_written_key_breaks_only_our_own_rule() {
 fn a_final_read_of_an_overwritten_value_breaks_only_our_own_rule() {
     let verdict = history(&[&[w(1, 1)], &[r(1, 1), w(1, 2)]], &[r(1, 1)]).verdict();
     assert_eq!(
-        verdict.problems.list(false, true),
+        verdict.problems.select(&[Rule::Stricter]),
         ["the final reads of key 1 returned 1, but T1 had overwritten it with 2"]
     );
-    assert_eq!(verdict.problems.list(true, false), [""; 0]);
+    assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), [""; 0]);
     assert_eq!(verdict.lost, [0; 0]);
 }
 
@@ -401,7 +402,11 @@ fn is_valid(txns: History<'_>) -> [bool; 2] {
                 End::Unknown => drop(registers.begin_txn(0, steps.to_vec())),
             }
         }
-        registers.verdict().problems.list(true, false).is_empty()
+        registers
+            .verdict()
+            .problems
+            .select(&[Rule::Maelstrom])
+            .is_empty()
     })
 }
 

@@ -1,6 +1,7 @@
 mod random;
 
 use super::*;
+use crate::workloads::Rule;
 
 const NONE: [&str; 0] = [];
 
@@ -50,7 +51,7 @@ fn verdict(models: &str, history: &str) -> Verdict {
 
 /// The problems of a history by Maelstrom's rules.
 fn problems(models: &str, history: &str) -> Vec<String> {
-    verdict(models, history).problems.list(true, false)
+    verdict(models, history).problems.select(&[Rule::Maelstrom])
 }
 
 #[test]
@@ -301,12 +302,12 @@ fn a_final_read_must_not_lack_an_acknowledged_append() {
     lists.handle_final_read("n2", number, last);
     let verdict = lists.verdict();
     assert_eq!(
-        verdict.problems.list(true, false),
+        verdict.problems.select(&[Rule::Maelstrom]),
         NONE,
         "Maelstrom makes no final reads"
     );
     let words = "n2's final read of key 0 is missing 2, which T1 appended";
-    assert_eq!(verdict.problems.list(false, true), [words]);
+    assert_eq!(verdict.problems.select(&[Rule::Stricter]), [words]);
 }
 
 #[test]
@@ -315,7 +316,7 @@ fn an_answer_with_other_steps_is_a_problem() {
     let number = lists.begin_txn(0, &steps("rx ay1"));
     lists.handle_txn_ok("n1", number, &steps("rx ay1"), &steps("rx ay2"));
     assert_eq!(
-        lists.verdict().problems.list(false, true),
+        lists.verdict().problems.select(&[Rule::Stricter]),
         [
             "n1 replied to T0, [[\"r\",0,[]],[\"append\",1,1]], with different steps: \
              [[\"r\",0,[]],[\"append\",1,2]]"

@@ -1,5 +1,6 @@
 //! Random histories: the checker and a search through all orders must agree.
 
+use crate::workloads::Rule;
 use std::collections::BTreeMap;
 
 use super::*;
@@ -141,7 +142,7 @@ fn a_history_is_serializable_exactly_if_some_order_explains_it() {
             };
             let (lists, all) = run(6, &mut node, models);
             let expected = has_order(&all, &BTreeMap::new(), in_real_time);
-            let problems = lists.verdict().problems.list(true, false);
+            let problems = lists.verdict().problems.select(&[Rule::Maelstrom]);
             let problems: Vec<_> = (problems.into_iter())
                 .filter(|problem| !problem.ends_with("(empty-transaction-graph)"))
                 .collect();
@@ -167,7 +168,7 @@ fn a_node_that_executes_one_transaction_after_the_other_has_no_problems() {
         };
         let (lists, _) = run(1000, &mut node, "strict-serializable");
         let verdict = lists.verdict();
-        assert_eq!(verdict.problems.list(true, true), NONE, "seed {seed}");
+        assert_eq!(verdict.problems.select(Rule::STRICT), NONE, "seed {seed}");
         assert_eq!(verdict.undecided, NONE);
     }
 }
