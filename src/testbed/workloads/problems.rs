@@ -227,15 +227,6 @@ impl Problems {
             .collect()
     }
 
-    /// The problems by Maelstrom's rules if `maelstroms` is set, and by the testbed's if `ours` is.
-    pub fn list(&self, maelstroms: bool, ours: bool) -> Vec<String> {
-        let rules = [
-            maelstroms.then_some(Rule::Maelstrom),
-            ours.then_some(Rule::Stricter),
-        ];
-        self.select(&rules.into_iter().flatten().collect::<Vec<_>>())
-    }
-
     /// The anomalies in that [selection](Self::select), each with its kind.
     pub fn anomalies(&self, rules: &[Rule]) -> Vec<(AnomalyKind, String)> {
         self.groups_of(rules)

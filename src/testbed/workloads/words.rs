@@ -5,9 +5,9 @@ pub const MAX_NAMED: usize = 5;
 
 /// The first [`MAX_NAMED`] of these values, and the number of the others: "1, 2, 3, 4, 5 and 7
 /// more".
-pub fn name_some(values: &[i64]) -> String {
+pub fn name_some(values: &[impl ToString]) -> String {
     let named: Vec<String> = (values.iter().take(MAX_NAMED))
-        .map(i64::to_string)
+        .map(ToString::to_string)
         .collect();
     let named = named.join(", ");
     match values.len().saturating_sub(MAX_NAMED) {

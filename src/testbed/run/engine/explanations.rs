@@ -6,6 +6,7 @@ use super::Engine;
 use super::faults::{NodeSlot, State};
 use crate::nodes::{Failure, FailureKind};
 use crate::recording::event::Event;
+use crate::workloads::Rule;
 use crate::workloads::{MAX_NAMED, Verdict, plural};
 use crate::world::services::key_in_words;
 use hubcast::json::Json;
@@ -34,7 +35,7 @@ impl Engine<'_> {
         }
         text += &self.early_requests_hint(node);
         let problems = &self.counts.problems;
-        let problems = [problems.useless_replies(), problems.list(true, true)].concat();
+        let problems = [problems.useless_replies(), problems.select(Rule::STRICT)].concat();
         if let Some(first) = problems.first()
             && !text.contains(first)
         {

@@ -15,8 +15,7 @@ use crate::nodes::cluster;
 use crate::run::options::{Job, Options};
 use crate::torture::plan::Plan;
 use crate::workloads::Rule;
-use crate::workloads::transactions::NO_DEPENDENCY;
-use crate::workloads::{Load, LocalEnd, Mark, Operation, broadcast, kafka};
+use crate::workloads::{Load, LocalEnd, Mark, Operation};
 use crate::world::rng::Rng;
 
 /// The maximum number of final operations of a client. In `lin-kv` each one reads another key, and
@@ -33,14 +32,6 @@ const MAX_WAIT: Duration = Duration::from_millis(4500);
 
 /// The maximum number of problems in the report of a failure.
 const MAX_PROBLEMS: usize = 3;
-
-/// The problems of a run in which almost nothing has happened. Maelstrom cannot judge such a run,
-/// but the torture test has some.
-const TOO_SHORT: [&str; 3] = [
-    broadcast::load::NOTHING_STABLE,
-    kafka::load::NOTHING_POLLED,
-    NO_DEPENDENCY,
-];
 
 /// The clients of one node. Client `c` sends to node `c` modulo the number of nodes.
 #[derive(Debug)]
@@ -350,9 +341,10 @@ impl Clients {
     /// The problems that the checker has found.
     pub fn check(&self) -> Result<(), String> {
         let mut verdict = self.load.verdict();
+        // Maelstrom fails a run in which almost nothing happens, but torture draws some on purpose.
         verdict.problems.ignore_lack_of_data();
         let problems = verdict.problems.select(Rule::STRICT).into_iter();
-        let problems = problems.filter(|problem| !TOO_SHORT.contains(&problem.as_str()));
+
         let problems = problems.chain(verdict.undecided).take(MAX_PROBLEMS);
         let problems: Vec<String> = problems.collect();
         match problems.is_empty() {

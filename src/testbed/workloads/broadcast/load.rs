@@ -7,6 +7,7 @@ use hubcast::json::{Json, Object};
 
 use crate::workloads::Verdict;
 use crate::workloads::broadcast::checker::Set;
+use crate::workloads::{AnomalyKind, Rule};
 use crate::workloads::{Load, Operation};
 use crate::world::rng::Rng;
 
@@ -82,7 +83,7 @@ fn integers<N: Names>(body: &Json<'_>) -> Option<Vec<i64>> {
 }
 
 /// The problem of a run without a stable value.
-pub const NOTHING_STABLE: &str =
+const NOTHING_STABLE: &str =
     "no value became stable, so Maelstrom would not consider the run valid";
 
 const ADD: usize = 0;
@@ -244,7 +245,11 @@ impl<N: Names> Load for Growing<N> {
     fn verdict(&self) -> Verdict {
         let mut verdict = self.checker.verdict();
         if verdict.stable.is_empty() && verdict.lost.is_empty() {
-            verdict.problems.add(NOTHING_STABLE.into());
+            verdict.problems.add_anomaly(
+                Rule::Maelstrom,
+                AnomalyKind::NothingStable,
+                NOTHING_STABLE.into(),
+            );
         }
         verdict
     }
@@ -309,7 +314,10 @@ mod tests {
             encode_body("read_ok", |body| body.value(N::VALUES, &Json::Array(shown)))
         });
         let problems = load.verdict().problems;
-        [problems.list(true, false), problems.list(false, true)]
+        [
+            problems.select(&[Rule::Maelstrom]),
+            problems.select(&[Rule::Stricter]),
+        ]
     }
 
     #[test]
@@ -339,7 +347,7 @@ mod tests {
             load.verdict().problems
         };
         let problems = read(r#"["0","1"]"#);
-        assert_eq!(problems.list(false, true), [""; 0]);
+        assert_eq!(problems.select(&[Rule::Stricter]), [""; 0]);
         let expected = r#"n0 returned strings where clients sent numbers, such as "0""#;
         assert_eq!(problems.useless_replies(), [expected]);
         let problems = read(r#"["0","1","2",{"message":3}]"#);

@@ -68,7 +68,7 @@ const FINAL_POLLS: Repetition = Repetition {
 const MAX_RECORDED: usize = 40;
 
 /// The problem of a run without a message that was stable.
-pub const NOTHING_POLLED: &str = "no message was both acknowledged and polled";
+const NOTHING_POLLED: &str = "no message was both acknowledged and polled";
 
 /// The clients and their checker.
 #[derive(Debug, Default)]
