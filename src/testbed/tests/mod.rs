@@ -5,3 +5,4 @@ mod latency_target;
 mod layers;
 pub mod misbehaving;
 pub mod scenarios;
+mod senseless;
