@@ -9,7 +9,7 @@ use super::{comparison, is_interactive, maelstrom, own_program, print, print_err
 use crate::args::caller::quote;
 use crate::args::{caller, lookalikes};
 use crate::nodes::processes::{Processes, build_hint};
-use crate::nodes::{Failure, describe_path, signals};
+use crate::nodes::{Failure, describe_path, log_warnings, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Job, Options};
@@ -166,7 +166,7 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
     let options = &options;
     // The progress line would overwrite other lines.
     let show_progress = is_interactive(&io::stderr()) && !options.logs_to_stderr();
-    let (result, recording) = if options.virtual_time {
+    let (mut result, recording) = if options.virtual_time {
         run_virtual(options, recording, Some(folder), show_progress)?
     } else {
         super::handle_signals();
@@ -194,6 +194,10 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
         nodes.stop();
         finished
     };
+    result
+        .verdict
+        .warnings
+        .extend(log_warnings(folder, &options.node_ids()));
     recording.write_file("results.json", &format!("{}\n", result.to_json()))?;
     page::write(&result, folder)?;
     show::maelstrom::write(&result, &report(&result, folder, Layout::FILE), folder)?;

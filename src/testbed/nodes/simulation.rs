@@ -5,8 +5,6 @@
 //! the same seed leads to the same run, byte for byte.
 
 use std::convert::Infallible;
-use std::fs::File;
-use std::io::BufWriter;
 use std::path::Path;
 use std::time::Duration;
 
@@ -22,7 +20,7 @@ use hubcast::event::Event;
 pub struct Simulation {
     pub cluster: Cluster<Infallible>,
     names: Vec<String>,
-    logs: Vec<NodeLog<BufWriter<File>>>,
+    logs: Vec<NodeLog>,
     /// When the present run began, on the cluster's clock.
     pub began: Duration,
 }

@@ -14,7 +14,7 @@ use crate::commands::handle_signals;
 use crate::commands::stories::story_options;
 use crate::nodes::processes::Processes;
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, FailureKind, cluster, locked, read_log, signals};
+use crate::nodes::{Failure, FailureKind, cluster, locked, read_log_since, signals};
 use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
@@ -190,16 +190,17 @@ impl Live {
         (next, lines)
     }
 
-    /// What the nodes have written on stderr since this time. Unit: microseconds.
-    fn logs(&self, since: u64) -> String {
-        let log = |node| {
-            (read_log(&self.folder, &cluster::name(node)).into_iter()).map(move |line| (node, line))
-        };
-        let lines = (0..MAX_NODES).flat_map(log);
-        let new = lines.filter(|(_, (at, _))| at.as_micros() > since);
-        let new =
-            new.map(|(node, (at, text))| format!("[{},{node},{}]", at.as_micros(), string(&text)));
-        new.collect::<Vec<_>>().join(",")
+    /// What the nodes have written to stderr after this time. Unit: microseconds.
+    fn logs(&self, after: u64) -> String {
+        let since = Instant::from_micros(after.saturating_add(1));
+        (0..MAX_NODES)
+            .flat_map(|node| {
+                read_log_since(&self.folder, &cluster::name(node), since)
+                    .into_iter()
+                    .map(move |(at, text)| format!("[{},{node},{}]", at.as_micros(), string(&text)))
+            })
+            .collect::<Vec<_>>()
+            .join(",")
     }
 }
 

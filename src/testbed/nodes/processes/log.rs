@@ -7,10 +7,6 @@ use crate::nodes::{NodeLog, locked};
 use crate::terminal::strip_controls;
 use hubcast::time::Instant;
 
-/// The maximum length of one node's log. Unit: bytes. The rest of its stderr is read and dropped,
-/// so that the node does not block.
-const MAX_LOG: usize = 16 << 20;
-
 /// How much of a node's stderr is read at once. Unit: bytes. It is the size of a Linux pipe.
 const READ_SIZE: usize = 64 << 10;
 
@@ -23,18 +19,17 @@ const MAX_LINE: usize = 64 << 10;
 
 /// The log of a node: a copy of its stderr.
 #[derive(Debug)]
-pub struct Log<W> {
-    pub file: NodeLog<W>,
+pub struct Log {
+    pub file: NodeLog,
     pub run_began: std::time::Instant,
     /// The node's name if its lines also go to the testbed's stderr, with this name before each.
     pub shown_as: Option<String>,
 }
 
-impl<W: Write> Log<W> {
+impl Log {
     /// Copies a node's stderr to the log until it is closed.
     /// `stderr_end` always has the last [`MAX_LAST`] bytes.
     pub fn copy_from(&mut self, mut stderr: impl Read, stderr_end: &Mutex<Vec<u8>>) {
-        let mut room = MAX_LOG;
         let mut piece = vec![0; READ_SIZE];
         let mut is_new = true;
         let mut shown = self.shown_as.take().map(|name| Lines::new(&name));
@@ -47,13 +42,9 @@ impl<W: Write> Log<W> {
             let text = &piece[..count];
             // Errors are ignored: a full disk, or the testbed's closed stderr, must not stop the
             // node.
-            if room > 0 {
-                let now = Instant::ZERO + self.run_began.elapsed();
-                let kept = text.len().min(room);
-                let _ = self.file.write(now, &text[..kept], is_new);
-                let _ = self.file.flush();
-                room -= kept;
-            }
+            let now = Instant::ZERO + self.run_began.elapsed();
+            let _ = self.file.write(now, text, is_new);
+            let _ = self.file.flush();
             if let Some(shown) = &mut shown {
                 let _ = io::stderr().write_all(&shown.add(text));
             }
@@ -113,52 +104,29 @@ impl Lines {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
-
-    /// A file in memory that counts the calls of `write`.
-    #[derive(Default)]
-    struct Counting {
-        bytes: Vec<u8>,
-        writes: usize,
-    }
-
-    impl Write for Counting {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.writes += 1;
-            self.bytes.write(bytes)
-        }
-
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-
-    /// The log of this stderr, and the end that is kept in memory.
-    fn log_of(stderr: impl Read) -> (Counting, String) {
-        let mut log = Log {
-            file: NodeLog {
-                text: Counting::default(),
-                times: Counting::default(),
-                length: 0,
-            },
-            run_began: std::time::Instant::now(),
-            shown_as: None,
-        };
-        let last = Mutex::default();
-        log.copy_from(stderr, &last);
-        let last = locked(&last);
-        (log.file.text, String::from_utf8_lossy(&last).into_owned())
-    }
+    use crate::nodes::log_path;
+    use crate::recording::writer::in_scratch_folder;
 
     #[test]
-    #[ignore = "slow: ./run.sh test-long"]
-    fn a_log_is_written_in_large_pieces_and_ends_at_its_limit() {
-        let flood = "many words\n".repeat(3 << 20);
-        let (log, last) = log_of(flood.as_bytes());
-        assert_eq!(log.bytes.len(), MAX_LOG);
-        assert!(log.writes <= MAX_LOG / READ_SIZE, "{} writes", log.writes);
-        assert_eq!(last.len(), MAX_LAST);
-        assert!(last.ends_with("many words\nmany words\n"));
+    fn a_flood_keeps_its_end_on_disk_and_in_memory() {
+        in_scratch_folder(|folder| {
+            fs::create_dir_all(folder.join("node-logs")).expect("a folder");
+            let mut log = Log {
+                file: NodeLog::open(folder, "n0").expect("a log"),
+                run_began: std::time::Instant::now(),
+                shown_as: None,
+            };
+            let flood = "many words\n".repeat(3 << 20) + "panic: the end\n";
+            let last = Mutex::default();
+            log.copy_from(flood.as_bytes(), &last);
+            let text = fs::read(log_path(folder, "n0")).expect("a log");
+            assert!(text.len() <= 16 << 20);
+            let end = &flood.as_bytes()[flood.len() - MAX_LAST..];
+            assert!(text.ends_with(end) && *locked(&last) == end);
+        });
     }
 
     #[test]

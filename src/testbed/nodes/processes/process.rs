@@ -1,6 +1,7 @@
 //! One node as a process: its pipes, the threads for them, and its end.
 
-use std::io::{self, BufWriter, Read, Write};
+use std::fs::File;
+use std::io::{self, Read, Write};
 use std::os::fd::OwnedFd;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Command, Stdio};
@@ -17,7 +18,6 @@ use crate::nodes::locked;
 use crate::nodes::signals::{self, Group};
 use crate::terminal::strip_controls;
 use hubcast::stdio::{self, Line, Lines};
-use std::fs::File;
 
 /// How many of the last stderr lines of a failed node are shown.
 const LAST_LINES: usize = 10;
@@ -105,7 +105,7 @@ impl Process {
     pub fn start(
         (index, incarnation): (usize, u64),
         mut command: Command,
-        log: Log<BufWriter<File>>,
+        log: Log,
         events: SyncSender<Event>,
     ) -> io::Result<Process> {
         // From here on, dropping the group ends the process if a later step fails.

@@ -1,0 +1,203 @@
+//! A node's log: what the node wrote to stderr, and an index of when it did.
+//!
+//! `n0.log` has only the node's own text, so `jq` can read a log in JSON. The exception is a log
+//! that outgrows [`MAX_LOG`]: it keeps its start and its end, and one line says how much was omitted.
+//!
+//! Each line of `n0.times` is an [`Entry`].
+
+mod reader;
+
+use std::fmt;
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+
+use hubcast::time::Instant;
+pub use reader::{log_warnings, read_log, read_log_since};
+
+/// The most that a log and its index may take together. Unit: bytes.
+const MAX_LOG: u64 = 16 << 20;
+
+/// A line that grows past this length gets another entry, so that it can be read and truncated in
+/// parts. Unit: bytes.
+const MAX_LINE: u64 = 64 << 10;
+
+/// The path of a node's log, in the folder of its run.
+pub fn log_path(folder: &Path, node: &str) -> PathBuf {
+    folder.join("node-logs").join(format!("{node}.log"))
+}
+
+/// The time of all lines of a log from one position up to the next entry.
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    /// The position in the log. Unit: bytes.
+    start: u64,
+    /// The time since the run began, written in microseconds.
+    at: Instant,
+    /// How many bytes the line here stands for, if it marks a gap. Otherwise 0, and not written.
+    omitted: u64,
+}
+
+impl Entry {
+    fn parse(line: &str) -> Option<Entry> {
+        let mut numbers = line.split(' ').map(|number| number.parse().ok());
+        Some(Entry {
+            start: numbers.next()??,
+            at: Instant::from_micros(numbers.next()??),
+            omitted: numbers.next().unwrap_or(Some(0))?,
+        })
+    }
+}
+
+impl fmt::Display for Entry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.start, self.at.as_micros())?;
+        if self.omitted > 0 {
+            write!(f, " {}", self.omitted)?;
+        }
+        writeln!(f)
+    }
+}
+
+/// The entries of the log at this path, each with its own position in the index.
+fn read_entries(log: &Path) -> impl Iterator<Item = (u64, Entry)> + use<> {
+    let mut next = 0;
+    File::open(log.with_extension("times"))
+        .into_iter()
+        .flat_map(|file| BufReader::new(file).lines())
+        .map_while(move |line| {
+            let (line, position) = (line.ok()?, next);
+            next += line.len() as u64 + 1;
+            Some((position, Entry::parse(&line)?))
+        })
+}
+
+/// A log that is being written.
+#[derive(Debug)]
+pub struct NodeLog {
+    path: PathBuf,
+    text: BufWriter<File>,
+    times: BufWriter<File>,
+    /// The lengths of the two files. Unit: bytes.
+    text_length: u64,
+    times_length: u64,
+    /// How much text has followed the last entry. Unit: bytes.
+    since_entry: u64,
+    limit: u64,
+}
+
+impl NodeLog {
+    /// Opens the log of a node. If it exists, new lines are appended.
+    ///
+    /// # Errors
+    ///
+    /// An error of the file system.
+    pub fn open(folder: &Path, node: &str) -> io::Result<NodeLog> {
+        let path = log_path(folder, node);
+        let open = |path: &Path| File::options().append(true).create(true).open(path);
+        let (text, times) = (open(&path)?, open(&path.with_extension("times"))?);
+        Ok(NodeLog {
+            path,
+            text_length: text.metadata()?.len(),
+            times_length: times.metadata()?.len(),
+            text: BufWriter::new(text),
+            times: BufWriter::new(times),
+            since_entry: 0,
+            limit: MAX_LOG,
+        })
+    }
+
+    /// Appends a piece of the node's text. `is_new` is whether it starts a line.
+    ///
+    /// # Errors
+    ///
+    /// An error of the file system.
+    pub fn write(&mut self, now: Instant, piece: &[u8], is_new: bool) -> io::Result<()> {
+        let first_line = if is_new || self.since_entry >= MAX_LINE {
+            Some(0)
+        } else {
+            piece
+                .iter()
+                .position(|&byte| byte == b'\n')
+                .map(|end| end + 1)
+        };
+        self.since_entry += piece.len() as u64;
+        if let Some(offset) = first_line.filter(|&offset| offset < piece.len()) {
+            let start = self.text_length + offset as u64;
+            let entry = Entry {
+                start,
+                at: now,
+                omitted: 0,
+            }
+            .to_string();
+            self.times.write_all(entry.as_bytes())?;
+            self.times_length += entry.len() as u64;
+            self.since_entry = (piece.len() - offset) as u64;
+        }
+        self.text.write_all(piece)?;
+        self.text_length += piece.len() as u64;
+        if self.text_length + self.times_length > self.limit {
+            self.truncate()?;
+        }
+        Ok(())
+    }
+
+    /// Writes everything that is still in memory.
+    ///
+    /// # Errors
+    ///
+    /// An error of the file system.
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.times.flush()?;
+        self.text.flush()
+    }
+
+    /// Removes all but the first and the last quarter of the limit. This happens in place, so the
+    /// node's latest lines are on disk however the run ends.
+    fn truncate(&mut self) -> io::Result<()> {
+        self.flush()?;
+        let (kept, total) = (self.limit / 4, self.text_length + self.times_length);
+        let mut entries = read_entries(&self.path).peekable();
+        // An earlier gap is where the new one starts.
+        let is_gap =
+            |(position, entry): &(u64, Entry)| entry.omitted > 0 || position + entry.start >= kept;
+        let Some((position, gap)) = entries.find(is_gap) else {
+            return Ok(());
+        };
+        let lost_from = match entries.peek() {
+            Some((_, after_marker)) if gap.omitted > 0 => after_marker.start,
+            _ => gap.start,
+        };
+        let tail: Vec<Entry> = entries
+            .filter(|(position, entry)| position + entry.start + kept >= total)
+            .map(|(_, entry)| entry)
+            .collect();
+        let Some(tail_start) = tail.first().map(|entry| entry.start) else {
+            return Ok(());
+        };
+        let omitted = gap.omitted + tail_start - lost_from;
+        let marker = format!("[log truncated: {omitted} bytes omitted here]\n");
+
+        let mut source = File::open(&self.path)?;
+        source.seek(SeekFrom::Start(tail_start))?;
+        let mut target = File::options().write(true).open(&self.path)?;
+        target.seek(SeekFrom::Start(gap.start))?;
+        target.write_all(marker.as_bytes())?;
+        io::copy(&mut source.take(self.text_length - tail_start), &mut target)?;
+        self.text_length = target.stream_position()?;
+        target.set_len(self.text_length)?;
+
+        self.times.get_ref().set_len(position)?;
+        write!(self.times, "{}", Entry { omitted, ..gap })?;
+        for entry in tail {
+            let start = gap.start + marker.len() as u64 + (entry.start - tail_start);
+            write!(self.times, "{}", Entry { start, ..entry })?;
+        }
+        self.times.flush()?;
+        self.times_length = self.times.get_ref().metadata()?.len();
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

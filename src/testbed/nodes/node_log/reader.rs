@@ -1,0 +1,157 @@
+//! Reads node logs in bounded memory.
+
+use std::collections::VecDeque;
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
+use std::path::Path;
+
+use super::{log_path, read_entries};
+use crate::terminal::strip_controls;
+use crate::workloads::{name_some, plural};
+use hubcast::time::Instant;
+
+/// The memory for the logs of all nodes of a run, which share it equally. Unit: bytes.
+const MAX_LOADED: usize = 16 << 20;
+
+/// A share is never smaller than this, so that a stack trace fits. Unit: bytes.
+const MIN_SHARE: usize = 16 << 10;
+
+/// The memory that a line takes besides its text. Unit: bytes.
+const LINE_OVERHEAD: usize = 48;
+
+/// The start and the end of a log.
+#[derive(Debug, Default)]
+pub(super) struct Excerpt {
+    head: Vec<(Instant, String)>,
+    tail: VecDeque<(Instant, String)>,
+    /// How many lines are missing between the two.
+    skipped: usize,
+}
+
+impl Excerpt {
+    /// Reads as many of the lines written from `since` on as fit into `room` bytes.
+    pub fn read(log: &Path, since: Instant, room: usize) -> Excerpt {
+        let cost = |line: &str| line.len() + LINE_OVERHEAD;
+        let mut excerpt = Excerpt::default();
+        let (mut head_size, mut tail_size) = (0, 0);
+        for_each_line(log, since, |at, line| {
+            if head_size < room / 2 {
+                head_size += cost(&line);
+                return excerpt.head.push((at, line));
+            }
+            tail_size += cost(&line);
+            while tail_size > room / 2
+                && let Some((_, oldest)) = excerpt.tail.pop_front()
+            {
+                tail_size -= cost(&oldest);
+                excerpt.skipped += 1;
+            }
+            excerpt.tail.push_back((at, line));
+        });
+        excerpt
+    }
+
+    /// The lines without control codes, and a note in place of the missing ones.
+    pub fn into_lines(self) -> Vec<(Instant, String)> {
+        let gap = self
+            .tail
+            .front()
+            .filter(|_| self.skipped > 0)
+            .map(|&(at, _)| {
+                (
+                    at,
+                    format!(
+                        "[{} not shown here; see node-logs/]",
+                        plural(self.skipped, "line")
+                    ),
+                )
+            });
+        self.head
+            .into_iter()
+            .chain(gap)
+            .chain(self.tail)
+            .map(|(at, line)| (at, strip_controls(&line)))
+            .collect()
+    }
+}
+
+/// Calls `handle` with each line that was written from `since` on. An unreadable log has none.
+fn for_each_line(
+    log: &Path,
+    since: Instant,
+    mut handle: impl FnMut(Instant, String),
+) -> Option<()> {
+    let mut entries = read_entries(log)
+        .map(|(_, entry)| entry)
+        .skip_while(|entry| entry.at < since)
+        .peekable();
+    let mut text = BufReader::new(File::open(log).ok()?);
+    text.seek(SeekFrom::Start(entries.peek()?.start)).ok()?;
+    let mut line = Vec::new();
+    while let Some(entry) = entries.next() {
+        let end = entries.peek().map_or(u64::MAX, |next| next.start);
+        let mut lines = text.by_ref().take(end.checked_sub(entry.start)?);
+        while lines.read_until(b'\n', &mut line).ok()? > 0 {
+            let text = String::from_utf8_lossy(&line);
+            handle(entry.at, text.trim_end_matches(['\r', '\n']).to_owned());
+            line.clear();
+        }
+    }
+    Some(())
+}
+
+/// The memory for this log. Unit: bytes.
+fn share_of(log: &Path) -> usize {
+    // Counting the logs is slow in a large cluster, and makes no difference to a short one.
+    let length = fs::metadata(log).map_or(0, |file| file.len()) as usize;
+    if length * (1 + LINE_OVERHEAD) <= MIN_SHARE {
+        return MIN_SHARE;
+    }
+    let files = log
+        .parent()
+        .and_then(|folder| fs::read_dir(folder).ok())
+        .map_or(0, Iterator::count);
+    (MAX_LOADED / (files / 2).max(1)).max(MIN_SHARE)
+}
+
+/// Reads the log of a node: the time and the text of each line. A node that did not start has none.
+/// A long log has a note in place of its middle.
+pub fn read_log(folder: &Path, node: &str) -> Vec<(Instant, String)> {
+    let log = log_path(folder, node);
+    Excerpt::read(&log, Instant::ZERO, share_of(&log)).into_lines()
+}
+
+/// Like [`read_log`], but only the lines from `since` on, and few enough for a page that polls.
+pub fn read_log_since(folder: &Path, node: &str, since: Instant) -> Vec<(Instant, String)> {
+    Excerpt::read(&log_path(folder, node), since, 16 * MIN_SHARE).into_lines()
+}
+
+/// Warnings about the logs of these nodes that are incomplete, on disk or in the report.
+pub fn log_warnings(folder: &Path, nodes: &[String]) -> Vec<String> {
+    let (mut truncated, mut shortened, mut omitted) = (Vec::new(), Vec::new(), 0);
+    for node in nodes {
+        let log = log_path(folder, node);
+        if let Some((_, gap)) = read_entries(&log).find(|(_, entry)| entry.omitted > 0) {
+            omitted += gap.omitted;
+            truncated.push(node);
+        } else if Excerpt::read(&log, Instant::ZERO, share_of(&log)).skipped > 0 {
+            shortened.push(node);
+        }
+    }
+    let mut warnings = Vec::new();
+    if !truncated.is_empty() {
+        warnings.push(format!(
+                "the stderr of {} was truncated: node-logs/ keeps its start and its end, and omits {} MB",
+                name_some(&truncated),
+                omitted >> 20
+            ));
+    }
+    if !shortened.is_empty() {
+        warnings.push(format!(
+            "reports and traces use only the start and the end of the stderr of {}; node-logs/ \
+                 has all of it",
+            name_some(&shortened)
+        ));
+    }
+    warnings
+}

@@ -1,0 +1,127 @@
+use std::fs;
+
+use super::reader::Excerpt;
+use super::*;
+use crate::recording::writer::in_scratch_folder;
+
+#[test]
+fn a_log_has_only_the_nodes_text_and_each_line_keeps_its_time_after_a_restart() {
+    in_scratch_folder(|folder| {
+        fs::create_dir_all(folder.join("node-logs")).expect("a folder");
+        let at = Instant::from_micros;
+        let write = |pieces: &[(u64, &str, bool)]| {
+            let mut log = NodeLog::open(folder, "n0").expect("a log");
+            for (time, piece, is_new) in pieces {
+                log.write(at(*time), piece.as_bytes(), *is_new)
+                    .expect("a disk");
+            }
+            log.flush().expect("a disk");
+        };
+        write(&[
+            (5, "{\"a\":1}\ntw", true),
+            (6, "o\n", false),
+            (7, "killed in a", true),
+        ]);
+        write(&[(9, "again\n", true)]);
+        let text = fs::read_to_string(log_path(folder, "n0")).expect("text");
+        assert_eq!(text, "{\"a\":1}\ntwo\nkilled in aagain\n");
+        let expected = [
+            (5, "{\"a\":1}"),
+            (5, "two"),
+            (7, "killed in a"),
+            (9, "again"),
+        ];
+        let expected = expected.map(|(time, line)| (at(time), line.to_owned()));
+        assert_eq!(read_log(folder, "n0"), expected);
+        assert_eq!(read_log(folder, "n1"), []);
+    });
+}
+
+/// Writes each piece a microsecond after the last, and restarts the node now and then.
+fn write_pieces(folder: &Path, limit: u64, pieces: &[String]) {
+    fs::create_dir_all(folder.join("node-logs")).expect("a folder");
+    let mut times = (0..).map(Instant::from_micros);
+    let mut is_new = true;
+    for pieces in pieces.chunks(700) {
+        let mut log = NodeLog {
+            limit,
+            ..NodeLog::open(folder, "n0").expect("a log")
+        };
+        for (piece, at) in pieces.iter().zip(&mut times) {
+            log.write(at, piece.as_bytes(), is_new).expect("a disk");
+            is_new = piece.ends_with('\n');
+        }
+        log.flush().expect("a disk");
+    }
+}
+
+fn numbered_lines(count: usize) -> Vec<String> {
+    (0..count).map(|number| format!("{number}\n")).collect()
+}
+
+#[test]
+fn a_truncated_log_keeps_its_start_and_its_end_and_counts_the_rest() {
+    in_scratch_folder(|folder| {
+        let pieces = numbered_lines(5000);
+        write_pieces(folder, 4000, &pieces);
+        let path = log_path(folder, "n0");
+        let size = |path: &Path| fs::metadata(path).expect("a file").len();
+        assert!(size(&path) + size(&path.with_extension("times")) <= 4000);
+        let (gaps, lines): (Vec<_>, Vec<_>) = read_log(folder, "n0")
+            .into_iter()
+            .partition(|(_, line)| line.starts_with('['));
+        assert!(
+            lines
+                .iter()
+                .all(|(at, line)| *line == at.as_micros().to_string())
+        );
+        assert_eq!((&*lines[0].1, &*lines[lines.len() - 1].1), ("0", "4999"));
+        let kept: usize = lines.iter().map(|(_, line)| line.len() + 1).sum();
+        let omitted = pieces.concat().len() - kept;
+        assert_eq!(gaps.len(), 1);
+        assert_eq!(
+            gaps[0].1,
+            format!("[log truncated: {omitted} bytes omitted here]")
+        );
+        let warnings = log_warnings(folder, &["n0".into(), "n1".into()]);
+        assert!(
+            warnings[0].starts_with("the stderr of n0 was truncated"),
+            "{warnings:?}"
+        );
+    });
+}
+
+#[test]
+fn a_line_without_an_end_is_truncated_too() {
+    in_scratch_folder(|folder| {
+        let mut pieces = vec!["x".repeat(50_000); 100];
+        pieces.push("\npanic: the end\n".into());
+        write_pieces(folder, 1 << 20, &pieces);
+        let text = fs::read_to_string(log_path(folder, "n0")).expect("text");
+        assert!(text.len() <= 1 << 20 && text.ends_with("x\npanic: the end\n"));
+    });
+}
+
+#[test]
+fn an_excerpt_has_the_first_and_the_last_lines_since_a_time() {
+    in_scratch_folder(|folder| {
+        write_pieces(folder, MAX_LOG, &numbered_lines(100));
+        let excerpt = Excerpt::read(&log_path(folder, "n0"), Instant::from_micros(10), 200);
+        let lines: Vec<String> = excerpt
+            .into_lines()
+            .into_iter()
+            .map(|(_, line)| line)
+            .collect();
+        assert_eq!(
+            lines,
+            [
+                "10",
+                "11",
+                "[86 lines not shown here; see node-logs/]",
+                "98",
+                "99"
+            ]
+        );
+        assert!(log_warnings(folder, &["n0".into()]).is_empty());
+    });
+}
