@@ -165,20 +165,32 @@ pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>
 pub fn tell(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, String> {
     let cause = || Some(causes(run, &[], "").into_iter().next()?.item);
     let item = item.map(String::from).or_else(cause);
-    // Where a node does not answer, its explanation is that of its answers.
-    let mut silent = silent_nodes(run).into_iter();
-    let mut explanation = match silent.find(|explanation| Some(&explanation.item) == item.as_ref())
-    {
-        Some(explanation) => explanation,
-        None => {
-            let explanations = explanations(run)?;
-            let item = item.or_else(|| explanations.find_example());
-            explanations.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
-        }
-    };
-    explanation.add_outages(run);
-    explanation.add_log_lines(run);
-    Ok(explanation)
+    tell_each(run)(item.as_deref())
+}
+
+/// Returns a function that explains any item, or an example, and analyses the run only once.
+pub fn tell_each<'a>(
+    run: &'a Recorded<'a>,
+) -> impl Fn(Option<&str>) -> Result<Explanation, String> + 'a {
+    let silent = silent_nodes(run);
+    let all = std::cell::LazyCell::new(|| explanations(run));
+    move |item| {
+        // If a node does not reply, that is what needs explaining.
+        let mut explanation = match silent
+            .iter()
+            .find(|explanation| Some(&*explanation.item) == item)
+        {
+            Some(explanation) => explanation.clone(),
+            None => {
+                let all = all.as_ref()?;
+                let item = item.map(String::from).or_else(|| all.find_example());
+                all.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
+            }
+        };
+        explanation.add_outages(run);
+        explanation.add_log_lines(run);
+        Ok(explanation)
+    }
 }
 
 /// The explanations of the nodes that do not answer. Their items are the names of these nodes.

@@ -1,5 +1,6 @@
 //! What `trace`, `play` and `torture` share: reading a story and turning it into a run.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -102,17 +103,28 @@ fn hubcast_args(story: &Story, program: Option<&Program>, folder: &Path) -> Vec<
     args
 }
 
-/// What the clients of a story gave to the nodes, as [`causes::tell`] knows it: first in the order of the
-/// story, and then the nodes that show something wrong.
-pub fn items(story: &Story, run: &Recorded<'_>) -> Vec<String> {
+/// The most items of a story that are explained unasked. Each explanation searches the whole run.
+const MAX_EXPLAINED: usize = 100;
+
+/// The items to [explain](causes::tell), and how many more there are: what the story's clients sent,
+/// in order, then the nodes that returned something wrong. If there are too many, those with a problem
+/// come first.
+pub fn items(story: &Story, run: &Recorded<'_>) -> (Vec<String>, usize) {
     let mut items = story.items();
-    let wrong = causes::explanations(run).map(|all| all.find_wrong_items());
-    for item in wrong.unwrap_or_default() {
-        if !items.contains(&item) {
-            items.push(item);
-        }
+    items.extend(causes::explanations(run).map_or(Vec::new(), |all| all.find_wrong_items()));
+    if items.len() > MAX_EXPLAINED {
+        items.splice(
+            ..0,
+            causes::causes(run, &[], "")
+                .into_iter()
+                .map(|cause| cause.item),
+        );
     }
-    items
+    let mut seen = BTreeSet::new();
+    items.retain(|item| seen.insert(item.clone()));
+    let more = items.len().saturating_sub(MAX_EXPLAINED);
+    items.truncate(MAX_EXPLAINED);
+    (items, more)
 }
 
 #[cfg(test)]

@@ -160,8 +160,9 @@ fn run_with(
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let run = files.parse();
     let (mut text, mut explanations) = (String::new(), Vec::new());
-    for item in items(story, &run) {
-        match causes::tell(&run, Some(&item)) {
+    let ((items, more), tell) = (items(story, &run), causes::tell_each(&run));
+    for item in &items {
+        match tell(Some(item)) {
             Ok(explanation) => {
                 text += &explanation.text(&run);
                 explanations.push(explanation);
@@ -169,6 +170,12 @@ fn run_with(
             Err(reason) => text += &fill(&reason),
         }
         text.push('\n');
+    }
+    if more > 0 {
+        let command = caller::adapt_text("./run.sh trace");
+        let folder = caller::quote(&folder.path.to_string_lossy());
+        text += &fill(&format!("Not shown: {more} more traces. To see one:"));
+        text += &format!("  {command} {folder} ITEM\n");
     }
     text += &describe_captions_and_reads(story, &run);
     if let Some(hidden) = run.describe_hidden_lines(&explanations) {

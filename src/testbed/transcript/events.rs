@@ -13,6 +13,9 @@ impl Tracer<'_> {
             return self.describe_log_events(node, &events);
         }
         for event in &events {
+            if matches!(event, Event::Departs(Direction::Leaves)) {
+                self.transcript.departures.insert((node, self.last_event));
+            }
             if let Some(words) = self.describe_event(node, event, &events) {
                 self.line(Tone::Plain, &[(node, '!')], &words);
             }

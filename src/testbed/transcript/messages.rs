@@ -161,6 +161,9 @@ impl Tracer<'_> {
         if packet.kind == Kind::Delta && !self.has_new_items(&packet) {
             packet.kind = Kind::Retransmission;
         }
+        if !packet.items.is_empty() {
+            self.transcript.departures.insert((src, self.last_event));
+        }
         self.transcript.messages.push(Transfer {
             src,
             dest,

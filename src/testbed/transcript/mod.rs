@@ -90,6 +90,8 @@ pub struct Transcript {
     pub sentences: Vec<Sentence>,
     /// The messages between nodes, in the order in which they were sent.
     pub messages: Vec<Transfer>,
+    /// When a node stopped holding values: it sent them, or its batch departed with no need to.
+    pub departures: BTreeSet<(usize, Instant)>,
     /// What the workload's checker found.
     pub findings: Findings,
 }
@@ -431,6 +433,25 @@ mod tests {
             "{text}"
         );
         assert_eq!(text, default_text());
+    }
+
+    #[test]
+    fn the_recording_of_a_long_story_grows_linearly() {
+        let size = |values: u64| {
+            let steps: String = (1..=values)
+                .map(|value| format!("{} broadcast n{} {value}\n", value * 100, value % 5))
+                .collect();
+            in_scratch_folder(|folder| {
+                let transcript =
+                    run_story(&steps.parse().expect("a story"), folder).expect("a run");
+                assert_eq!(transcript.findings.problems, [""; 0]);
+                std::fs::metadata(folder.join("messages.jsonl"))
+                    .expect("a recording")
+                    .len()
+            })
+        };
+        let (short, long) = (size(300), size(1200));
+        assert!(long <= 4 * short, "{short} bytes, then {long}");
     }
 
     #[test]

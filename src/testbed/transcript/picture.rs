@@ -131,7 +131,7 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     }
     let bottom = y + LINE * before.map_or(1, |(_, lines)| lines.max(1));
     picture.draw_lanes(story, top + 8, bottom);
-    picture.draw_batch_waits(sentences);
+    picture.draw_batch_waits(transcript);
     let labels = picture.draw_messages(messages, latency);
     picture.draw_marks(sentences);
     for ((node, y), text) in labels {
@@ -233,16 +233,14 @@ impl Picture {
     }
 
     /// Draws a bar for the time in which a node's batch waits for more items.
-    fn draw_batch_waits(&mut self, sentences: &[Sentence]) {
+    fn draw_batch_waits(&mut self, transcript: &Transcript) {
+        let sentences = &transcript.sentences;
         for (index, begin) in sentences.iter().enumerate() {
             let (Some(node), '[') = (begin.node(), begin.mark()) else {
                 continue;
             };
             let mut later = sentences[index..].iter().filter(|each| {
-                let words = &each.words;
-                let sends = words.contains(" sends ") && words.contains(" delta ");
-                // A batch that no leaf needs departs without a message.
-                let departs = sends || words.contains("'s batch departs");
+                let departs = transcript.departures.contains(&(node, each.at));
                 each.node() == begin.node() && each.at > begin.at && (departs || each.mark() == '#')
             });
             if let Some(end) = later.next() {

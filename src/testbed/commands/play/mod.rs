@@ -163,15 +163,24 @@ pub fn saved_page(
     sentences: Vec<Sentence>,
 ) -> String {
     let run = files.parse();
-    let whys = items(parsed, &run).into_iter().filter_map(|item| {
-        let story = causes::tell(&run, Some(&item)).ok()?;
-        Some(format!("{}:{}", string(&item), string(&story.conclusion)))
+    let ((items, more), tell) = (items(parsed, &run), causes::tell_each(&run));
+    let whys = items.iter().filter_map(|item| {
+        let explanation = tell(Some(item)).ok()?;
+        Some(format!(
+            "{}:{}",
+            string(item),
+            string(&explanation.conclusion)
+        ))
     });
     let whys = whys.collect::<Vec<_>>().join(",");
     let mut note = note.to_owned();
     if files.messages.size() > MAX_SAVED {
         note += "The story is too long to show in full; this is its beginning.";
     }
+    if more > 0 {
+        note += &format!(" Only {} of its items are explained here.", items.len());
+    }
+    drop(tell);
     let run = MemoryRun { files, sentences }.json(MAX_SAVED);
     let (note, story, command) = (string(&note), string(&parsed.text), string(command));
     fill(&format!(

@@ -322,8 +322,8 @@ impl Engine<'_> {
                 write_fields(operation.recorded_fields(), line);
                 self.load.write_answer(body, line);
             })?;
-        // Built-in nodes are recorded after every message anyway.
-        match self.is_story() && !self.options.virtual_time {
+        // Built-in nodes are recorded after every message anyway, until they hold too many values.
+        match self.is_story() && (!self.options.virtual_time || self.observations.is_unpolled) {
             true => self.record_snapshot(now, self.clients.node_of(client), body),
             false => Ok(()),
         }

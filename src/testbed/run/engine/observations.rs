@@ -21,6 +21,8 @@ pub struct Observations {
     pub spread: Option<Spread>,
     /// When each node was sent the poll that it has yet to answer.
     pub open_polls: BTreeMap<usize, Instant>,
+    /// Whether a story's values are recorded only when the story itself reads them.
+    pub is_unpolled: bool,
     /// The last fault, while the nodes recover from it.
     recovering: Option<usize>,
 }
@@ -31,6 +33,7 @@ impl Observations {
             observer: Observer::new(nodes),
             spread: None,
             open_polls: BTreeMap::new(),
+            is_unpolled: false,
             recovering: None,
         }
     }

@@ -3,7 +3,8 @@
 //! A read can change what a node does: it may refresh the node's view of `seq-kv`, or make it ask
 //! its peers. So how much is recorded depends on the node:
 //!
-//! - Reading a built-in node has no side effects, so it is read after every message it receives.
+//! - Reading a built-in node has no side effects, so it is read after every message it receives,
+//!   until one holds more than [`MAX_WATCHED`] values.
 //! - In `play`, an external node is polled on a timer.
 //! - Otherwise only the story's own reads and the final reads are recorded.
 
@@ -20,25 +21,51 @@ use hubcast::time::Instant;
 /// How often `play` polls an external node.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// The most values that a node may hold and still be read after every message. Each snapshot lists
+/// them all, so without a limit the cost of a story would be quadratic in its length.
+const MAX_WATCHED: usize = 250;
+
 impl Engine<'_> {
     /// Takes the first snapshot of each node, and starts the polling in `play`.
     pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
         if self.orders.is_some() {
             self.queue.schedule(self.host.now(), Event::Poll);
         } else if self.is_story() && !self.options.virtual_time {
-            self.recording
-                .record(self.host.now(), event::Event::Unpolled)?;
+            self.stop_watching(self.host.now())?;
         }
         (0..self.node_ids.len()).try_for_each(|node| self.read_built_in(node))
+    }
+
+    /// Records from now on only what the story itself reads. The page says so, and infers the rest.
+    fn stop_watching(&mut self, now: Instant) -> Result<(), Failure> {
+        self.observations.is_unpolled = true;
+        Ok(self.recording.record(now, event::Event::Unpolled)?)
+    }
+
+    /// Whether the nodes are built in, and their values are still recorded after every message.
+    fn is_watching(&self) -> bool {
+        self.is_story() && self.options.virtual_time && !self.observations.is_unpolled
     }
 
     /// Reads a node's values if it is a built-in node in a story.
     pub(super) fn read_built_in(&mut self, node: usize) -> Result<(), Failure> {
         let has_begun = matches!(self.phase, Phase::Load | Phase::Quiet | Phase::Final);
-        match self.is_story() && self.options.virtual_time && has_begun && !self.is_described {
-            true => self.request_snapshot(node),
-            false => Ok(()),
+        if self.is_watching() && has_begun && !self.is_described {
+            self.request_snapshot(node)?;
         }
+        Ok(())
+    }
+
+    fn record_values(
+        &mut self,
+        now: Instant,
+        node: usize,
+        values: Vec<i64>,
+    ) -> Result<(), Failure> {
+        if values.len() > MAX_WATCHED && self.is_watching() {
+            self.stop_watching(now)?;
+        }
+        Ok(self.recording.record_values(now, node, values)?)
     }
 
     /// Polls each running node, unless it may still answer the previous poll.
@@ -87,16 +114,15 @@ impl Engine<'_> {
         if self.options.is_broadcast() {
             values.sort_unstable();
         }
-        Ok(self.recording.record_values(now, node, values)?)
+        self.record_values(now, node, values)
     }
 
     /// Records the values of nodes whose host can look inside them.
     pub(super) fn record_known_values(&mut self) -> Result<(), Failure> {
-        if self.is_described && self.phase == Phase::Load {
+        if self.is_described && self.phase == Phase::Load && self.is_watching() {
             for node in 0..self.node_ids.len() {
                 let values = self.host.held_values(node).unwrap_or_default();
-                self.recording
-                    .record_values(self.host.now(), node, values)?;
+                self.record_values(self.host.now(), node, values)?;
             }
         }
         Ok(())
