@@ -15,10 +15,10 @@ use super::evidence::{
 use super::reach::last_known_moments;
 use super::replay::replay;
 use super::services::Calls;
-use super::words::seconds;
 use super::{Explainer, Explanation};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::transactions::Consistency;
+use crate::workloads::words::seconds;
 use crate::workloads::{Mark, PossibleSums, plural};
 use crate::world::services::NAMES;
 

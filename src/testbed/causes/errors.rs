@@ -5,8 +5,8 @@ use std::time::Duration;
 use hubcast::message::clip;
 use hubcast::time::Instant;
 
-use super::words::seconds;
 use crate::recording::reader::Recorded;
+use crate::workloads::words::seconds;
 
 /// How long after an event a node may write why it has failed.
 const MOMENT: Duration = Duration::from_millis(500);

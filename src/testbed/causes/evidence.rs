@@ -19,9 +19,9 @@ use hubcast::workload::Name;
 use super::diagram::Sentence;
 use super::reach::last_known_moments;
 use super::services::{Call, CallResult, Calls, Overwrite, count, spell_difference};
-use super::words::{duration, seconds};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::Mark;
+use crate::workloads::words::{duration, seconds};
 use crate::world::services::NAMES;
 
 /// The reason for a contradiction.

@@ -6,10 +6,10 @@ use super::diagram::Sentence;
 use super::evidence::{add_reason, explain};
 use super::replay::replay;
 use super::services::Calls;
-use super::words::{list, times};
 use super::{Explainer, Explanation};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
+use crate::workloads::words::{list, times};
 
 /// All ids of a run.
 pub struct Ids<'a> {

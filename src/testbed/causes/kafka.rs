@@ -10,7 +10,6 @@ use super::evidence::{Evidence, add_reason, explain, explain_overwrite, find_kil
 use super::fields::{Carriers, Item, find_carriers};
 use super::replay::{find_operation, replay};
 use super::services::{CallResult, Calls, count};
-use super::words::{duration, list, seconds};
 use super::{Explainer, Explanation};
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Party, Recorded};
@@ -18,6 +17,7 @@ use crate::workloads::kafka::checker::{
     LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, WRONG_ORDER,
 };
 use crate::workloads::transactions::Consistency;
+use crate::workloads::words::{duration, list, seconds};
 use crate::workloads::{Contradiction, Mark};
 use crate::world::services::NAMES;
 

@@ -23,7 +23,7 @@
 //! | [`unanswered`] | requests without an answer, and nodes that stop answering |
 //! | [`replay`] | the workload's checker, again on the recorded history |
 //! | [`reach`] | what a node can have known at a moment |
-//! | [`diagram`], [`text`], [`words`] | an explanation as text: a space-time diagram with sentences |
+//! | [`diagram`], [`text`] | an explanation as text: a space-time diagram with sentences |
 
 mod counter;
 pub mod diagram;
@@ -46,7 +46,6 @@ mod tests;
 mod text;
 mod transactions;
 mod unanswered;
-mod words;
 
 use std::collections::BTreeMap;
 
@@ -55,8 +54,8 @@ use hubcast::workload::Name;
 use crate::args::caller::quote;
 use crate::recording::reader::Recorded;
 use crate::workloads::transactions::Consistency;
+use crate::workloads::words::list;
 use diagram::Sentence;
-use words::list;
 
 /// The maximum number of causes that are reported for a run.
 const MAX_CAUSES: usize = 3;

@@ -12,11 +12,11 @@ use super::diagram::Sentence;
 use super::evidence::{self, add_reason};
 use super::replay::{find_operation, replay};
 use super::services::Calls;
-use super::words::duration;
 use super::{Explainer, Explanation};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::linearizable::Disorder;
 use crate::workloads::transactions::Consistency;
+use crate::workloads::words::duration;
 use crate::workloads::{Verdict, plural};
 
 /// All keys of a run.

@@ -8,10 +8,10 @@ use hubcast::time::Instant;
 
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
-use super::words::{duration, list, seconds};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{LogLine, Operation, Recorded, Unread};
 use crate::workloads::plural;
+use crate::workloads::words::{duration, list, seconds};
 
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;

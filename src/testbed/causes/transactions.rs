@@ -13,11 +13,11 @@ use super::diagram::Sentence;
 use super::evidence::{self, Evidence};
 use super::replay::{find_operation, replay};
 use super::services::{Call, Calls, count};
-use super::words::seconds;
 use super::{Explainer, Explanation};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::DIRTY_WRITE;
+use crate::workloads::words::seconds;
 use crate::workloads::{Contradiction, Problems, entry};
 use crate::world::services::NAMES;
 

@@ -18,8 +18,8 @@ use super::Explanation;
 use super::diagram::Sentence;
 use super::evidence::{Evidence, explain_ignored_error};
 use super::services::Calls;
-use super::words::{duration, seconds};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
+use crate::workloads::words::{duration, seconds};
 use crate::workloads::{Mark, plural};
 use crate::world::network::DropReason;
 

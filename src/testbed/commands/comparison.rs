@@ -104,7 +104,7 @@ fn with_faults(tool: Tool, kind: &'static str) -> Options {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     fn table_of(options: &Options) -> Option<String> {
         in_scratch_folder(|folder| {

@@ -310,7 +310,7 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     #[test]
     fn a_link_keeps_its_name() {

@@ -185,7 +185,7 @@ fn write_node_files(directory: &Path, before: &BTreeSet<PathBuf>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     fn write(directory: &Path, names: &[&str]) {
         for path in names.iter().map(|name| directory.join(name)) {

@@ -140,7 +140,7 @@ impl Stream {
     /// A stream with this text.
     #[cfg(test)]
     pub fn from_text(text: impl AsRef<[u8]>) -> Stream {
-        super::writer::in_scratch_folder(|folder| {
+        crate::tests::in_scratch_folder(|folder| {
             std::fs::create_dir_all(folder).expect("a folder");
             std::fs::write(folder.join("lines"), text).expect("a file");
             Stream::open(&folder.join("lines")).expect("the file")

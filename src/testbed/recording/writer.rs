@@ -50,19 +50,6 @@ impl LineFile {
     }
 }
 
-/// Runs a test with the path of a folder for it alone, and deletes the folder afterwards.
-#[cfg(test)]
-pub fn in_scratch_folder<T>(run: impl FnOnce(&Path) -> T) -> T {
-    use std::sync::atomic::{AtomicUsize, Ordering};
-    // Several tests run at the same time in one process.
-    static COUNT: AtomicUsize = AtomicUsize::new(0);
-    let (process, count) = (std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-    let folder = std::env::temp_dir().join(format!("hubcast-testbed-{process}-{count}"));
-    let result = run(&folder);
-    let _ = fs::remove_dir_all(&folder);
-    result
-}
-
 /// The run's folder and its open files.
 #[derive(Debug)]
 pub struct Recording {
@@ -204,6 +191,7 @@ impl Recording {
 mod tests {
     use super::*;
     use crate::recording::reader::Files;
+    use crate::tests::in_scratch_folder;
 
     #[test]
     fn a_full_file_ends_with_a_marker_that_writer_and_reader_report() {

@@ -144,7 +144,7 @@ pub fn run_virtual(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
     use crate::world::topology::Topology;
     use options::Job;
 

@@ -86,7 +86,7 @@ fn find_interpreter(path: &Path) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     #[test]
     fn a_line_is_read_as_it_was_written_and_so_are_those_of_older_versions() {

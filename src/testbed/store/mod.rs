@@ -336,7 +336,7 @@ fn time_name(since_1970: Result<Duration, std::time::SystemTimeError>) -> String
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     #[test]
     fn the_name_of_a_folder_is_the_date_and_time_in_utc() {

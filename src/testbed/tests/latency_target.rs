@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use crate::commands::series::{efficient, measure, metrics};
-use crate::recording::writer::in_scratch_folder;
 use crate::run::options::Options;
 use crate::run::result::Validity;
+use crate::tests::in_scratch_folder;
 use crate::world::network::Distribution;
 
 /// The minimum of operations of a run, half of which are values. Unit: operations.

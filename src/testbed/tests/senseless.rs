@@ -13,10 +13,11 @@ use crate::causes;
 use crate::cli::{self, Command};
 use crate::nodes::sans_io::{Cluster, Node};
 use crate::recording::reader::Files;
-use crate::recording::writer::{Recording, in_scratch_folder};
+use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::run;
 use crate::show::{maelstrom, page};
+use crate::tests::in_scratch_folder;
 use crate::world::rng::Rng;
 
 /// The names that the network accepts in an envelope, in a cluster of three.

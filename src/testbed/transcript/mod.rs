@@ -415,7 +415,7 @@ impl Tracer<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     /// The sentences of the default story's transcript, one per line.
     fn default_text() -> String {

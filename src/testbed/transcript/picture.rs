@@ -354,7 +354,7 @@ impl Picture {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
     use crate::transcript::run_story;
 
     #[test]

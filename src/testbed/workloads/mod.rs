@@ -41,7 +41,7 @@ pub mod txn_list_append;
 pub mod txn_rw_register;
 pub mod unique_ids;
 mod verdict;
-mod words;
+pub mod words;
 
 use hubcast::workload::Name;
 

@@ -11,9 +11,9 @@ use hubcast::time::Instant;
 
 use super::habits::Shown;
 use super::{Conclusion, Way};
-use crate::causes::words::{list, seconds};
 use crate::recording::reader::{Message, Outcome, Party};
 use crate::workloads::Mark;
+use crate::workloads::words::{list, seconds};
 
 /// The length from which on a message is long. Unit: bytes.
 const LONG: usize = 100;

@@ -17,10 +17,10 @@ use hubcast::time::Instant;
 
 use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
-use super::words::{duration, list, seconds};
 use super::{Explainer, Explanation};
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
+use crate::workloads::words::{duration, list, seconds};
 use crate::workloads::{Mark, plural};
 use crate::world::network::DropReason;
 use habits::Habits;

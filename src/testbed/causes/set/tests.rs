@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::causes::tests::{conclusion, files};
 use crate::causes::{causes, tell};
-use crate::recording::writer::in_scratch_folder;
+use crate::tests::in_scratch_folder;
 
 /// Checks the end of the explanation of the value 6.
 fn check(recording: &str, expected: &str) {

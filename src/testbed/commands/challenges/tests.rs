@@ -1,10 +1,10 @@
 use std::time::Duration;
 
 use super::*;
-use crate::recording::writer::in_scratch_folder;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, StallEffect};
 use crate::run::result::{RunResult, limits};
+use crate::tests::in_scratch_folder;
 use crate::workloads::Verdict;
 use hubcast::workload::Name;
 

@@ -1,7 +1,7 @@
 use std::io::{Read, Write};
 
 use super::*;
-use crate::recording::writer::in_scratch_folder;
+use crate::tests::in_scratch_folder;
 
 /// The server's answer to a request with this first line and host, for a store with one run.
 fn ask(first: &str, host: &str) -> String {

@@ -249,7 +249,7 @@ fn claim_folder(workload: Name) -> Result<(PathBuf, File), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     #[test]
     fn an_edited_story_is_not_overwritten() {

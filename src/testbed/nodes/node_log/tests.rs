@@ -2,7 +2,7 @@ use std::fs;
 
 use super::reader::Excerpt;
 use super::*;
-use crate::recording::writer::in_scratch_folder;
+use crate::tests::in_scratch_folder;
 
 #[test]
 fn a_log_has_only_the_nodes_text_and_each_line_keeps_its_time_after_a_restart() {

@@ -108,7 +108,7 @@ mod tests {
 
     use super::*;
     use crate::nodes::log_path;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
 
     #[test]
     fn a_flood_keeps_its_end_on_disk_and_in_memory() {

@@ -180,8 +180,9 @@ mod tests {
 
     use super::*;
     use crate::nodes::Host;
-    use crate::recording::writer::{Recording, in_scratch_folder};
+    use crate::recording::writer::Recording;
     use crate::run::options::{Job, Options};
+    use crate::tests::in_scratch_folder;
     use crate::world::nemesis::Tool;
 
     /// Broadcast nodes that keep nothing, and read from a service when they start.

@@ -3,8 +3,8 @@ use std::collections::VecDeque;
 
 use super::*;
 use crate::nodes::cluster;
-use crate::recording::writer::in_scratch_folder;
 use crate::run::options::Job;
+use crate::tests::in_scratch_folder;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 

@@ -167,8 +167,8 @@ fn find_flaw(name: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
     use crate::run::options::Job;
+    use crate::tests::in_scratch_folder;
 
     /// The node names that this command line gives, or its error.
     fn names(line: &str) -> Result<String, String> {

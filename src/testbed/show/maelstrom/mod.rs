@@ -6,18 +6,18 @@
 //! | `history.txt`, `history.edn` | the clients' operations |
 //! | `jepsen.log` | the printed report, the results, and the verdict |
 
-mod checkers;
 mod edn;
 mod history;
 mod results;
+mod statistics;
 
 use std::fs;
 use std::io;
 use std::path::Path;
 
 use crate::run::result::{RunResult, Validity};
-use checkers::Checker;
 use edn::Edn;
+use statistics::Statistics;
 
 /// The last line of a valid run. Fly.io's texts tell everybody to look for it.
 const VALID: &str = "Everything looks good! ヽ(‘ー`)ノ";
@@ -41,15 +41,15 @@ pub fn last_line(result: &RunResult) -> &'static str {
 ///
 /// An error of the file system.
 pub fn write(result: &RunResult, report: &str, folder: &Path) -> io::Result<()> {
-    let mut checker = Checker::new(result.options.workload);
+    let mut statistics = Statistics::new(result.options.workload);
     let is_complete = history::write(result.options.clients(), folder, |index, op, details| {
-        checker.handle_event(index, op, details);
+        statistics.handle_event(index, op, details);
     })?;
     if !is_complete {
         // Without the final reads, every value would seem to be lost.
-        checker = Checker::Other;
+        statistics = Statistics::Other;
     }
-    let results = results::results(result, &checker).page();
+    let results = results::results(result, &statistics).page();
     let verdict = last_line(result);
     fs::write(
         folder.join("jepsen.log"),

@@ -4,15 +4,15 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::Edn;
-use super::checkers::{Checker, Pairs, compare_ids};
 use super::history::value;
+use super::statistics::{Pairs, Statistics, compare_ids};
 use crate::run::result::{KindCounts, RunResult, Validity};
 use crate::workloads::{PossibleSums, Role, Rule};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-/// The results, with Maelstrom's keys in Maelstrom's order. `checker` has taken in the history.
-pub fn results(result: &RunResult, checker: &Checker) -> Edn {
+/// The results, with Maelstrom's keys in Maelstrom's order. `statistics` cover the history.
+pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {
     let valid = || Edn::map([(":valid?", Edn::word(true))]);
     let is_valid = match result.validity {
         Validity::Undecided => Edn::word(":unknown"),
@@ -34,7 +34,7 @@ pub fn results(result: &RunResult, checker: &Checker) -> Edn {
         (":stats", stats(result)),
         (":availability", Edn::map(availability)),
         (":net", net(result)),
-        (":workload", workload(result, checker)),
+        (":workload", workload(result, statistics)),
         (":valid?", is_valid),
     ])
 }
@@ -157,7 +157,7 @@ fn anomalies(result: &RunResult) -> Pairs {
     vec![(":anomaly-types", names), (":anomalies", anomalies)]
 }
 
-/// What the verdict says of a set whose history is too long for the checker.
+/// What the verdict says of a set whose history is too long for the statistics.
 fn set(result: &RunResult) -> Pairs {
     let verdict = &result.verdict;
     let latencies = result.stable_latency.map(|latencies| {
@@ -189,7 +189,7 @@ fn sums(sums: &PossibleSums) -> Pairs {
 }
 
 /// What the checker of the workload has found.
-fn workload(result: &RunResult, checker: &Checker) -> Edn {
+fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
     let verdict = &result.verdict;
     let is_valid = match result.validity {
         Validity::Undecided => Edn::word(":unknown"),
@@ -200,7 +200,7 @@ fn workload(result: &RunResult, checker: &Checker) -> Edn {
     let problems = result.problems.iter().map(|problem| Edn::text(problem));
     let has_errors = !result.problems.is_empty();
     let errors = || (":errors", Edn::list(problems.clone()));
-    let mut pairs = checker.results(verdict);
+    let mut pairs = statistics.results(verdict);
     match result.options.workload {
         // The order is that of a hash map.
         Name::Broadcast | Name::GSet if !pairs.is_empty() => pairs.insert(2, valid),
@@ -293,7 +293,7 @@ mod tests {
 
     /// The results of the workload in a run without a history.
     fn of_workload(name: Name, problems: &[&str]) -> Edn {
-        workload(&run(name, problems), &Checker::new(name))
+        workload(&run(name, problems), &Statistics::new(name))
     }
 
     #[test]
@@ -309,7 +309,7 @@ mod tests {
              :servers{{{messages} :msgs-per-op}} :valid?}} \
              :workload{{:valid? :errors}} :valid?"
         );
-        let results = results(&run(Name::Echo, &[]), &Checker::Other);
+        let results = results(&run(Name::Echo, &[]), &Statistics::Other);
         assert_eq!(keys(&results), expected);
     }
 
@@ -346,7 +346,7 @@ mod tests {
 
     #[test]
     fn a_set_whose_history_is_too_long_has_the_latencies_of_the_verdict() {
-        let results = workload(&run(Name::Broadcast, &[]), &Checker::Other);
+        let results = workload(&run(Name::Broadcast, &[]), &Statistics::Other);
         let expected = ":valid? :lost-count :lost :stable-count :stale-count :never-read-count \
                         :stable-latencies{0 0.5 0.95 0.99 1}";
         assert_eq!(keys(&results), expected);
@@ -360,7 +360,7 @@ mod tests {
             acknowledged: 20,
             ranges: vec![(20, 20), (25, 25)],
         });
-        let results = workload(&result, &Checker::Other).line();
+        let results = workload(&result, &Statistics::Other).line();
         let expected = "{:valid? true, :errors nil, :final-reads (20 25), \
                         :acceptable ([20 20] [25 25])}";
         assert_eq!(results, expected);
@@ -379,7 +379,7 @@ mod tests {
         ] {
             problems.add_anomaly(Rule::Maelstrom, kind, text.into());
         }
-        let results = workload(&result, &Checker::Other).line();
+        let results = workload(&result, &Statistics::Other).line();
         let expected = "{:valid? false, :anomaly-types (:G1b :internal), :anomalies \
                         {:G1b [\"T3 read too early\"], :internal [\"T5 read f(x)\"]}";
         assert!(results.starts_with(expected), "{results}");

@@ -88,7 +88,7 @@ mod tests {
     use super::super::pack::unpack;
     use super::*;
     use crate::nodes::NodeLog;
-    use crate::recording::writer::in_scratch_folder;
+    use crate::tests::in_scratch_folder;
     use crate::world::rng::Rng;
     use hubcast::time::Instant;
 

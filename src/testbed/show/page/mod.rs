@@ -209,8 +209,8 @@ fn settings(options: &Options) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::writer::in_scratch_folder;
     use crate::run::options::Job;
+    use crate::tests::in_scratch_folder;
 
     /// The page of a run with this recording.
     fn page_of(recording: &str, bin: Option<&str>) -> String {

@@ -3,7 +3,7 @@
 
 use crate::cli::{Command, parse};
 use crate::commands::series::measure;
-use crate::recording::writer::in_scratch_folder;
+use crate::tests::in_scratch_folder;
 
 #[test]
 fn the_deadline_of_lin_kv_costs_no_availability_on_a_slow_network() {

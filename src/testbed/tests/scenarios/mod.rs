@@ -29,10 +29,11 @@ use hubcast::workload::broadcast::Broadcast;
 use crate::nodes::cluster::{self, Cluster, Step};
 use crate::workloads::quantile;
 
-use crate::recording::writer::{Recording, in_scratch_folder};
+use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
+use crate::tests::in_scratch_folder;
 use crate::world::nemesis::Tool;
 use crate::world::network::{Distribution, Network, NetworkConfig};
 use crate::world::rng::Rng;

@@ -8,12 +8,13 @@ use hubcast::time::Instant;
 
 use crate::nodes::cluster::line;
 use crate::nodes::sans_io::{Cluster, Node};
-use crate::recording::writer::{Recording, in_scratch_folder};
+use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
 use crate::test_size::full_or_reduced;
+use crate::tests::in_scratch_folder;
 
 /// A broadcast node that sends each value to every other node once, and never retries.
 #[derive(Default)]

@@ -4,9 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::recording::writer::{Recording, in_scratch_folder};
+use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::run_virtual;
+use crate::tests::in_scratch_folder;
 use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
 use hubcast::workload::Name;

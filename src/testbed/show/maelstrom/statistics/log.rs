@@ -198,7 +198,7 @@ impl Topic {
 
 #[cfg(test)]
 mod tests {
-    use crate::show::maelstrom::checkers::tests::results;
+    use crate::show::maelstrom::statistics::tests::results;
     use hubcast::workload::Name;
 
     #[test]

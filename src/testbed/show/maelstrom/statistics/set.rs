@@ -271,7 +271,7 @@ fn quantiles(mut latencies: Vec<u64>) -> Option<Edn> {
 
 #[cfg(test)]
 mod tests {
-    use crate::show::maelstrom::checkers::tests::results;
+    use crate::show::maelstrom::statistics::tests::results;
     use hubcast::workload::Name;
 
     #[test]

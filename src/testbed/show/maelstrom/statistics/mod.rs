@@ -26,9 +26,9 @@ const UNSEEN: &str = ":unseen";
 /// How many of the cases of one kind of error are listed.
 const MAX_CASES: usize = 8;
 
-/// The state of a workload's checker. It takes in the events of the history, one after the other.
+/// A workload's statistics, accumulated event by event.
 #[derive(Debug)]
-pub enum Checker {
+pub enum Statistics {
     /// `broadcast` and `g-set`.
     Set(set::Set),
     /// `unique-ids`: the lowest and the highest id.
@@ -41,23 +41,23 @@ pub enum Checker {
     Other,
 }
 
-impl Checker {
-    /// The checker of this workload, before the first event.
-    pub fn new(workload: Name) -> Checker {
+impl Statistics {
+    /// The statistics of this workload, before the first event.
+    pub fn new(workload: Name) -> Statistics {
         match workload {
-            Name::Broadcast | Name::GSet => Checker::Set(set::Set::default()),
-            Name::UniqueIds => Checker::Ids(None),
-            Name::LinKv => Checker::Registers(BTreeSet::new()),
-            Name::Kafka => Checker::Log(log::Log::default()),
-            _ => Checker::Other,
+            Name::Broadcast | Name::GSet => Statistics::Set(set::Set::default()),
+            Name::UniqueIds => Statistics::Ids(None),
+            Name::LinKv => Statistics::Registers(BTreeSet::new()),
+            Name::Kafka => Statistics::Log(log::Log::default()),
+            _ => Statistics::Other,
         }
     }
 
     /// Takes in the event at this index. `line` is its line in `history.jsonl`.
     pub fn handle_event(&mut self, index: usize, event: &Op, line: &Json<'_>) {
         match self {
-            Checker::Set(set) => set.handle_event(index, event, line),
-            Checker::Ids(range) => {
+            Statistics::Set(set) => set.handle_event(index, event, line),
+            Statistics::Ids(range) => {
                 let Some(id) = line.get("id") else {
                     return;
                 };
@@ -68,23 +68,23 @@ impl Checker {
                     *highest = id.to_static();
                 }
             }
-            Checker::Registers(keys) => keys.extend(line.get("key").and_then(Json::as_int)),
-            Checker::Log(log) => log.handle_event(event, line),
-            Checker::Other => {}
+            Statistics::Registers(keys) => keys.extend(line.get("key").and_then(Json::as_int)),
+            Statistics::Log(log) => log.handle_event(event, line),
+            Statistics::Other => {}
         }
     }
 
     /// The values that Maelstrom computes from the history, in its order.
     pub fn results(&self, verdict: &Verdict) -> Pairs {
         match self {
-            Checker::Set(set) => set.results(),
-            Checker::Ids(range) => {
+            Statistics::Set(set) => set.results(),
+            Statistics::Ids(range) => {
                 let range = range.iter().flatten().map(value);
                 vec![(":range", Edn::vector(range))]
             }
-            Checker::Registers(keys) => registers(keys, verdict),
-            Checker::Log(log) => log_results(log, verdict),
-            Checker::Other => Vec::new(),
+            Statistics::Registers(keys) => registers(keys, verdict),
+            Statistics::Log(log) => log_results(log, verdict),
+            Statistics::Other => Vec::new(),
         }
     }
 }
@@ -157,14 +157,14 @@ mod tests {
 
     /// The results for these lines of `history.jsonl`, from a run with three clients.
     pub fn results(workload: Name, history: &str) -> String {
-        let (mut processes, mut checker) = (Processes::new(3), Checker::new(workload));
+        let (mut processes, mut statistics) = (Processes::new(3), Statistics::new(workload));
         let read = Stream::from_text(history).for_each(|entry| {
             let (event, details) = processes.event(&entry).expect("an operation");
-            checker.handle_event(entry.index as usize, &event, details);
+            statistics.handle_event(entry.index as usize, &event, details);
             Ok(())
         });
         read.expect("a readable file");
-        Edn::map(checker.results(&Verdict::default())).line()
+        Edn::map(statistics.results(&Verdict::default())).line()
     }
 
     #[test]
