@@ -50,6 +50,7 @@ use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::message::clip;
 
+use super::fate::Fate;
 use crate::workloads::{Contradiction, Mark, OperationId, Problems, Verdict, name_some, plural};
 
 /// The history of one value.
@@ -265,17 +266,13 @@ impl Element {
     /// Adds the outcome of `value` to the verdict. Returns whether the value is lost.
     fn add_outcome(&self, value: i64, verdict: &mut Verdict) -> bool {
         let last_absent = self.last_absent.map(|read| read.begun);
-        if self.last_present.is_some() && self.last_present > last_absent {
-            // A read shows the value, so it is known.
-            let Some(known) = self.known else {
-                return false;
-            };
-            verdict.add_stable(value, known, last_absent);
-            return false;
+        let fate = Fate::of(self.known, self.last_present, last_absent);
+        match (fate, self.known) {
+            (Fate::Stable, Some(known)) => verdict.add_stable(value, known, last_absent),
+            (Fate::NeverRead, _) => verdict.never_read += 1,
+            _ => {}
         }
-        let lost = self.known.is_some() && last_absent.is_some() && last_absent > self.known;
-        verdict.never_read += usize::from(!lost);
-        lost
+        fate == Fate::Lost
     }
 }
 

@@ -11,6 +11,7 @@ use super::Pairs;
 use crate::recording::event::read_pair;
 use crate::show::maelstrom::Edn;
 use crate::show::maelstrom::history::Op;
+use crate::workloads::broadcast::fate::Fate;
 use crate::workloads::quantile;
 use hubcast::json::Json;
 
@@ -49,14 +50,6 @@ struct Element {
     last_present: Option<Place>,
     /// The beginning of the last read that lacks it.
     last_absent: Option<Place>,
-}
-
-/// What became of a value, with the latency in milliseconds.
-#[derive(Clone, Copy, Debug, PartialEq)]
-enum Outcome {
-    Stable(u64),
-    Lost(u64),
-    NeverRead,
 }
 
 /// The state of the checker.
@@ -142,38 +135,22 @@ impl Set {
 
     /// The results, in Maelstrom's order.
     pub fn results(&self) -> Pairs {
-        let outcomes = self.elements.iter();
-        let outcomes: Vec<(&Element, Outcome)> =
-            outcomes.map(|each| (each, each.outcome())).collect();
-        let select = |is_wanted: fn(&Outcome) -> bool| {
-            let wanted = outcomes.iter().filter(|(_, outcome)| is_wanted(outcome));
-            wanted.map(|(element, _)| *element).collect::<Vec<_>>()
-        };
-        let stable = select(|outcome| matches!(outcome, Outcome::Stable(_)));
-        let stale = select(|outcome| matches!(outcome, Outcome::Stable(1..)));
-        let lost = select(|outcome| matches!(outcome, Outcome::Lost(_)));
-        let never_read = select(|outcome| *outcome == Outcome::NeverRead);
-        let latencies = |latency_of: fn(&Outcome) -> Option<u64>| {
-            let all = outcomes
+        let select = |fate| -> Vec<&Element> {
+            self.elements
                 .iter()
-                .filter_map(|(_, outcome)| latency_of(outcome));
-            quantiles(all.collect())
+                .filter(|each| each.fate() == fate)
+                .collect()
         };
-        let stable_latencies = latencies(|outcome| match outcome {
-            Outcome::Stable(latency) => Some(*latency),
-            _ => None,
-        });
-        let lost_latencies = latencies(|outcome| match outcome {
-            Outcome::Lost(latency) => Some(*latency),
-            _ => None,
-        });
-        let mut worst: Vec<(u64, &Element)> = outcomes
+        let [stable, lost, never_read] = [Fate::Stable, Fate::Lost, Fate::NeverRead].map(select);
+        let stale: Vec<&Element> = stable
             .iter()
-            .filter_map(|(element, outcome)| match outcome {
-                Outcome::Stable(latency @ 1..) => Some((*latency, *element)),
-                _ => None,
-            })
+            .copied()
+            .filter(|each| each.latency() > 0)
             .collect();
+        let [stable_latencies, lost_latencies] = [&stable, &lost]
+            .map(|elements| quantiles(elements.iter().map(|each| each.latency()).collect()));
+        let mut worst: Vec<(u64, &Element)> =
+            stale.iter().map(|each| (each.latency(), *each)).collect();
         // Of two values with the same latency, the higher one comes first.
         worst.sort_by_key(|(latency, element)| std::cmp::Reverse((*latency, element.value)));
         worst.truncate(MAX_WORST);
@@ -206,23 +183,24 @@ impl Set {
 }
 
 impl Element {
-    fn outcome(&self) -> Outcome {
+    fn fate(&self) -> Fate {
         let index = |place: Option<Place>| place.map(|place| place.index);
-        let known = self.known.as_ref().map(|(place, _)| *place);
-        let (present, absent) = (self.last_present, self.last_absent);
-        // The time from the moment at which the value was known to the end of this read's beginning.
-        let latency = |read: Option<Place>| {
-            let (Some(read), Some(known)) = (read, known) else {
-                return 0;
-            };
-            (read.time + 1 - known.time).max(0) as u64 / 1_000_000
-        };
-        if index(present) > index(absent) {
-            Outcome::Stable(latency(absent))
-        } else if known.is_some() && index(absent) > index(known) {
-            Outcome::Lost(latency(present))
+        let known = self.known.as_ref().map(|(place, _)| place.index);
+        Fate::of(known, index(self.last_present), index(self.last_absent))
+    }
+
+    /// How long after becoming known the value was stable or lost, in milliseconds.
+    fn latency(&self) -> u64 {
+        let read = if self.fate() == Fate::Stable {
+            self.last_absent
         } else {
-            Outcome::NeverRead
+            self.last_present
+        };
+        match (read, &self.known) {
+            (Some(read), Some((known, _))) => {
+                (read.time + 1 - known.time).max(0) as u64 / 1_000_000
+            }
+            _ => 0,
         }
     }
 
