@@ -28,7 +28,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::Duration;
 
-use super::{Failure, FailureKind, Host, NodeLog, describe_path, locked, log_path};
+use super::{Failure, FailureKind, Host, NodeLog, describe_path, locked, log_path, log_warnings};
 use crate::nodes::signals;
 use crate::nodes::stalls::{Stall, Watch, describe_waits};
 pub use hints::build_hint;
@@ -324,9 +324,12 @@ impl Processes {
     fn log_hint(&self, index: usize) -> String {
         let log = &self.logs[index];
         let has_lines = std::fs::metadata(log).is_ok_and(|file| file.len() > 0);
-        match has_lines {
-            true => format!("\nfull log: {}", log.display()),
-            false => String::new(),
+        if !has_lines {
+            return String::new();
+        }
+        match log_warnings(&self.folder, &self.names[index..=index]).first() {
+            Some(warning) => format!("\nlog: {}\n{warning}", log.display()),
+            None => format!("\nfull log: {}", log.display()),
         }
     }
 
