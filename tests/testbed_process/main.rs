@@ -5,6 +5,7 @@ mod faulty_nodes;
 mod maelstrom;
 mod own_programs;
 mod quoted_text;
+mod recording;
 mod reports;
 mod star_in_python;
 mod store;

@@ -1,0 +1,124 @@
+//! What a recording says about the testbed's own actions, and what it costs to read one.
+
+use std::fmt::Write;
+use std::path::Path;
+use std::process::Command;
+
+use crate::processes::{empty_folder, testbed, write_program};
+use crate::{read, run, run_command};
+
+/// A `g-set` node that runs the shell command `MISTAKE` before it acknowledges its first `add`.
+const NODE: &str = r#"#!/bin/sh
+while read -r line; do
+  client=${line#*\"src\":\"}; kind=${line#*\"type\":\"}; id=${line#*\"msg_id\":}; more=
+  kind=${kind%%\"*}
+  [ $kind = read ] && more=',"value":[]'
+  [ $kind = add ] && [ -z "$done" ] && { done=1; MISTAKE; }
+  echo "{\"src\":\"n0\",\"dest\":\"${client%%\"*}\",\"body\":{\"type\":\"${kind}_ok\",\"in_reply_to\":${id%%[,\}]*}$more}}"
+done
+"#;
+
+/// Runs a node with this mistake. Returns the `stop-reading` event, and the run's trace on one line.
+fn stop_reading(name: &str, mistake: &str) -> (String, String) {
+    let folder = empty_folder(name);
+    write_program(&folder.join("node"), &NODE.replace("MISTAKE", mistake));
+    let args = "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 1 --bin ./node";
+    run_command(1, testbed(&folder, args));
+    let messages = read(&format!("{name}/target/runs/test-g-set/messages.jsonl"));
+    let event = messages.lines().find(|line| line.contains("stop-reading"));
+    let (trace, _) = run_command(0, testbed(&folder, "trace target/runs/test-g-set"));
+    let words: Vec<&str> = trace.split_whitespace().collect();
+    (event.expect(&messages).into(), words.join(" "))
+}
+
+#[test]
+fn the_line_after_which_a_node_is_ignored_is_recorded() {
+    let (event, trace) = stop_reading("unread-malformed", "echo oops");
+    assert!(
+        event.contains(r#""node":0,"why":"malformed","line":"oops""#),
+        "{event}"
+    );
+    let cause = "ignored n0's output, as Maelstrom would, because it wrote a malformed line";
+    assert!(trace.contains(cause), "{trace}");
+}
+
+#[test]
+fn the_late_reply_after_which_a_node_is_ignored_is_recorded() {
+    let (event, trace) = stop_reading("unread-late", "sleep 5.5");
+    assert!(event.contains(r#""node":0,"why":"late-reply""#), "{event}");
+    let cause = r#"a client that had already given up: {"type":"add_ok""#;
+    assert!(trace.contains(cause), "{trace}");
+}
+
+#[test]
+fn the_trace_of_a_kafka_run_counts_its_replaced_clients() {
+    run(
+        0,
+        "replaced",
+        "test -w kafka --virtual --time-limit 30 --seed 1",
+    );
+    let history = read("replaced/target/runs/test-kafka/history.jsonl");
+    let count = history.matches(r#""event":"info","op":"crash""#).count();
+    let folder = crate::processes::folder("replaced");
+    let (trace, _) = run_command(0, testbed(&folder, "trace target/runs/test-kafka"));
+    assert!(
+        trace.contains(&format!("replaced {count} client")),
+        "{trace}"
+    );
+}
+
+/// Writes a run in which n0 gets `count` values, and gossips all it has to n1 after each one.
+fn write_full_state_run(folder: &Path, count: usize) {
+    let (mut messages, mut history, mut state) = (String::new(), String::new(), String::new());
+    let mut send = |t: usize, id: usize, src: &str, dest: &str, body: &str| {
+        let message = format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{body}}}}}"#);
+        let _ = writeln!(
+            messages,
+            r#"{{"t":{t},"event":"send","id":{id},"message":{message}}}"#
+        );
+        let _ = writeln!(messages, r#"{{"t":{t},"event":"recv","id":{id}}}"#);
+    };
+    send(0, 0, "c0", "n0", r#""type":"init","node_ids":["n0","n1"]"#);
+    for value in 1..=count {
+        let _ = write!(state, ",{value}");
+        send(
+            value,
+            2 * value,
+            "c0",
+            "n0",
+            &format!(r#""type":"broadcast","message":{value}"#),
+        );
+        send(
+            value,
+            2 * value + 1,
+            "n0",
+            "n1",
+            &format!(r#""type":"gossip","values":[{}]"#, &state[1..]),
+        );
+        for event in ["invoke", "ok"] {
+            let _ = writeln!(
+                history,
+                r#"{{"t":{value},"client":"c0","event":"{event}","op":"broadcast","value":{value}}}"#
+            );
+        }
+    }
+    std::fs::write(folder.join("messages.jsonl"), messages).expect("a disk");
+    std::fs::write(folder.join("history.jsonl"), history).expect("a disk");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -d to cover the heap")]
+fn tracing_full_state_gossip_takes_less_memory_than_one_word_per_gossiped_value() {
+    let folder = empty_folder("full-state");
+    // The messages hold 4.5 million values in all.
+    write_full_state_run(&folder, 3000);
+    let mut command = Command::new("sh");
+    command.args([
+        "-c",
+        "ulimit -d 30000; exec \"$0\" trace . 7",
+        env!("CARGO_BIN_EXE_testbed"),
+    ]);
+    command.current_dir(&folder);
+    let (trace, _) = run_command(0, command);
+    assert!(trace.contains("n1 receives it from n0"), "{trace}");
+}
