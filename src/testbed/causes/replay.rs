@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Draws, Load, Mark, OperationId, Verdict};
@@ -70,7 +69,7 @@ fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Oper
     let code = recorded.answer.get("code").and_then(Json::as_int);
     match (recorded.outcome, code) {
         (Outcome::Ok, _) => {
-            let body = read_answer(load, operation.kind, &recorded.answer);
+            let body = read_answer(load, operation.kind, recorded);
             load.next_request(&operation, &body);
             // The run's own checker has reported an answer in a wrong form.
             let _ = load.handle_ok(&operation, &body);
@@ -83,21 +82,23 @@ fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Oper
     }
 }
 
-/// The answer that [`Load::write_answer`] has written to this line of the history. An answer has at most
+/// The answer that [`Load::write_answer`] has written for this operation. An answer has at most
 /// one field of its own.
-fn read_answer(load: &dyn Load, kind: usize, line: &Json<'_>) -> Json<'static> {
+fn read_answer(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'static> {
     let Some(name) = load.answer_fields(kind).first() else {
         return Json::Object(Vec::new());
     };
-    let value = match line.get("ranges").and_then(Json::as_array) {
+    let value = match &recorded.ranges {
         Some(ranges) => {
-            let ranges = ranges.iter().filter_map(read_pair);
+            let ranges = ranges.iter().copied();
             let values = ranges.flat_map(|(first, last)| (first..=last).map(Json::Int));
             Some(Json::Array(values.collect()))
         }
         None => {
             let mut names = ["shown", "listed", name].into_iter();
-            names.find_map(|name| line.get(name)).map(Json::to_static)
+            names
+                .find_map(|name| recorded.answer.get(name))
+                .map(Json::to_static)
         }
     };
     let field = value.map(|value| ((*name).into(), value));

@@ -18,7 +18,6 @@ use hubcast::time::Instant;
 use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::{Explainer, Explanation};
-use crate::recording::event::read_pair;
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::words::{duration, list, seconds};
 use crate::workloads::{Mark, plural};
@@ -183,8 +182,7 @@ fn add_message(mut sentence: Sentence, src: usize, message: usize) -> Sentence {
 /// The values that a read shows; `None` if the operation is no successful read.
 pub fn read_shown(operation: &Operation<'_>) -> Option<IntervalSet> {
     let mut shown = IntervalSet::new();
-    let ranges = operation.answer.get("ranges")?.as_array()?.iter();
-    for (first, last) in ranges.filter_map(read_pair) {
+    for &(first, last) in operation.ranges.as_ref()? {
         shown.insert_range(first, last);
     }
     Some(shown)

@@ -13,7 +13,7 @@ use super::body::Body;
 use super::{Message, Operation, Outage, Outcome, Partition, Party, Recorded, Unread};
 use crate::nodes::describe_path;
 use crate::nodes::stalls::Stall;
-use crate::recording::event::{Event, NodeChange, Step};
+use crate::recording::event::{Event, NodeChange, Step, read_pair};
 use crate::recording::stream::{Span, Stream};
 use crate::recording::{HISTORY, MESSAGES};
 use crate::workloads::Mark;
@@ -114,13 +114,13 @@ fn text_of<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
     json.get(name).and_then(Json::as_str).unwrap_or_default()
 }
 
-/// Copies the details of an operation, without the members that every line has.
+/// Copies the details of an operation, without the members that [`Operation`] has fields for.
 fn copy_details(line: &Json<'_>) -> Json<'static> {
     let mut members: Vec<_> = line
         .as_object()
         .unwrap_or_default()
         .iter()
-        .filter(|(name, _)| !["t", "client", "event", "op"].contains(&&**name))
+        .filter(|(name, _)| !["t", "client", "event", "op", "ranges"].contains(&&**name))
         .map(|(name, value)| (name.to_string().into(), value.to_static()))
         .collect();
     members.shrink_to_fit();
@@ -282,11 +282,16 @@ impl<'a> Recorded<'a> {
                     outcome: Outcome::Unknown,
                     request: copy_details(details),
                     answer: Json::Null,
+                    ranges: None,
                 });
             } else if let Some(index) = open.remove(&client) {
                 let operation = &mut self.operations[index];
                 operation.ended = Some(now);
                 operation.answer = copy_details(details);
+                operation.ranges = details
+                    .get("ranges")
+                    .and_then(Json::as_array)
+                    .map(|ranges| ranges.iter().filter_map(read_pair).collect());
                 match step {
                     Step::Ok => operation.outcome = Outcome::Ok,
                     Step::Fail => operation.outcome = Outcome::Failed,

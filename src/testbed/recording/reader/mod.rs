@@ -101,6 +101,9 @@ pub struct Operation<'a> {
     pub request: Json<'a>,
     /// The details of the answer; `null` if there is none.
     pub answer: Json<'a>,
+    /// The values that a read of a set returned, as ranges that include both ends. They are kept out
+    /// of `answer`, where they would take seven times the memory.
+    pub ranges: Option<Box<[(i64, i64)]>>,
 }
 
 /// The outcome of an operation, for its client.
