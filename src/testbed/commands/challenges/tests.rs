@@ -275,7 +275,8 @@ fn an_inconclusive_run_is_repeated_once_alone_and_shows_its_figures() {
             result(options)
         }
     });
-    assert!(text.ends_with("ms\n\nPASS: 2 of 2 passed\n"), "{text}");
+    assert!(text.ends_with("\n\nPASS: 2 of 2 passed\n"), "{text}");
+    assert!(!text.contains("3d: "), "{text}");
 }
 
 #[test]

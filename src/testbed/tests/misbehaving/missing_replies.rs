@@ -54,7 +54,7 @@ const CASES: &[Case] = &[
             maelstrom(
                 Pass,
                 "n1",
-                "partition --time-limit 7 --rate 100",
+                "workload broadcast --nemesis partition --time-limit 7 --rate 100",
                 &["Maelstrom would stop reading n1's output at "],
             ),
             strict(

@@ -16,7 +16,7 @@ const CASES: &[Case] = &[
         runs: &[maelstrom(
             Pass,
             "n1",
-            "partition",
+            "workload broadcast --nemesis partition",
             &["n1 sent c1 *, which has no in_reply_to, so the client cannot match it to a request"],
         )],
     },
