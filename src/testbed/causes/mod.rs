@@ -13,49 +13,44 @@
 //! | [`item_index`] | the messages that carry each item |
 //! | [`ending`] | what the nodes of an explanation have in the end |
 //! | [`set`] | the explanations of `broadcast` and `g-set` |
-//! | [`counter`] | the explanations of `g-counter` and `pn-counter` |
-//! | [`kafka`] | the explanations of `kafka` |
-//! | [`register`] | the explanations of `lin-kv` |
-//! | [`ids`] | the explanations of `unique-ids` |
-//! | [`transactions`] | the explanations of `txn-rw-register` and `txn-list-append` |
-//! | [`services`] | what the nodes asked Maelstrom's key-value services |
-//! | [`evidence`] | why operations contradict each other, for all workloads without values |
+//! | [`witness`] | the conflicting operations of all other workloads |
+//! | [`timeline`] | the messages around some operations, for any protocol |
 //! | [`unanswered`] | requests without an answer, and nodes that stop answering |
 //! | [`replay`] | the workload's checker, again on the recorded history |
-//! | [`reach`] | what a node can have known at a moment |
 //! | [`diagram`], [`text`] | an explanation as text: a space-time diagram with sentences |
 
-mod counter;
 pub mod diagram;
 pub mod ending;
 mod errors;
+#[allow(dead_code)] // Goes with its last use in `unanswered`.
 mod evidence;
 mod fields;
-mod ids;
 mod item_index;
-mod kafka;
+#[allow(dead_code)] // Goes with `evidence`.
 mod reach;
-mod register;
 pub mod replay;
+#[allow(dead_code)] // Goes with `evidence`.
 mod services;
 mod set;
 pub use set::bill::Bill;
 pub use set::flights;
 #[cfg(test)]
 mod tests;
+#[allow(dead_code)] // `Operation::describe` goes with `evidence`.
 mod text;
-mod transactions;
+pub mod timeline;
 mod unanswered;
+mod witness;
 
 use std::collections::BTreeMap;
-
-use hubcast::workload::Name;
 
 use crate::args::caller::quote;
 use crate::recording::reader::Recorded;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::words::list;
 use diagram::Sentence;
+use timeline::Timeline;
+use witness::{Witnesses, kafka};
 
 /// The maximum number of causes that are reported for a run.
 const MAX_CAUSES: usize = 3;
@@ -104,6 +99,8 @@ pub struct Cause {
     pub why: String,
     /// The command that traces this item, quoted for the shell.
     pub command: String,
+    /// The messages that show it.
+    pub timeline: Option<Timeline>,
 }
 
 /// The explanations of one workload. A value of this type has what all explanations of a run share.
@@ -134,26 +131,37 @@ pub trait Explainer {
     ///
     /// If the run has no such item. The text says what there is.
     fn tell(&self, item: &str) -> Result<Explanation, String>;
+
+    /// The mistakes with items, the most frequent first. The arguments are those of [`causes`].
+    fn find_causes(&self, run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
+        let mut found = match items {
+            [] => self.find_wrong_items(),
+            items => items.to_vec(),
+        };
+        if found.is_empty() {
+            let verdict = replay::replay(run, Consistency::READ_COMMITTED);
+            found = verdict.problems.items();
+        }
+        let all = self.items();
+        let told = found.iter().take(MAX_ITEMS);
+        let told = told.filter_map(|item| self.tell(item).ok());
+        count_mistakes(told, command, |items| describe_others(&all, items))
+    }
 }
 
 /// The explanations of a run.
 ///
 /// # Errors
 ///
-/// If its workload has no explanations, or if no client sent anything that can have one.
+/// If no client sent anything that can have one.
 pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>, String> {
     let Some(workload) = run.workload() else {
         return Err("the recording has no request that changes something".into());
     };
-    match workload {
-        Name::Broadcast | Name::GSet => Ok(Box::new(set::Values::new(run))),
-        Name::GCounter | Name::PnCounter => Ok(Box::new(counter::Additions::new(run))),
-        Name::Kafka => Ok(Box::new(kafka::Logs::new(run))),
-        Name::LinKv => Ok(Box::new(register::Keys::new(run))),
-        Name::UniqueIds => Ok(Box::new(ids::Ids::new(run))),
-        Name::Txn | Name::TxnListAppend => Ok(Box::new(transactions::Transactions::new(run))),
-        Name::Echo => Err("echo has nothing to trace".into()),
-    }
+    Ok(match Witnesses::new(run, workload) {
+        Some(witnesses) => Box::new(witnesses),
+        None => Box::new(set::Values::new(run)),
+    })
 }
 
 /// Tells the explanation of an item, or the most instructive one, with the nodes' own log lines.
@@ -186,7 +194,10 @@ pub fn tell_each<'a>(
                 all.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
             }
         };
-        explanation.add_outages(run);
+        // A timeline has its outages already.
+        if !explanation.sentences.iter().any(timeline::is_fault) {
+            explanation.add_outages(run);
+        }
         explanation.add_log_lines(run);
         Ok(explanation)
     }
@@ -219,20 +230,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let Ok(explanations) = explanations(run) else {
         return first;
     };
-    let mut found = match items {
-        [] => explanations.find_wrong_items(),
-        items => items.to_vec(),
-    };
-    if found.is_empty() {
-        found = replay::replay(run, Consistency::READ_COMMITTED)
-            .problems
-            .items();
-    }
-    let all = explanations.items();
-    let told = found.iter().take(MAX_ITEMS);
-    let told = told.filter_map(|item| explanations.tell(item).ok());
-    let found = count_mistakes(told, command, |items| describe_others(&all, items));
-    first.extend(found);
+    first.extend(explanations.find_causes(run, items, command));
     // If no mistake is certain, the first explanation still says what the nodes had seen.
     if first.iter().any(|cause| cause.mistake != UNKNOWN) {
         first.retain(|cause| cause.mistake != UNKNOWN);
@@ -270,6 +268,7 @@ fn count_mistakes(
             title: explanation.title,
             mistake,
             why: explanation.conclusion,
+            timeline: None,
         });
     let mut causes: Vec<Cause> = causes.collect();
     causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
@@ -291,6 +290,10 @@ fn describe_others(all: &[i64], items: &[String]) -> String {
 impl std::fmt::Display for Cause {
     /// What went wrong with how many items, and the one sentence that says why.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}{}: {}", self.title, self.others, self.why)
+        write!(f, "{}{}: {}", self.title, self.others, self.why)?;
+        match &self.timeline {
+            Some(timeline) => write!(f, "\n\n{}", timeline.text(crate::terminal::width() - 2)),
+            None => Ok(()),
+        }
     }
 }

@@ -7,7 +7,7 @@
 
 use hubcast::json::Json;
 
-use crate::workloads::{Problems, Verdict};
+use crate::workloads::{Contradiction, OperationId, Problems, Verdict};
 
 /// The checker's state: the wrong answers of a run.
 #[derive(Debug, Default)]
@@ -17,18 +17,34 @@ pub struct Texts {
 
 impl Texts {
     /// A node has answered the request to send `sent` back with `answer`.
-    pub fn handle_answer(&mut self, node: &str, sent: &Json<'_>, answer: &Json<'_>) {
+    pub fn handle_answer(
+        &mut self,
+        echo: OperationId,
+        node: &str,
+        sent: &Json<'_>,
+        answer: &Json<'_>,
+    ) {
         if answer != sent {
             let text = format!("{node} replied to the echo of {sent} with {answer}");
-            self.problems.add(text);
+            self.report("wrong echo", echo, text);
         }
     }
 
     /// The definite error `code` has answered the request to send `sent` back.
-    pub fn handle_refusal(&mut self, sent: &Json<'_>, code: i64) {
-        self.problems.add(format!(
+    pub fn handle_refusal(&mut self, echo: OperationId, sent: &Json<'_>, code: i64) {
+        let text = format!(
             "the echo of {sent} failed with definite error {code}, but every echo must succeed"
-        ));
+        );
+        self.report("rejected echo", echo, text);
+    }
+
+    fn report(&mut self, kind: &'static str, echo: OperationId, text: String) {
+        self.problems.add_about(Contradiction {
+            kind,
+            operations: vec![echo],
+            text,
+            ..Contradiction::default()
+        });
     }
 
     /// The verdict on all answers so far.

@@ -25,6 +25,10 @@ impl Load for Echo {
         request(format!("Please echo {}", rng.below(128)))
     }
 
+    fn replay(&mut self, _client: usize, _kind: usize, fields: &Json<'_>) -> Option<Operation> {
+        Some(request(fields.get("echo")?.as_str()?.into()))
+    }
+
     fn answer_fields(&self, _kind: usize) -> &'static [&'static str] {
         &["echo"]
     }
@@ -34,12 +38,15 @@ impl Load for Echo {
             return Err("replied to an echo without an echo field".into());
         };
         let sent = &operation.fields[0].1;
-        (self.checker).handle_answer(&operation.node, sent, answer);
+        let id = operation.operation_id();
+        (self.checker).handle_answer(id, &operation.node, sent, answer);
         Ok(())
     }
 
     fn handle_refusal(&mut self, operation: &Operation, code: i64) {
-        self.checker.handle_refusal(&operation.fields[0].1, code);
+        let id = operation.operation_id();
+        self.checker
+            .handle_refusal(id, &operation.fields[0].1, code);
     }
 
     fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {

@@ -1,0 +1,122 @@
+//! Searches and shortens the bodies of messages in an unknown protocol.
+
+use std::collections::BTreeSet;
+
+use hubcast::json::Json;
+
+use super::Focus;
+use crate::recording::reader::content;
+
+/// A longer value is shortened. Unit: characters.
+const MAX_VALUE: usize = 56;
+
+/// The maximum length of all fields of a message. Unit: characters.
+const MAX_FIELDS: usize = 160;
+
+/// The numbers in a string, other than those in names of nodes such as `n1`.
+fn numbers(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric())
+        .filter_map(|word| {
+            let number = word.trim_start_matches(|c: char| c.is_ascii_alphabetic());
+            let is_number = !number.is_empty() && number.bytes().all(|c| c.is_ascii_digit());
+            (is_number && word.strip_prefix('n') != Some(number)).then_some(number)
+        })
+}
+
+/// Whether a value contains any number.
+pub fn has_number(value: &Json<'_>) -> bool {
+    numbers(&value.to_string()).next().is_some()
+}
+
+/// Whether a value contains one of these words, on its own or as a number in a string.
+pub fn mentions(value: &Json<'_>, words: &[String]) -> bool {
+    let is_in = |text: &str| {
+        words
+            .iter()
+            .any(|word| word == text || numbers(text).any(|number| number == word))
+    };
+    match value {
+        _ if words.is_empty() => false,
+        Json::Array(elements) => elements.iter().any(|element| mentions(element, words)),
+        Json::Object(members) => members
+            .iter()
+            .any(|(name, value)| is_in(name) || mentions(value, words)),
+        Json::String(text) => is_in(text),
+        other => words.contains(&other.to_string()),
+    }
+}
+
+/// The fields of a body as ` name=value`, with long values shortened.
+pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
+    let fields: String = content(body)
+        .take(MAX_FIELDS)
+        .map(|(name, value)| format!(" {name}={}", shorten(value, focus)))
+        .collect();
+    cut(&fields, MAX_FIELDS)
+}
+
+/// Shortens a name that a node chose.
+pub fn clip(text: &str) -> String {
+    cut(text, MAX_VALUE)
+}
+
+/// Replaces the middle of a text of more than `limit` characters with dots.
+fn cut(text: &str, limit: usize) -> String {
+    let length = text.chars().count();
+    if length <= limit {
+        return text.into();
+    }
+    let head: String = text.chars().take(limit * 2 / 3).collect();
+    let tail: String = text.chars().skip(length + 3 - limit / 3).collect();
+    format!("{head}...{tail}")
+}
+
+/// Long arrays keep their ends, and long arrays and objects keep the parts in focus.
+fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
+    let text = value.to_string();
+    if text.chars().count() <= MAX_VALUE {
+        return text;
+    }
+    match value {
+        Json::Array(elements) => {
+            let count = elements.len();
+            let hits = (0..count).filter(|&at| mentions(&elements[at], &focus.values));
+            let kept = hits
+                .take(3)
+                .chain([0, 1, count.saturating_sub(2), count - 1]);
+            let parts = join(count, kept.collect(), |at| shorten(&elements[at], focus));
+            let total = if count > 4 {
+                format!("({count} items)")
+            } else {
+                String::new()
+            };
+            format!("[{parts}]{total}")
+        }
+        Json::Object(members) => {
+            let count = members.len();
+            let hits = (0..count).filter(|&at| focus.keys.iter().any(|key| *key == members[at].0));
+            let mut kept: BTreeSet<usize> = hits.collect();
+            if kept.is_empty() {
+                kept.extend(0..5);
+            }
+            let parts = join(count, kept, |at| {
+                let (name, value) = &members[at];
+                format!("\"{name}\":{}", shorten(value, focus))
+            });
+            format!("{{{parts}}}")
+        }
+        _ => clip(&text),
+    }
+}
+
+/// Joins the kept ones of `count` parts with commas, and puts dots where others are left out.
+fn join(count: usize, kept: BTreeSet<usize>, describe: impl Fn(usize) -> String) -> String {
+    let (mut parts, mut next) = (Vec::new(), 0);
+    for &at in kept.range(..count) {
+        parts.extend((at > next).then(|| "...".to_owned()));
+        parts.push(describe(at));
+        next = at + 1;
+    }
+    parts.extend((next < count).then(|| "...".to_owned()));
+    parts.join(",")
+}

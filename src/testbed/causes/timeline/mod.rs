@@ -1,0 +1,298 @@
+//! The evidence for a failure: a few real messages in the order in which they were sent, followed by
+//! plain counts. It works for any protocol, and draws no conclusions.
+//!
+//! A [`Focus`] names the operations in question. [`select`] picks the messages around them, and
+//! [`body`] shortens what they contain.
+
+mod body;
+mod exchanges;
+mod select;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::diagram::{Sentence, wrap};
+use crate::recording::reader::{Operation, Outcome, Party, Recorded};
+use crate::terminal;
+use crate::workloads::words::{list, plural, seconds};
+pub use exchanges::Exchanges;
+
+/// The maximum number of messages in a timeline.
+pub const MAX_MESSAGES: usize = 12;
+
+/// The maximum number of faults in a timeline.
+const MAX_FAULTS: usize = 4;
+
+/// The prefix that sets a fault apart from the messages.
+const FAULT: &str = "-- ";
+
+/// A message that takes longer than this is marked with its arrival time.
+const SLOW_DELIVERY: Duration = Duration::from_millis(3);
+
+/// The narrowest column of text, however narrow the terminal is. Unit: columns.
+const MIN_WIDTH: usize = 20;
+
+/// What a timeline is about.
+#[derive(Clone, Debug, Default)]
+pub struct Focus<'a> {
+    /// The operations whose requests and replies are shown. The last one exposes the problem.
+    pub operations: Vec<&'a Operation<'a>>,
+    /// Further messages that must be shown: indices into [`Recorded::messages`].
+    pub messages: Vec<usize>,
+    /// Messages about these keys are preferred, and those about other keys are left out.
+    pub keys: Vec<String>,
+    /// Messages that contain these values are preferred.
+    pub values: Vec<String>,
+}
+
+/// At most [`MAX_MESSAGES`] messages, with the faults between them.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Timeline {
+    /// The messages and faults, the earliest first.
+    pub rows: Vec<Sentence>,
+    /// What was left out, and counts over the whole run. Each is a complete sentence.
+    pub facts: Vec<String>,
+}
+
+impl Timeline {
+    /// The timeline of these operations. One [`Exchanges`] serves all timelines of a run.
+    pub fn around(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Timeline {
+        let run = exchanges.run;
+        let mut focus = focus.clone();
+        let excess = focus.operations.len().saturating_sub(MAX_MESSAGES / 2);
+        focus.operations.drain(..excess);
+        let shown = select::select(exchanges, &focus);
+        let (Some(&first), Some(&last)) = (shown.first(), shown.last()) else {
+            return Timeline::default();
+        };
+        let mut rows: Vec<Sentence> = shown
+            .iter()
+            .map(|&index| describe_message(exchanges, &focus, &shown, index))
+            .collect();
+        let period = [first, last].map(|index| run.messages[index].sent.time);
+        let mut faults = describe_faults(run, &shown, period);
+        let hidden_faults = faults.len().saturating_sub(MAX_FAULTS);
+        faults.truncate(MAX_FAULTS);
+        rows.extend(faults);
+        rows.sort_by_key(|row| row.at);
+
+        let folded = shown.iter().filter_map(|&index| exchanges.reply(index));
+        let folded = folded.filter(|reply| *reply < last && !shown.contains(reply));
+        let hidden_messages = last + 1 - first - shown.len() - folded.count();
+        let hidden: Vec<String> = [
+            (hidden_messages, "other message"),
+            (hidden_faults, "more fault"),
+            (excess, "more conflicting operation"),
+        ]
+        .into_iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, noun)| plural(count, noun))
+        .collect();
+        let mut facts = Vec::new();
+        if !hidden.is_empty() {
+            facts.push(format!("Not shown: {} in this period.", list(hidden)));
+        }
+        facts.extend(describe_local_reply(exchanges, &focus));
+        facts.extend(exchanges.totals().iter().cloned());
+        Timeline { rows, facts }
+    }
+
+    /// The rows and the facts, indented and wrapped to `width` columns.
+    pub fn text(&self, width: usize) -> String {
+        let mut text = String::new();
+        for row in &self.rows {
+            text += &hang(&format!("{:>10}  ", seconds(row.at)), 4, &row.words, width);
+        }
+        if !self.rows.is_empty() && !self.facts.is_empty() {
+            text.push('\n');
+        }
+        for fact in &self.facts {
+            text += &hang("  ", 0, fact, width);
+        }
+        text
+    }
+}
+
+/// Whether a row of a timeline is a fault rather than a message.
+pub fn is_fault(row: &Sentence) -> bool {
+    row.words.starts_with(FAULT)
+}
+
+/// Wraps `words` to the right of `margin`, and indents all lines but the first by `indent` more.
+fn hang(margin: &str, indent: usize, words: &str, width: usize) -> String {
+    let words = terminal::strip_controls(words).replace('\n', " ");
+    if margin.len() + words.chars().count() <= width {
+        return format!("{margin}{words}\n");
+    }
+    let room = width.saturating_sub(margin.len() + indent).max(MIN_WIDTH);
+    let mut pieces = Vec::new();
+    for word in words.split(' ') {
+        let word: Vec<char> = word.chars().collect();
+        pieces.extend(word.is_empty().then(String::new));
+        pieces.extend(word.chunks(room).map(String::from_iter));
+    }
+    let lines = wrap(&pieces.join(" "), room);
+    let lines: Vec<&str> = lines.iter().map(|line| line.trim()).collect();
+    let separator = format!("\n{}", " ".repeat(margin.len() + indent));
+    format!("{margin}{}\n", lines.join(&separator))
+}
+
+fn describe_message(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    shown: &BTreeSet<usize>,
+    index: usize,
+) -> Sentence {
+    let run = exchanges.run;
+    let message = &run.messages[index];
+    let mut content = message.body.load();
+    let mut notes = Vec::new();
+    for operation in &focus.operations {
+        let [request, reply] = exchanges.of_operation(operation);
+        if request == Some(index) || reply == Some(index) {
+            let name = operation.request.get("name").and_then(Json::as_str);
+            notes.extend(name.map(String::from));
+        }
+        if reply == Some(index) && content.get("count").is_some() {
+            // The recording abbreviates long replies, and the history has them in full.
+            content = operation.answer.to_static();
+        }
+        if request == Some(index) && reply.is_none() && operation.outcome != Outcome::Ok {
+            notes.push("no reply".into());
+        }
+        if reply.or(request) == Some(index) {
+            notes.extend(describe_omissions(exchanges, operation, shown));
+        }
+    }
+    if let Some((_, reason)) = message.dropped {
+        notes.push(format!("DROPPED: {}", reason.name()));
+    } else if message.is_between_servers() {
+        match message.arrived {
+            Some(at) if at.time - message.sent.time <= SLOW_DELIVERY => {}
+            Some(at) => notes.push(format!("arrived at {}", seconds(at.time))),
+            None => notes.push("not delivered".into()),
+        }
+    }
+    if let Some(reply) = exchanges.reply(index).filter(|at| !shown.contains(at)) {
+        let reply = &run.messages[reply];
+        let kind = body::clip(reply.kind());
+        let fate = reply.dropped.map_or("", |_| ", DROPPED");
+        notes.push(format!("{kind} at {}{fate}", seconds(reply.sent.time)));
+    }
+    if let Some(id) = message.body.get("in_reply_to")
+        && exchanges.request(index).is_none()
+    {
+        let id = body::clip(&id.to_string());
+        notes.push(format!("in_reply_to={id} matches no open request"));
+    }
+    let mut words = format!(
+        "{} -> {}  {}{}",
+        run.name(message.src),
+        run.name(message.dest),
+        body::clip(message.kind()),
+        body::describe(&content, focus)
+    );
+    if !notes.is_empty() {
+        words += &format!("  ({})", notes.join("; "));
+    }
+    let mark = if message.dropped.is_some() { 'x' } else { '@' };
+    let marks = match (message.src, message.dest) {
+        (Party::Node(node), _) | (_, Party::Node(node)) => vec![(node, mark)],
+        _ => Vec::new(),
+    };
+    Sentence {
+        at: message.sent.time,
+        marks,
+        message: Some(index),
+        words,
+    }
+}
+
+/// Counts the hidden messages that a node sent during an operation, so that a gap in the timeline
+/// does not look like a step that the node skipped.
+fn describe_omissions(
+    exchanges: &Exchanges<'_>,
+    operation: &Operation<'_>,
+    shown: &BTreeSet<usize>,
+) -> Option<String> {
+    let run = exchanges.run;
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for index in exchanges.sent_during(operation, Duration::ZERO) {
+        if !shown.contains(&index) {
+            *counts.entry(run.messages[index].kind()).or_default() += 1;
+        }
+    }
+    let node = &run.nodes[operation.node?];
+    (!counts.is_empty()).then(|| {
+        let kinds = exchanges::list_kinds(counts);
+        format!("not shown: {node} also sent {kinds}")
+    })
+}
+
+/// Says so if the last operation's node replied without contacting anybody.
+fn describe_local_reply(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Option<String> {
+    let (run, operation) = (exchanges.run, focus.operations.last()?);
+    let [request, reply] = exchanges.of_operation(operation);
+    let node = operation.node?;
+    let is_silent = run.messages[request?..reply?]
+        .iter()
+        .all(|message| message.src != Party::Node(node) || !message.is_between_servers());
+    (is_silent && exchanges.has_server_traffic()).then(|| {
+        format!(
+            "{} sent no message to a node or service between c{}'s {} at {} and its reply.",
+            run.nodes[node],
+            operation.client,
+            operation.kind,
+            seconds(operation.begun.time)
+        )
+    })
+}
+
+/// The outages of the nodes in the timeline, and the partitions that dropped one of its messages.
+fn describe_faults(
+    run: &Recorded<'_>,
+    shown: &BTreeSet<usize>,
+    [start, end]: [Instant; 2],
+) -> Vec<Sentence> {
+    let messages = || shown.iter().map(|&index| &run.messages[index]);
+    let mut rows = Vec::new();
+    let mut add = |from: Instant, to: Option<Instant>, nodes: &[usize], words: [String; 2]| {
+        if from <= end && to.is_none_or(|to| to >= start) {
+            let times = [Some(from), to.filter(|to| *to <= end)];
+            for (at, words) in times.into_iter().zip(words) {
+                rows.extend(
+                    at.map(|at| Sentence::at_nodes(at, nodes, '#', format!("{FAULT}{words}"))),
+                );
+            }
+        }
+    };
+    for (node, outages) in run.outages.iter().enumerate() {
+        if !messages().any(|message| [message.src, message.dest].contains(&Party::Node(node))) {
+            continue;
+        }
+        for outage in outages {
+            let verbs = if outage.is_kill {
+                ["kills", "restarts"]
+            } else {
+                ["pauses", "resumes"]
+            };
+            let words = verbs.map(|verb| format!("the testbed {verb} {}", run.nodes[node]));
+            let to = outage.end.map(|at| at.time);
+            add(outage.start.time, to, &[node], words);
+        }
+    }
+    for partition in &run.partitions {
+        let mut drops = messages().filter_map(|message| Some(message.dropped?.0.time));
+        if drops.any(|at| partition.start <= at && partition.end.is_none_or(|end| at <= end)) {
+            let words = ["a partition begins", "the partition heals"].map(String::from);
+            add(partition.start, partition.end, &[], words);
+        }
+    }
+    rows.sort_by_key(|row| row.at);
+    rows
+}

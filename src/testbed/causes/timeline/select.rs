@@ -1,0 +1,176 @@
+//! Picks the messages of a timeline.
+//!
+//! The operations' own requests and replies come first. The rest of the room goes to the exchanges
+//! that score highest: those sent during an operation, containing its key or value, or reaching the
+//! node in question. Each repetition of a kind of message is worth less than the one before.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use hubcast::json::Json;
+
+use super::body::mentions;
+use super::{Exchanges, Focus, MAX_MESSAGES};
+use crate::recording::reader::{Party, content};
+
+/// How long after its reply a node's messages still count as part of an operation.
+const GRACE: Duration = Duration::from_millis(20);
+
+/// How many messages are examined at each end of a period. This bounds the bodies that are loaded.
+const MAX_EXAMINED: usize = 200;
+
+/// A message with a lower score is not worth a row.
+const MIN_SCORE: u32 = 15;
+
+/// Messages of one kind repeat each other: they have the same operation, sender, type and fate, and
+/// either all or none of them go to a node in question.
+type Kind<'a> = (Option<usize>, Party, &'a str, bool, bool);
+
+struct Candidate<'a> {
+    index: usize,
+    /// Its reply, unless that is a bare acknowledgement, which is folded into the request's row.
+    reply: Option<usize>,
+    kind: Kind<'a>,
+    score: u32,
+}
+
+/// The messages to show: at most [`MAX_MESSAGES`].
+pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeSet<usize> {
+    let own = focus.operations.iter();
+    let own = own.flat_map(|operation| exchanges.of_operation(operation));
+    let required = own.flatten().chain(focus.messages.iter().copied());
+    let mut shown: BTreeSet<usize> = required.take(MAX_MESSAGES).collect();
+    let (Some(&first), Some(&last)) = (shown.first(), shown.last()) else {
+        return shown;
+    };
+    let mut candidates = find_candidates(exchanges, focus, [first, last]);
+    let mut repeats: BTreeMap<Kind<'_>, u32> = BTreeMap::new();
+    while shown.len() < MAX_MESSAGES {
+        let worth = |each: &Candidate<'_>| each.score / (1 + repeats.get(&each.kind).unwrap_or(&0));
+        let best = (0..candidates.len())
+            .rev()
+            .max_by_key(|&at| worth(&candidates[at]));
+        let Some(best) = best.filter(|&at| worth(&candidates[at]) >= MIN_SCORE) else {
+            break;
+        };
+        let best = candidates.remove(best);
+        if shown.len() + 1 + usize::from(best.reply.is_some()) <= MAX_MESSAGES {
+            shown.insert(best.index);
+            shown.extend(best.reply);
+            *repeats.entry(best.kind).or_default() += 1;
+        }
+    }
+    shown
+}
+
+/// Keeps both ends of a long list.
+fn ends(mut indices: Vec<usize>) -> Vec<usize> {
+    if indices.len() > 2 * MAX_EXAMINED {
+        indices.drain(MAX_EXAMINED..indices.len() - MAX_EXAMINED);
+    }
+    indices
+}
+
+/// The messages sent during each operation, by its node and by the nodes that it was waiting for.
+/// Each has the operation's position in the focus.
+fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, usize> {
+    let messages = &exchanges.run.messages;
+    let mut owners = BTreeMap::new();
+    for (position, operation) in focus.operations.iter().enumerate() {
+        let direct = ends(exchanges.sent_during(operation, GRACE));
+        let mut indirect = Vec::new();
+        for &index in &direct {
+            let call = &messages[index];
+            if let (Party::Node(peer), Some(arrived), Some(reply)) =
+                (call.dest, call.arrived, exchanges.reply(index))
+            {
+                let calls = (index..reply).take(10 * MAX_EXAMINED);
+                indirect.extend(calls.filter(|&other| {
+                    messages[other].sent > arrived && exchanges.is_call_from(other, peer)
+                }));
+            }
+        }
+        for index in direct.into_iter().chain(ends(indirect)) {
+            owners.entry(index).or_insert(position);
+        }
+    }
+    owners
+}
+
+/// Scores the messages that may matter between `first` and `last`, in the order they were sent.
+fn find_candidates<'a>(
+    exchanges: &Exchanges<'a>,
+    focus: &Focus<'_>,
+    [first, last]: [usize; 2],
+) -> Vec<Candidate<'a>> {
+    let messages = &exchanges.run.messages;
+    let nodes = focus.operations.iter().filter_map(|each| each.node);
+    let nodes: Vec<Party> = nodes.map(Party::Node).collect();
+    let owners = find_owners(exchanges, focus);
+    let nearby = (first..last).filter(|&index| {
+        let message = &messages[index];
+        let outcome = &messages[exchanges.reply(index).unwrap_or(index)];
+        let is_in_time = outcome.arrived.is_none_or(|at| at < messages[last].sent);
+        message.is_between_servers()
+            && exchanges.request(index).is_none()
+            && (nodes.contains(&message.src) || nodes.contains(&message.dest))
+            && is_in_time
+    });
+    let mut indices: BTreeSet<usize> = ends(nearby.collect()).into_iter().collect();
+    indices.extend(owners.keys());
+
+    let score = |index: usize| {
+        let (message, owner) = (&messages[index], owners.get(&index).copied());
+        let body = message.body.load();
+        if is_about_other_key(&body, focus) {
+            return None;
+        }
+        let reply = exchanges.reply(index);
+        let reply_body = reply.map_or(Json::Null, |reply| messages[reply].body.load());
+        let has = |body, words| content(body).any(|(_, value)| mentions(value, words));
+        let has_value = has(&body, &focus.values) || has(&reply_body, &focus.values);
+        let has_key = has(&body, &focus.keys);
+        let is_dropped = message.dropped.is_some();
+        let is_to_witness = nodes.contains(&message.dest);
+        let is_relevant = match message.dest {
+            _ if owner.is_some() => !is_dropped || is_to_witness || has_value || nodes.len() == 1,
+            Party::Service(_) => has_value && has_key && message.kind() != "read",
+            _ if is_dropped => has_value && is_to_witness,
+            _ => has_value || is_to_witness,
+        };
+        let is_last_informed = nodes.last() == Some(&message.dest)
+            || owner.is_none() && nodes.last() == Some(&message.src) && reply.is_some();
+        let score = 40 * u32::from(owner.is_some())
+            + 30 * u32::from(has_value)
+            + 20 * u32::from(is_last_informed)
+            + 10 * u32::from(has_key)
+            + 10 * u32::from(is_to_witness)
+            + 10 * u32::from(is_dropped || exchanges.error(index).is_some());
+        is_relevant.then(|| Candidate {
+            index,
+            reply: reply.filter(|_| content(&reply_body).next().is_some()),
+            kind: (
+                owner,
+                message.src,
+                message.kind(),
+                is_dropped,
+                is_to_witness,
+            ),
+            score,
+        })
+    };
+    let mut candidates: Vec<Candidate<'a>> = indices.into_iter().filter_map(score).collect();
+    // The last message of a kind has the newest state, or is the attempt that counted.
+    let mut seen = BTreeSet::new();
+    for candidate in candidates.iter_mut().rev() {
+        candidate.score += 5 * u32::from(seen.insert(candidate.kind));
+    }
+    candidates
+}
+
+/// Whether a message names a numbered key, such as `log-7`, that is not in focus.
+fn is_about_other_key(body: &Json<'_>, focus: &Focus<'_>) -> bool {
+    body.get("key").is_some_and(|key| {
+        !focus.keys.is_empty() && super::body::has_number(key) && !mentions(key, &focus.keys)
+    })
+}

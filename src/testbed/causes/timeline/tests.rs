@@ -1,0 +1,66 @@
+use super::*;
+use crate::causes::tests::sample::Sample;
+
+const READ: &str = r#""op":"read","key":7"#;
+
+/// The timeline of all operations, with key 7 and value 42 in focus.
+fn timeline(sample: Sample) -> Timeline {
+    sample.read(|run| {
+        let focus = Focus {
+            operations: run.operations.iter().collect(),
+            keys: vec!["7".into()],
+            values: vec!["42".into()],
+            ..Focus::default()
+        };
+        Timeline::around(&Exchanges::new(run), &focus)
+    })
+}
+
+#[test]
+fn shows_at_most_twelve_messages_and_counts_the_rest() {
+    let mut sample = Sample::new(&["n0"]);
+    sample.operate([10, 90], (1, "n0"), READ, "");
+    for at in 20..50 {
+        let (cas, error) = (r#""type":"cas","key":7"#, r#""type":"error","code":22"#);
+        sample.ask(at, "n0", "seq-kv", cas, error);
+    }
+    let timeline = timeline(sample);
+    let text = timeline.text(200);
+    assert!(timeline.rows.len() <= MAX_MESSAGES, "{text}");
+    let hidden = 30 - text.matches("n0 -> seq-kv  cas").count();
+    assert!(text.contains(&format!("n0 also sent {hidden} cas messages")));
+    assert!(text.contains(&format!("Not shown: {} other messages", 2 * hidden)));
+    assert!(text.contains("seq-kv rejected 30 of 30 cas calls (error 22)."));
+}
+
+#[test]
+fn marks_a_dropped_message_only_if_it_is_part_of_the_witness() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.operate([10, 11], (1, "n0"), READ, "");
+    sample.drop(100, "n0", "n1", r#""type":"heartbeat""#);
+    sample.drop(200, "n0", "n1", r#""type":"copy","value":42"#);
+    sample.operate([300, 301], (2, "n1"), READ, "");
+    let text = timeline(sample).text(80);
+    assert!(text.contains("0.200 s  n0 -> n1  copy value=42  (DROPPED: partition)"));
+    assert_eq!(text.matches("DROPPED").count(), 1, "{text}");
+    assert!(text.contains("n1 sent no message to a node or service between"));
+}
+
+#[test]
+fn long_and_unprintable_messages_fit_the_terminal() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.operate([10, 90], (1, "n0"), READ, "");
+    let values: Vec<i32> = (0..5000).collect();
+    let body = format!(
+        r#""type":"a\u001b[2J\nb","values":{values:?},"text":"{}""#,
+        "é".repeat(5000)
+    );
+    sample.send([20, 21], "n0", "n1", &body);
+    let text = timeline(sample).text(60);
+    assert!(text.contains("[0,1,...,42,...,4998,4999]"), "{text}");
+    assert!(!text.contains('\u{1b}'));
+    assert!(
+        text.lines().all(|line| line.chars().count() <= 60),
+        "{text}"
+    );
+}

@@ -1,0 +1,58 @@
+//! The witnesses of `echo`. An item is a request's number, counted from 1.
+
+use std::collections::BTreeMap;
+
+use super::{Items, Witness, outcome};
+use crate::causes::replay::replay;
+use crate::causes::timeline::Exchanges;
+use crate::recording::reader::Recorded;
+use crate::workloads::transactions::Consistency;
+use crate::workloads::{Contradiction, Mark};
+
+pub struct Echoes<'a> {
+    run: &'a Recorded<'a>,
+    /// The wrong replies, by the start of their operation.
+    wrong: BTreeMap<Mark, Contradiction>,
+}
+
+impl<'a> Echoes<'a> {
+    pub fn new(run: &'a Recorded<'a>) -> Echoes<'a> {
+        let problems = replay(run, Consistency::default()).problems;
+        let wrong = problems.contradictions().iter();
+        let wrong = wrong.filter_map(|found| Some((found.operations.last()?.begun, found.clone())));
+        let wrong = wrong.collect();
+        Echoes { run, wrong }
+    }
+}
+
+impl<'a> Items<'a> for Echoes<'a> {
+    fn wrong(&self) -> Vec<String> {
+        (1_usize..)
+            .zip(&self.run.operations)
+            .filter(|(_, echo)| self.wrong.contains_key(&echo.begun))
+            .map(|(number, _)| number.to_string())
+            .collect()
+    }
+
+    fn example(&self) -> Option<String> {
+        Some("1".into())
+    }
+
+    fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
+        let echoes = &self.run.operations;
+        let index = item.parse::<usize>().ok().and_then(|n| n.checked_sub(1));
+        let Some(index) = index.filter(|index| *index < echoes.len()) else {
+            let count = echoes.len();
+            return Err(format!(
+                "there is no echo {item}: they are numbered 1 to {count}"
+            ));
+        };
+        let (echo, title) = (&echoes[index], format!("echo {item}"));
+        let Some(found) = self.wrong.get(&echo.begun) else {
+            return Ok(Witness::new(title, outcome(self.run, echo), vec![echo]));
+        };
+        let mut witness = Witness::of(self.run, title, found);
+        witness.add_context(echoes[..index].iter().rfind(|each| each.node == echo.node));
+        Ok(witness)
+    }
+}

@@ -1,0 +1,201 @@
+//! The witnesses of `kafka`. An item is a message, written `KEY/MESSAGE`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use hubcast::json::Json;
+
+use super::{Items, Witness, outcome, unquoted};
+use crate::causes::replay::replay;
+use crate::causes::timeline::Exchanges;
+use crate::recording::event::read_pair;
+use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::workloads::Contradiction;
+use crate::workloads::kafka::checker::{
+    LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, WRONG_ORDER,
+};
+use crate::workloads::transactions::Consistency;
+use crate::workloads::words::duration;
+
+/// The kinds of anomaly. The later ones often follow from the earlier ones.
+const KINDS: [&str; 6] = [
+    SHARED_OFFSET,
+    REFUSED_MESSAGE,
+    TWO_OFFSETS,
+    SKIPPED_OFFSET,
+    LOST_MESSAGE,
+    WRONG_ORDER,
+];
+
+/// The maximum number of offset ranges that are listed.
+const MAX_RANGES: usize = 6;
+
+pub struct Logs<'a> {
+    run: &'a Recorded<'a>,
+    /// The sends to each key, in the order in which they began.
+    sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
+    /// The first contradiction about each message, by the order of [`KINDS`].
+    anomalies: BTreeMap<String, Contradiction>,
+}
+
+/// The offsets and messages that a poll returned, by key.
+pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, i64)>> {
+    let logs = poll.answer.get("msgs").and_then(Json::as_object);
+    let logs = logs.unwrap_or_default().iter().map(|(key, entries)| {
+        let entries = entries.as_array().unwrap_or_default().iter();
+        (&**key, entries.filter_map(read_pair).collect())
+    });
+    logs.collect()
+}
+
+fn message_of(send: &Operation<'_>) -> Option<i64> {
+    send.request.get("msg")?.as_int()
+}
+
+fn offset_of(send: &Operation<'_>) -> Option<i64> {
+    send.answer.get("offset")?.as_int()
+}
+
+fn rank(found: &Contradiction) -> usize {
+    let position = KINDS.iter().position(|kind| *kind == found.kind);
+    position.unwrap_or(KINDS.len())
+}
+
+/// Lists the offsets that were acknowledged for a key, as ranges.
+fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
+    let offsets: BTreeSet<i64> = sends.iter().filter_map(|send| offset_of(send)).collect();
+    let mut ranges: Vec<(i64, i64)> = Vec::new();
+    for offset in offsets {
+        match ranges.last_mut() {
+            Some((_, last)) if *last + 1 == offset => *last = offset,
+            _ => ranges.push((offset, offset)),
+        }
+    }
+    let more = if ranges.len() > MAX_RANGES {
+        ", ..."
+    } else {
+        ""
+    };
+    let ranges = ranges.iter().take(MAX_RANGES).map(|(first, last)| {
+        if first == last {
+            first.to_string()
+        } else {
+            format!("{first} to {last}")
+        }
+    });
+    format!(
+        "Offsets of key {key} in the {} acknowledged sends: {}{more}.",
+        sends.iter().filter_map(|send| offset_of(send)).count(),
+        ranges.collect::<Vec<_>>().join(", ")
+    )
+}
+
+impl<'a> Logs<'a> {
+    pub fn new(run: &'a Recorded<'a>) -> Logs<'a> {
+        let mut sends: BTreeMap<String, Vec<_>> = BTreeMap::new();
+        for send in run.operations.iter().filter(|each| each.kind == "send") {
+            if let Some(key) = send.request.get("key") {
+                sends.entry(unquoted(key)).or_default().push(send);
+            }
+        }
+        let problems = replay(run, Consistency::default()).problems;
+        let mut found: Vec<&Contradiction> = problems.contradictions().iter().collect();
+        found.sort_by_key(|found| rank(found));
+        let found = found.into_iter().rev();
+        let anomalies = found.filter_map(|found| Some((found.item.clone()?, found.clone())));
+        Logs {
+            run,
+            sends,
+            anomalies: anomalies.collect(),
+        }
+    }
+
+    /// A send without an anomaly of its own, with the first poll that returned its message, and a
+    /// node's last poll if that asked for the message and did not return it.
+    fn follow(&self, title: String, key: &str, send: &'a Operation<'a>) -> Witness<'a> {
+        let polls = self.run.operations.iter();
+        let polls = polls.filter(|each| each.kind == "poll" && each.outcome == Outcome::Ok);
+        let entries = |poll| read_entries(poll).remove(key).unwrap_or_default();
+        let first = polls.clone().find(|poll| {
+            let mut entries = entries(poll).into_iter();
+            entries.any(|(_, message)| Some(message) == message_of(send))
+        });
+        let mut summary = outcome(self.run, send);
+        summary += &match first.and_then(|poll| poll.ended) {
+            Some(at) => {
+                let delay = duration(at.time - send.begun.time);
+                format!(", and a poll returned it {delay} after it was sent")
+            }
+            None => ", and no poll returned it".into(),
+        };
+        let last_polls: BTreeMap<usize, _> =
+            polls.filter_map(|poll| Some((poll.node?, poll))).collect();
+        let lacking = last_polls.into_iter().find(|(_, poll)| {
+            let from = poll
+                .request
+                .get("offsets")
+                .and_then(|all| all.get(key)?.as_int());
+            let highest = entries(poll).into_iter().map(|(offset, _)| offset).max();
+            let offset = offset_of(send);
+            send.ended < Some(poll.begun) && from.is_some() && from <= offset && highest < offset
+        });
+        if let Some((node, _)) = lacking {
+            summary += &format!(". It is missing from {}'s last poll", self.run.nodes[node]);
+        }
+        let operations = [Some(send), first, lacking.map(|(_, poll)| poll)];
+        Witness::new(title, summary, operations.into_iter().flatten().collect())
+    }
+}
+
+impl<'a> Items<'a> for Logs<'a> {
+    fn wrong(&self) -> Vec<String> {
+        let mut found: Vec<_> = self.anomalies.iter().collect();
+        found.sort_by_key(|(_, found)| {
+            let ids = &found.operations;
+            (rank(found), ids.iter().min(), ids.last())
+        });
+        found.into_iter().map(|(item, _)| item.clone()).collect()
+    }
+
+    /// The message of the slowest send.
+    fn example(&self) -> Option<String> {
+        let sends = self.sends.iter();
+        let sends = sends.flat_map(|(key, sends)| sends.iter().map(move |send| (key, send)));
+        let (key, slowest) = sends.max_by_key(|(_, send)| send.duration())?;
+        Some(format!("{key}/{}", message_of(slowest)?))
+    }
+
+    fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
+        let find = || {
+            let (key, message) = item.split_once('/')?;
+            let (sends, message) = (self.sends.get(key)?, message.parse().ok()?);
+            let at = sends
+                .iter()
+                .position(|send| message_of(send) == Some(message))?;
+            Some((key, message, sends, at))
+        };
+        let Some((key, message, sends, at)) = find() else {
+            let example = self.example().unwrap_or_else(|| "7/1".into());
+            return Err(format!(
+                "no client sent {item}; a message is called KEY/MESSAGE, such as {example}"
+            ));
+        };
+        let title = format!("message {message} of key {key}");
+        let mut witness = match self.anomalies.get(item) {
+            Some(found) => Witness::of(self.run, title, found),
+            None => self.follow(title, key, sends[at]),
+        };
+        if witness.anomaly == Some(LOST_MESSAGE) {
+            // The cause of a loss is often in a send next to it.
+            witness.add_context(sends[..at].last().or(sends.get(at + 1)).copied());
+        }
+        if witness.anomaly.is_some() && sends.iter().any(|send| offset_of(send).is_some()) {
+            witness.facts.push(describe_offsets(key, sends));
+        }
+        let focus = &mut witness.focus;
+        let others = focus.operations.iter().filter_map(|each| message_of(each));
+        let messages = [message].into_iter().chain(others);
+        focus.values = messages.map(|message| message.to_string()).collect();
+        focus.keys.push(key.into());
+        Ok(witness)
+    }
+}

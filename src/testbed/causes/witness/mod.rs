@@ -1,0 +1,191 @@
+//! Explains the workloads whose failures are a few operations that contradict each other.
+//!
+//! The checker exports those operations as a [`Contradiction`]. Each workload's file turns them into
+//! a [`Witness`], and all witnesses are shown the same way: the violated rule, then a [`Timeline`].
+//! A workload only decides which operations to look at. It does not diagnose them.
+
+mod counter;
+mod echo;
+mod ids;
+pub(super) mod kafka;
+mod register;
+#[cfg(test)]
+mod tests;
+mod transactions;
+
+use hubcast::json::Json;
+use hubcast::workload::Name;
+
+use super::replay::find_operation;
+use super::timeline::{Exchanges, Focus, Timeline};
+use super::{Cause, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
+use crate::args::caller::quote;
+use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::workloads::Contradiction;
+
+/// The operations that show what happened to an item.
+#[derive(Debug, Default)]
+struct Witness<'a> {
+    /// What the item is: "key 3".
+    title: String,
+    /// The kind of anomaly; `None` if nothing is wrong.
+    anomaly: Option<&'static str>,
+    /// The violated rule, or else the outcome, without a full stop.
+    summary: String,
+    focus: Focus<'a>,
+    /// Sentences that follow from the history alone.
+    facts: Vec<String>,
+}
+
+impl<'a> Witness<'a> {
+    /// The witness that a checker found.
+    fn of(run: &'a Recorded<'a>, title: String, found: &Contradiction) -> Witness<'a> {
+        let operations = found.operations.iter();
+        let operations = operations.filter_map(|id| find_operation(run, *id));
+        Witness {
+            anomaly: Some(found.kind),
+            ..Witness::new(title, found.text.clone(), operations.collect())
+        }
+    }
+
+    /// Operations with no anomaly.
+    fn new(title: String, summary: String, operations: Vec<&'a Operation<'a>>) -> Witness<'a> {
+        let focus = Focus {
+            operations,
+            ..Focus::default()
+        };
+        Witness {
+            title,
+            summary,
+            focus,
+            ..Witness::default()
+        }
+    }
+
+    /// Adds an operation for context, unless it is there already.
+    fn add_context(&mut self, operation: Option<&'a Operation<'a>>) {
+        let operations = &mut self.focus.operations;
+        if let Some(new) = operation
+            && !operations.iter().any(|old| std::ptr::eq(*old, new))
+        {
+            operations.insert(0, new);
+        }
+    }
+}
+
+/// The items of one workload.
+trait Items<'a> {
+    /// The items with an anomaly, the most telling first.
+    fn wrong(&self) -> Vec<String>;
+
+    /// An item to show if nothing is wrong.
+    fn example(&self) -> Option<String>;
+
+    /// The witness of an item, or an error that says which items there are.
+    fn witness(&self, item: &str, exchanges: &Exchanges<'a>) -> Result<Witness<'a>, String>;
+}
+
+/// The witnesses of a run.
+pub struct Witnesses<'a> {
+    items: Box<dyn Items<'a> + 'a>,
+    exchanges: Exchanges<'a>,
+}
+
+impl<'a> Witnesses<'a> {
+    /// Returns `None` for `broadcast` and `g-set`, whose items are traced along their path.
+    pub fn new(run: &'a Recorded<'a>, workload: Name) -> Option<Witnesses<'a>> {
+        let items: Box<dyn Items<'a>> = match workload {
+            Name::Broadcast | Name::GSet => return None,
+            Name::GCounter | Name::PnCounter => Box::new(counter::Increments::new(run)),
+            Name::Kafka => Box::new(kafka::Logs::new(run)),
+            Name::LinKv => Box::new(register::Keys::new(run)),
+            Name::UniqueIds => Box::new(ids::Ids::new(run)),
+            Name::Txn | Name::TxnListAppend => Box::new(transactions::Transactions::new(run)),
+            Name::Echo => Box::new(echo::Echoes::new(run)),
+        };
+        let exchanges = Exchanges::new(run);
+        Some(Witnesses { items, exchanges })
+    }
+
+    fn timeline(&self, witness: &Witness<'a>) -> Timeline {
+        let mut timeline = Timeline::around(&self.exchanges, &witness.focus);
+        timeline.facts.extend(witness.facts.iter().cloned());
+        timeline
+    }
+}
+
+impl Explainer for Witnesses<'_> {
+    fn find_wrong_items(&self) -> Vec<String> {
+        self.items.wrong()
+    }
+
+    fn find_example(&self) -> Option<String> {
+        self.items.example()
+    }
+
+    fn tell(&self, item: &str) -> Result<Explanation, String> {
+        let witness = self.items.witness(item, &self.exchanges)?;
+        let Timeline { rows, facts } = self.timeline(&witness);
+        let operations = witness.focus.operations.iter();
+        let nodes = operations.filter_map(|each| each.node).collect();
+        let conclusion = format!("{}. {}", witness.summary, facts.join(" "));
+        let conclusion = (witness.anomaly, conclusion.trim_end().into());
+        Ok(Explanation {
+            word: witness.focus.values.first().cloned(),
+            ..Explanation::new([item, &witness.title], rows, nodes, conclusion)
+        })
+    }
+
+    /// One cause for each kind of anomaly. Only the first has a timeline, as the others often
+    /// follow from it.
+    fn find_causes(&self, _: &Recorded<'_>, _: &[String], command: &str) -> Vec<Cause> {
+        let wrong = self.items.wrong();
+        let mut causes: Vec<Cause> = Vec::new();
+        for item in wrong.iter().take(MAX_ITEMS) {
+            let Ok(witness) = self.items.witness(item, &self.exchanges) else {
+                continue;
+            };
+            let Some(mistake) = witness.anomaly else {
+                continue;
+            };
+            if let Some(cause) = causes.iter_mut().find(|cause| cause.mistake == mistake) {
+                let at_least = if wrong.len() > MAX_ITEMS {
+                    "at least "
+                } else {
+                    ""
+                };
+                cause.others = format!(", and {at_least}{} more like it", cause.count);
+                cause.count += 1;
+            } else if causes.len() < MAX_CAUSES {
+                causes.push(Cause {
+                    count: 1,
+                    others: String::new(),
+                    item: item.clone(),
+                    timeline: causes.is_empty().then(|| self.timeline(&witness)),
+                    title: witness.title,
+                    mistake,
+                    why: format!("{}.", witness.summary),
+                    command: format!("{command} {}", quote(item)),
+                });
+            }
+        }
+        causes
+    }
+}
+
+/// How an operation ended, as the summary of a witness.
+fn outcome(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
+    let node = operation.node.map_or("its node", |node| &run.nodes[node]);
+    match operation.outcome {
+        Outcome::Ok => format!("{node} acknowledged it"),
+        Outcome::Failed => format!("{node} rejected it"),
+        Outcome::Unknown => format!("{node} did not acknowledge it"),
+    }
+}
+
+/// A key or an id as the user types it: a string has no quotes.
+fn unquoted(value: &Json<'_>) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), String::from)
+}

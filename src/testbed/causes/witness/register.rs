@@ -1,0 +1,91 @@
+//! The witnesses of `lin-kv`. An item is a key.
+
+use std::collections::BTreeMap;
+
+use hubcast::json::Json;
+
+use super::{Items, Witness};
+use crate::causes::replay::replay;
+use crate::causes::timeline::Exchanges;
+use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::workloads::transactions::Consistency;
+use crate::workloads::{Problems, plural};
+
+/// How many of the checker's operations are shown, to leave room for the messages between them.
+const MAX_OPERATIONS: usize = 3;
+
+pub struct Keys<'a> {
+    run: &'a Recorded<'a>,
+    /// The operations on each key, in the order in which they began.
+    operations: BTreeMap<i64, Vec<&'a Operation<'a>>>,
+    problems: Problems,
+}
+
+/// The value that a `write` or `cas` stores.
+fn new_value<'a>(operation: &'a Operation<'a>) -> Option<&'a Json<'a>> {
+    let request = &operation.request;
+    request.get("value").or(request.get("to"))
+}
+
+impl<'a> Keys<'a> {
+    pub fn new(run: &'a Recorded<'a>) -> Keys<'a> {
+        let mut operations: BTreeMap<i64, Vec<_>> = BTreeMap::new();
+        for operation in &run.operations {
+            if let Some(key) = operation.request.get("key").and_then(Json::as_int) {
+                operations.entry(key).or_default().push(operation);
+            }
+        }
+        Keys {
+            run,
+            operations,
+            problems: replay(run, Consistency::default()).problems,
+        }
+    }
+}
+
+impl<'a> Items<'a> for Keys<'a> {
+    fn wrong(&self) -> Vec<String> {
+        let mut found: Vec<_> = self.problems.contradictions().iter().collect();
+        found.sort_by_key(|found| found.operations.last());
+        found.iter().filter_map(|each| each.item.clone()).collect()
+    }
+
+    /// The key with the most operations.
+    fn example(&self) -> Option<String> {
+        let busiest = self.operations.iter().max_by_key(|(_, all)| all.len());
+        busiest.map(|(key, _)| key.to_string())
+    }
+
+    fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
+        let all = item.parse().ok().and_then(|key| self.operations.get(&key));
+        let all = all.ok_or_else(|| format!("no client used the key {item}"))?;
+        let title = format!("key {item}");
+        let mut found = self.problems.contradictions().iter();
+        let mut witness = match found.find(|found| found.item.as_deref() == Some(item)) {
+            Some(found) => Witness::of(self.run, title, found),
+            None => {
+                let count = plural(all.len(), "operation");
+                let summary = format!("no violation was found in its {count}");
+                Witness::new(title, summary, all.clone())
+            }
+        };
+        let shown = &mut witness.focus.operations;
+        let excess = shown.len().saturating_sub(MAX_OPERATIONS);
+        shown.drain(..excess);
+        if let Some(&last) = shown.last() {
+            let updates = all.iter().copied().filter(|each| {
+                let is_update = each.outcome == Outcome::Ok && new_value(each).is_some();
+                is_update && each.ended < Some(last.begun)
+            });
+            witness.add_context(updates.max_by_key(|each| each.ended));
+        }
+        let focus = &mut witness.focus;
+        let values = focus.operations.iter().filter_map(|each| new_value(each));
+        focus.values = values.map(Json::to_string).collect();
+        focus.keys.push(item.into());
+        let (count, all) = (focus.operations.len(), plural(all.len(), "operation"));
+        let fact = format!("The timeline has {count} of the {all} on key {item}.");
+        witness.facts.push(fact);
+        Ok(witness)
+    }
+}

@@ -1,0 +1,166 @@
+use crate::causes::Explanation;
+use crate::causes::tests::sample::Sample;
+
+const READ: &str = r#""op":"read""#;
+const WRITE_OK: &str = r#""type":"write_ok""#;
+
+/// Asserts that the rows and facts contain these texts, in this order.
+#[track_caller]
+fn assert_shows(explanation: &Explanation, expected: &[&str]) {
+    let rows = explanation.sentences.iter().map(|row| &row.words);
+    let lines: Vec<&String> = rows.chain([&explanation.conclusion]).collect();
+    let mut rest = lines.iter();
+    for text in expected {
+        assert!(rest.any(|line| line.contains(text)), "{text}: {lines:#?}");
+    }
+}
+
+#[test]
+fn a_wrong_sum_is_shown_with_the_first_update_that_went_astray() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (at, client, delta, sum) in [
+        (10, 0, 2, 2),
+        (100, 0, 4, 6),
+        (200, 1, 1, 3),
+        (300, 1, 1, 4),
+    ] {
+        let (node, add) = (
+            ["n0", "n1"][client],
+            format!(r#""op":"add","delta":{delta}"#),
+        );
+        sample.operate([at, at + 9], (client, node), &add, "");
+        let write = format!(r#""type":"write","key":"sum","value":{sum}"#);
+        sample.ask(at + 1, node, "seq-kv", &write, WRITE_OK);
+    }
+    sample.operate([900, 910], (0, "n0"), READ, r#""value":4"#);
+    let (read, reply) = (
+        r#""type":"read","key":"sum""#,
+        r#""type":"read_ok","value":4"#,
+    );
+    sample.ask(901, "n0", "seq-kv", read, reply);
+    let explanation = sample.tell(None);
+    assert_shows(
+        &explanation,
+        &["n0's final read returned 4, but the acknowledged increments add up to 8."],
+    );
+    let expected = [
+        r#"n0 -> seq-kv  write key="sum" value=6  (write_ok at 0.101 s)"#,
+        r#"n1 -> seq-kv  write key="sum" value=3"#,
+        "seq-kv -> n0  read_ok value=4",
+        "acknowledged: n0=6, n1=2.",
+    ];
+    assert_shows(&explanation, &expected);
+}
+
+#[test]
+fn a_shared_offset_is_shown_with_both_writes() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (client, node, message) in [(0, "n0", 1), (1, "n1", 2)] {
+        let send = format!(r#""op":"send","key":"7","msg":{message}"#);
+        sample.operate([10 + message, 60], (client, node), &send, r#""offset":0"#);
+        let write = format!(r#""type":"write","key":"7","value":[{message}]"#);
+        sample.ask(30 + message, node, "lin-kv", &write, WRITE_OK);
+    }
+    sample.ask(40, "n0", "lin-kv", r#""type":"write","key":"8""#, WRITE_OK);
+    let explanation = sample.tell(None);
+    assert_shows(
+        &explanation,
+        &["offset 0 of key 7 was assigned twice: to messages 1 and 2."],
+    );
+    let expected = ["value=[1]", "value=[2]", "n0 also sent 1 write message"];
+    assert_shows(&explanation, &expected);
+}
+
+#[test]
+fn a_message_that_only_some_nodes_have_names_the_last_poll_without_it() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    let send = r#""op":"send","key":"7","msg":21"#;
+    sample.operate([10, 11], (0, "n0"), send, r#""offset":0"#);
+    let poll = r#""op":"poll","offsets":{"7":0}"#;
+    sample.operate([50, 51], (1, "n1"), poll, r#""msgs":{"7":[]}"#);
+    sample.operate([60, 61], (0, "n0"), poll, r#""msgs":{"7":[[0,21]]}"#);
+    let explanation = sample.tell(Some("7/21"));
+    assert_eq!(explanation.mistake, None);
+    assert_shows(
+        &explanation,
+        &[
+            "n0 acknowledged it, and a poll returned it 51 ms after it was sent. It is missing from \
+         n1's last poll.",
+        ],
+    );
+}
+
+#[test]
+fn a_stale_read_is_shown_with_the_write_that_it_missed() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (at, value) in [(10, 1), (30, 2)] {
+        let write = format!(r#""op":"write","key":7,"value":{value}"#);
+        sample.operate([at, at + 2], (0, "n0"), &write, "");
+    }
+    sample.drop(31, "n0", "n1", r#""type":"copy","value":2"#);
+    sample.operate(
+        [50, 60],
+        (1, "n1"),
+        r#""op":"read","key":7"#,
+        r#""shown":1"#,
+    );
+    let expected = [
+        "c0 -> n0",
+        "copy value=2  (DROPPED: partition)",
+        "n1 -> c1",
+        "n1 sent no message",
+    ];
+    assert_shows(&sample.tell(None), &expected);
+}
+
+#[test]
+fn only_a_duplicate_number_above_2_to_the_53_gets_the_float_hint() {
+    let large = "1152921504606846976";
+    for (id, has_hint) in [
+        ("5", false),
+        (large, true),
+        (&format!("\"{large}\""), false),
+    ] {
+        let mut sample = Sample::new(&["n0", "n1"]);
+        for (at, client, node) in [(10, 0, "n0"), (20, 1, "n1")] {
+            let id = format!(r#""id":{id}"#);
+            sample.operate([at, at + 1], (client, node), r#""op":"generate""#, &id);
+        }
+        let explanation = sample.tell(None);
+        assert_shows(&explanation, &["n0 -> c0", "n1 -> c1", "sent no messages"]);
+        assert_eq!(explanation.conclusion.contains("2^53"), has_hint);
+    }
+}
+
+#[test]
+fn a_cycle_names_its_transactions_and_the_weakest_violated_model() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    for (at, client, node, number, request, shown) in [
+        (10, 0, "n0", 0, r#"["append",8,4]"#, r#"["append",8,4]"#),
+        (30, 1, "n1", 1, r#"["r",8,null]"#, r#"["r",8,[]]"#),
+        (50, 0, "n0", 2, r#"["r",8,null]"#, r#"["r",8,[4]]"#),
+    ] {
+        let request = format!(r#""op":"txn","name":"T{number}","txn":[{request}]"#);
+        let reply = format!(r#""shown":[{shown}]"#);
+        sample.operate([at, at + 5], (client, node), &request, &reply);
+    }
+    let explanation = sample.tell(None);
+    assert!(
+        explanation
+            .conclusion
+            .contains("This violates strict-serializable.")
+    );
+    assert_shows(&explanation, &["(T0)", "(T0)", "(T1)", "(T1)"]);
+}
+
+#[test]
+fn a_wrong_echo_is_shown_with_the_request_before_it() {
+    let mut sample = Sample::new(&["n0"]);
+    for (at, text) in [(10, "a"), (20, "b")] {
+        let echo = format!(r#""op":"echo","echo":"{text}""#);
+        sample.operate([at, at + 1], (0, "n0"), &echo, r#""echo":"a""#);
+    }
+    let explanation = sample.tell(None);
+    assert_eq!(explanation.title, "echo 2");
+    assert_eq!(explanation.sentences.len(), 4);
+}

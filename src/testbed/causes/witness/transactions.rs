@@ -1,0 +1,127 @@
+//! The witnesses of `txn-rw-register` and `txn-list-append`. An item is a transaction, such as `T7`.
+//!
+//! The history is checked against one consistency model after another, from weak to strong, so that
+//! a transaction is shown with the weakest model that it violates.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use hubcast::json::Json;
+
+use super::{Items, Witness, outcome};
+use crate::causes::replay::replay;
+use crate::causes::timeline::Exchanges;
+use crate::recording::reader::{Operation, Recorded};
+use crate::workloads::transactions::Consistency;
+use crate::workloads::transactions::models::DIRTY_WRITE;
+use crate::workloads::{Contradiction, Problems, entry};
+
+/// The models that are tried, from weak to strong.
+const MODELS: [&str; 5] = [
+    "read-uncommitted",
+    "read-committed",
+    "snapshot-isolation",
+    "serializable",
+    "strict-serializable",
+];
+
+pub struct Transactions<'a> {
+    run: &'a Recorded<'a>,
+    by_name: BTreeMap<&'a str, &'a Operation<'a>>,
+    /// The violations of each of the [`MODELS`].
+    violations: [OnceCell<Problems>; MODELS.len()],
+}
+
+/// The key of each step of a transaction, with the value if the step writes or appends one.
+fn steps<'a>(operation: &'a Operation<'_>) -> impl Iterator<Item = (i64, Option<i64>)> + 'a {
+    let steps = operation.request.get("txn").and_then(Json::as_array);
+    let steps = steps.unwrap_or_default().iter();
+    steps.filter_map(|step| match step.as_array()? {
+        [_, key, value] => Some((key.as_int()?, value.as_int())),
+        _ => None,
+    })
+}
+
+impl<'a> Transactions<'a> {
+    pub fn new(run: &'a Recorded<'a>) -> Transactions<'a> {
+        let sent = run.operations.iter().filter(|each| each.node.is_some());
+        let named = sent.filter_map(|each| Some((each.request.get("name")?.as_str()?, each)));
+        Transactions {
+            run,
+            by_name: named.collect(),
+            violations: Default::default(),
+        }
+    }
+
+    /// The weakest model that a transaction violates, and its smallest contradiction there.
+    fn find_violation(&self, wanted: &Operation<'_>) -> Option<(&'static str, &Contradiction)> {
+        MODELS
+            .iter()
+            .zip(&self.violations)
+            .find_map(|(model, found)| {
+                let found = found.get_or_init(|| {
+                    let consistency = Consistency::parse(model).expect("a known model");
+                    replay(self.run, consistency).problems
+                });
+                let own = found.contradictions().iter().filter(|found| {
+                    let mut ids = found.operations.iter();
+                    ids.any(|id| id.begun == wanted.begun && id.client == wanted.client)
+                });
+                Some((*model, own.min_by_key(|found| found.operations.len())?))
+            })
+    }
+}
+
+impl<'a> Items<'a> for Transactions<'a> {
+    /// The transactions that violate the run's models, or the default ones if those are unknown.
+    fn wrong(&self) -> Vec<String> {
+        let usual = || entry(self.run.workload()?).consistency;
+        let models = self.run.consistency.or_else(usual).unwrap_or_default();
+        replay(self.run, models).problems.items()
+    }
+
+    /// The slowest transaction.
+    fn example(&self) -> Option<String> {
+        let slowest = self.by_name.iter().max_by_key(|(_, each)| each.duration());
+        slowest.map(|(name, _)| (*name).into())
+    }
+
+    fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
+        let Some(&transaction) = self.by_name.get(item) else {
+            let numbers = self.by_name.keys();
+            let numbers = numbers.filter_map(|name| name.strip_prefix('T')?.parse::<usize>().ok());
+            let last = numbers.max().unwrap_or(0);
+            return Err(format!(
+                "there is no transaction {item}: they are called T0 to T{last}"
+            ));
+        };
+        let mut witness = match self.find_violation(transaction) {
+            Some((model, found)) => {
+                let mut witness = Witness::of(self.run, item.into(), found);
+                // The weakest model forbids only dirty writes. Anything else that its check finds,
+                // such as a value that nobody wrote, is wrong under every model.
+                if model != MODELS[0] || found.kind == DIRTY_WRITE {
+                    witness.summary += &format!(". This violates {model}");
+                }
+                witness
+            }
+            None => {
+                let outcome = outcome(self.run, transaction);
+                let summary = format!("{outcome}, and it is in none of the reported anomalies");
+                Witness::new(item.into(), summary, vec![transaction])
+            }
+        };
+        // The conflict is on the keys that several of the transactions use.
+        let focus = &mut witness.focus;
+        let operations = &focus.operations;
+        for (key, value) in operations.iter().flat_map(|each| steps(each)) {
+            let users = operations.iter();
+            let users = users.filter(|each| steps(each).any(|(other, _)| other == key));
+            if users.count() >= operations.len().min(2) {
+                focus.keys.push(key.to_string());
+                focus.values.extend(value.map(|value| value.to_string()));
+            }
+        }
+        Ok(witness)
+    }
+}
