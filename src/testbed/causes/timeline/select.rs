@@ -131,24 +131,32 @@ fn find_candidates<'a>(
         let has_value = has(&body, &focus.values) || has(&reply_body, &focus.values);
         let has_key = has(&body, &focus.keys);
         let is_dropped = message.dropped.is_some();
-        let is_to_witness = nodes.contains(&message.dest);
+        let is_bare = |body| content(body).next().is_none();
+        // A bare request tells its receiver nothing: what matters is where the reply goes.
+        let is_query = is_bare(&body) && !is_bare(&reply_body);
+        let informed = if is_query { message.src } else { message.dest };
+        let is_to_witness = nodes.contains(&informed);
         let is_relevant = match message.dest {
             _ if owner.is_some() => !is_dropped || is_to_witness || has_value || nodes.len() == 1,
             Party::Service(_) => has_value && has_key && message.kind() != "read",
             _ if is_dropped => has_value && is_to_witness,
             _ => has_value || is_to_witness,
         };
-        let is_last_informed = nodes.last() == Some(&message.dest)
-            || owner.is_none() && nodes.last() == Some(&message.src) && reply.is_some();
+        let is_last_informed = nodes.last() == Some(&informed)
+            || owner.is_none()
+                && nodes.last() == Some(&message.src)
+                && !is_query
+                && reply.is_some();
         let score = 40 * u32::from(owner.is_some())
             + 30 * u32::from(has_value)
             + 20 * u32::from(is_last_informed)
+            + 15 * u32::from(owner.is_some_and(|owner| owner + 1 == focus.operations.len()))
             + 10 * u32::from(has_key)
             + 10 * u32::from(is_to_witness)
             + 10 * u32::from(is_dropped || exchanges.error(index).is_some());
         is_relevant.then(|| Candidate {
             index,
-            reply: reply.filter(|_| content(&reply_body).next().is_some()),
+            reply: reply.filter(|_| !is_bare(&reply_body)),
             kind: (
                 owner,
                 message.src,

@@ -206,9 +206,8 @@ impl<'a> Items<'a> for Increments<'a> {
         // Every wrong node has the same stray update, so it is searched for only once.
         match self.stray.get_or_init(|| self.find_stray_update(exchanges)) {
             Some(adds) => {
-                for add in adds.iter().rev() {
-                    witness.add_context(Some(add));
-                }
+                // The stray increment goes last, so that its calls get the most room.
+                witness.focus.operations.extend(adds);
             }
             None => witness.add_context(self.find_divergence(node)),
         }

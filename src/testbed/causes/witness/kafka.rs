@@ -71,7 +71,7 @@ fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
         }
     }
     let more = if ranges.len() > MAX_RANGES {
-        ", ..."
+        " and more"
     } else {
         ""
     };

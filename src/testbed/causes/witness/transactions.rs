@@ -122,6 +122,22 @@ impl<'a> Items<'a> for Transactions<'a> {
                 focus.values.extend(value.map(|value| value.to_string()));
             }
         }
+        // A value that one of them wrote and another one read is the most telling.
+        let is_read = |value: &String| {
+            let replies = operations
+                .iter()
+                .filter_map(|each| each.answer.get("shown"));
+            let mut steps = replies.filter_map(Json::as_array).flatten();
+            steps.any(|step| match step.as_array() {
+                Some([kind, key, read]) if kind.as_str() == Some("r") => {
+                    focus.keys.contains(&key.to_string()) && read.to_string() == *value
+                }
+                _ => false,
+            })
+        };
+        if focus.values.iter().any(is_read) {
+            focus.values.retain(is_read);
+        }
         Ok(witness)
     }
 }

@@ -30,7 +30,7 @@ const CASES: &[Case] = &[
             MANY,
             &[
                 "problem: key 0 is not linearizable: c* read *, when it",
-                "no message could have told n1 of c",
+                "sent no message to a node or service between c*'s read at ",
             ],
         )],
     },

@@ -38,7 +38,7 @@ const CASES: &[Case] = &[
             "workload g-counter --node-count 10 --rate 100",
             &[
                 "'s final read returned *; seq-kv may return stale values: request ",
-                "seq-kv showed n* the old value * of \"sum\", ",
+                "seq-kv -> n*  read_ok value=",
             ],
         )],
     },
@@ -51,7 +51,8 @@ const CASES: &[Case] = &[
             CHALLENGE_4,
             &[
                 "'s final read returned ",
-                "seq-kv had refused n*'s cas of \"sum\", and n* did not try again. Read the key again",
+                "seq-kv -> n*  error code=22",
+                "seq-kv rejected * cas calls (error 22).",
             ],
         )],
     },
@@ -64,7 +65,8 @@ const CASES: &[Case] = &[
             CHALLENGE_4,
             &[
                 "'s final read returned ",
-                "whose last known value was *, wrote * over n*. A cas instead of the write",
+                "seq-kv -> n*  read_ok value=",
+                "n* -> seq-kv  write key=\"sum\" value=",
             ],
         )],
     },

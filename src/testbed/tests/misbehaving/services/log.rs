@@ -43,7 +43,8 @@ const CASES: &[Case] = &[
             "workload kafka --node-count 2 --concurrency 2n --rate 200 --time-limit 2",
             &[
                 "was assigned twice: to messages ",
-                "gave the offset *: n*, whose last known value was *, wrote * over n*. A cas instead",
+                "n0 -> lin-kv  write key=\"log/",
+                "n1 -> lin-kv  write key=\"log/",
             ],
         )],
     },
