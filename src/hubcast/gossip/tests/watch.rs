@@ -149,11 +149,12 @@ fn a_hub_keeps_its_guards_while_its_parent_does_not_answer() {
     let mut cluster = Cluster::new(7, 3, 0);
     // The item reaches only n5, the leaf of n2.
     cluster.lose_next(2, 0);
+    cluster.lose_next(2, 0);
     cluster.broadcast(2, 1);
     cluster.run(Duration::from_millis(1101));
     cluster.kill(0);
     // The hub dies after it has suspected the root, and before it has found a backup hub.
-    cluster.run(Duration::from_millis(4150));
+    cluster.run(Duration::from_millis(5000));
     cluster.kill(2);
     cluster.run(secs(150));
     assert!(cluster.is_settled());
