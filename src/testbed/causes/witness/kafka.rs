@@ -11,13 +11,15 @@ use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::Contradiction;
 use crate::workloads::kafka::checker::{
-    LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, WRONG_ORDER,
+    LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, UNKNOWN_MESSAGE,
+    WRONG_ORDER,
 };
 use crate::workloads::transactions::Consistency;
 use crate::workloads::words::duration;
 
 /// The kinds of anomaly. The later ones often follow from the earlier ones.
-const KINDS: [&str; 6] = [
+const KINDS: [&str; 7] = [
+    UNKNOWN_MESSAGE,
     SHARED_OFFSET,
     REFUSED_MESSAGE,
     TWO_OFFSETS,
@@ -165,6 +167,23 @@ impl<'a> Items<'a> for Logs<'a> {
     }
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
+        if let Some(found) = self.anomalies.get(item)
+            && let Some((key, message)) = item.split_once('/')
+            && found.kind == UNKNOWN_MESSAGE
+        {
+            let title = format!("message {message} of key {key}");
+            let mut witness = Witness::of(self.run, title, found);
+            // What the key's log should have held, and where else that number was sent.
+            let is_earlier = |send: &&Operation<'_>| send.begun < found.operations[0].begun;
+            let own = self.sends.get(key).into_iter().flatten().copied();
+            witness.add_context(own.rev().find(is_earlier));
+            let all = self.sends.values().flatten().copied().filter(is_earlier);
+            let same = all.filter(|send| message_of(send) == message.parse().ok());
+            witness.add_context(same.max_by_key(|send| send.begun));
+            witness.focus.keys.push(key.into());
+            witness.focus.values.push(message.into());
+            return Ok(witness);
+        }
         let find = || {
             let (key, message) = item.split_once('/')?;
             let (sends, message) = (self.sends.get(key)?, message.parse().ok()?);

@@ -164,3 +164,14 @@ fn a_wrong_echo_is_shown_with_the_request_before_it() {
     assert_eq!(explanation.title, "echo 2");
     assert_eq!(explanation.sentences.len(), 4);
 }
+
+#[test]
+fn a_message_that_nobody_sent_is_shown_with_the_last_send_to_its_key() {
+    let mut sample = Sample::new(&["n0"]);
+    let send = r#""op":"send","key":"7","msg":21"#;
+    sample.operate([10, 11], (0, "n0"), send, r#""offset":0"#);
+    let poll = r#""op":"poll","offsets":{"7":0}"#;
+    sample.operate([50, 51], (1, "n0"), poll, r#""msgs":{"7":[[21,0]]}"#);
+    let expected = ["c0 -> n0", "n0 -> c1", "returned message 0 for key 7"];
+    assert_shows(&sample.tell(None), &expected);
+}

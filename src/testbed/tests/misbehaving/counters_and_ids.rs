@@ -36,7 +36,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "workload unique-ids",
-            &["n1 returned the id ", "id *: n1 gave it * times."],
+            &["n1 returned the id ", "This id was returned * times."],
         )],
     },
     Case {

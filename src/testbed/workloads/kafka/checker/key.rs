@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, TWO_OFFSETS};
+use super::{LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, TWO_OFFSETS, UNKNOWN_MESSAGE};
 use crate::workloads::{Contradiction, Mark, OperationId, Problems, Verdict};
 
 /// The messages and the entries of one key.
@@ -103,10 +103,12 @@ impl KeyLog {
     ) {
         self.highest_polled = self.highest_polled.max(Some(offset));
         let Some(sent) = self.messages.get_mut(&message) else {
-            return problems.add(format!(
+            let text = format!(
                 "a poll at {node} returned message {message} for key {key}, which no client had \
                  sent"
-            ));
+            );
+            let found = Contradiction::new(item(key, message), UNKNOWN_MESSAGE, [], poll, text);
+            return problems.add_about(found);
         };
         sent.known.get_or_insert(answered);
         sent.is_polled = true;

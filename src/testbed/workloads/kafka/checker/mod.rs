@@ -78,6 +78,9 @@ pub const SKIPPED_OFFSET: &str = "skipped offset";
 /// there is one.
 pub const WRONG_ORDER: &str = "wrong order";
 
+/// A poll returns a message that no client had sent to that key. The operation is the poll.
+pub const UNKNOWN_MESSAGE: &str = "unknown message";
+
 /// An offset for each key: the first offset to poll, or the offset to commit.
 pub type Offsets = BTreeMap<i64, i64>;
 
