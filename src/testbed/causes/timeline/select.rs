@@ -88,6 +88,17 @@ fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, 
                 indirect.extend(calls.filter(|&other| {
                     messages[other].sent > arrived && exchanges.is_call_from(other, peer)
                 }));
+            } else if let (Party::Node(_), Some(arrived), Some(ended)) =
+                (call.dest, call.arrived, operation.ended)
+            {
+                // In a protocol without `in_reply_to`, the peer's next message may be the reply.
+                let later = exchanges.between(arrived.time, ended.time);
+                indirect.extend(later.take(10 * MAX_EXAMINED).find(|&other| {
+                    let back = &messages[other];
+                    (back.src, back.dest) == (call.dest, call.src)
+                        && back.sent > arrived
+                        && exchanges.request(other).is_none()
+                }));
             }
         }
         for index in direct.into_iter().chain(ends(indirect)) {
@@ -136,7 +147,10 @@ fn find_candidates<'a>(
         let is_query = is_bare(&body) && !is_bare(&reply_body);
         let informed = if is_query { message.src } else { message.dest };
         let is_to_witness = nodes.contains(&informed);
+        let ended = owner.and_then(|owner| focus.operations[owner].ended);
+        let is_afterwards = ended.is_some_and(|ended| ended.time < message.sent.time);
         let is_relevant = match message.dest {
+            Party::Service(_) if is_afterwards => has_value || focus.values.is_empty(),
             _ if owner.is_some() => !is_dropped || is_to_witness || has_value || nodes.len() == 1,
             Party::Service(_) => has_value && has_key && message.kind() != "read",
             _ if is_dropped => has_value && is_to_witness,

@@ -64,3 +64,13 @@ fn long_and_unprintable_messages_fit_the_terminal() {
         "{text}"
     );
 }
+
+#[test]
+fn shows_a_dropped_reply_that_has_no_in_reply_to() {
+    let mut sample = Sample::new(&["n0", "n1"]);
+    sample.operate([10, 90], (1, "n1"), READ, "");
+    sample.send([11, 20], "n1", "n0", r#""type":"ask""#);
+    sample.drop(21, "n0", "n1", r#""type":"tell""#);
+    let text = timeline(sample).text(80);
+    assert!(text.contains("n0 -> n1  tell  (DROPPED"), "{text}");
+}
