@@ -34,7 +34,7 @@ pub fn check_strange_node(page: &mut Page) {
          notes.length > 0 && notes.flatMap(note => {
            note.querySelectorAll('button')[1]?.click();
            const node = note.textContent.split(' ')[2], shown = $('picked').textContent;
-           return hubcast.state.story === node + ':read' && shown.includes(node + ' showed') ? [] : [note.textContent, shown];
+           return hubcast.state.story === node + ':read' && shown.includes(node + ' -> c') ? [] : [note.textContent, shown];
          })",
     );
     page.check(

@@ -17,7 +17,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::diagram::{Sentence, wrap};
-use crate::recording::reader::{Operation, Outcome, Party, Recorded};
+use crate::recording::reader::{Operation, Outage, Outcome, Party, Recorded};
 use crate::terminal;
 use crate::workloads::words::{list, plural, seconds};
 pub use exchanges::Exchanges;
@@ -175,7 +175,7 @@ fn describe_message(
         match message.arrived {
             Some(at) if at.time - message.sent.time <= SLOW_DELIVERY => {}
             Some(at) => notes.push(format!("arrived at {}", seconds(at.time))),
-            None => notes.push("not delivered".into()),
+            None => notes.push("still in flight when the run ended".into()),
         }
     }
     if let Some(reply) = exchanges.reply(index).filter(|at| !shown.contains(at)) {
@@ -262,7 +262,7 @@ fn describe_faults(
     let messages = || shown.iter().map(|&index| &run.messages[index]);
     let mut rows = Vec::new();
     let mut add = |from: Instant, to: Option<Instant>, nodes: &[usize], words: [String; 2]| {
-        if from <= end && to.is_none_or(|to| to >= start) {
+        if from <= end {
             let times = [Some(from), to.filter(|to| *to <= end)];
             for (at, words) in times.into_iter().zip(words) {
                 rows.extend(
@@ -275,7 +275,13 @@ fn describe_faults(
         if !messages().any(|message| [message.src, message.dest].contains(&Party::Node(node))) {
             continue;
         }
-        for outage in outages {
+        // State that was lost in the last restart can matter long afterwards.
+        let is_over = |outage: &Outage| outage.end.is_some_and(|at| at.time < start);
+        let last_kill = outages
+            .iter()
+            .rfind(|outage| outage.is_kill && is_over(outage));
+        let current = outages.iter().filter(|outage| !is_over(outage));
+        for outage in last_kill.into_iter().chain(current) {
             let verbs = if outage.is_kill {
                 ["kills", "restarts"]
             } else {
@@ -293,6 +299,7 @@ fn describe_faults(
             add(partition.start, partition.end, &[], words);
         }
     }
-    rows.sort_by_key(|row| row.at);
+    // If there is no room for all, those within the period matter most.
+    rows.sort_by_key(|row| (row.at < start, row.at));
     rows
 }

@@ -121,7 +121,8 @@ fn find_candidates<'a>(
     let nearby = (first..last).filter(|&index| {
         let message = &messages[index];
         let outcome = &messages[exchanges.reply(index).unwrap_or(index)];
-        let is_in_time = outcome.arrived.is_none_or(|at| at < messages[last].sent);
+        let is_in_time =
+            outcome.dropped.is_some() || outcome.arrived.is_some_and(|at| at < messages[last].sent);
         message.is_between_servers()
             && exchanges.request(index).is_none()
             && (nodes.contains(&message.src) || nodes.contains(&message.dest))

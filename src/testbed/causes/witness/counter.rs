@@ -209,7 +209,14 @@ impl<'a> Items<'a> for Increments<'a> {
                 // The stray increment goes last, so that its calls get the most room.
                 witness.focus.operations.extend(adds);
             }
-            None => witness.add_context(self.find_divergence(node)),
+            None => {
+                let add = self.find_divergence(node);
+                witness.add_context(add);
+                witness
+                    .focus
+                    .values
+                    .extend(add.map(|add| delta(add).to_string()));
+            }
         }
         Ok(witness)
     }
