@@ -5,3 +5,4 @@ pub mod motion;
 pub mod page;
 pub mod report;
 pub mod settings;
+pub mod style;

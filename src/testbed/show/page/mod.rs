@@ -28,6 +28,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use super::style;
 use crate::causes::diagram::Sentence;
 use crate::recording::MESSAGES;
 use crate::recording::event::Event;
@@ -160,14 +161,15 @@ fn page(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Result<St
 
 /// Fills the gaps of the template. `data` is JSON.
 fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
+    let header = style::header(program, "", r#"<span class="badge" id="badge"></span>"#);
     let (program, title) = (in_html(program), in_html(title));
     let (text, data) = (in_html(text), in_script(data));
     // They have the order of the template, so that a filling is not searched for the next mark.
     let gaps = [
         ("<!--PROGRAM-->", program.as_str()),
         ("<!--TITLE-->", &title),
-        ("<!--STYLE-->", STYLE),
-        ("<!--PROGRAM-->", &program),
+        ("<!--STYLE-->", &[style::STYLESHEET, STYLE].concat()),
+        ("<!--HEADER-->", &header),
         ("<!--TEXT-->", &text),
         ("<!--DATA-->", &data),
         ("<!--SCRIPT-->", SCRIPT),

@@ -1,4 +1,4 @@
-// The colours, the view for a talk, and the size of the page.
+// Redraws the page when its theme, its size or the presentation mode changes.
 
 const redraw = () => {
   zoom = isTalk ? Math.min(innerWidth / 1280, innerHeight / 800) : 1;
@@ -18,38 +18,8 @@ const setTalk = isOn => {
   redraw();
 };
 
-// The reader can choose the colours. A browser may forbid it to store the choice.
-const THEMES = ['system', 'light', 'dark'];
-const readTheme = () => {
-  try {
-    const theme = localStorage.getItem('hubcast-colours');
-    return THEMES.includes(theme) ? theme : 'system';
-  } catch {
-    return 'system';
-  }
-};
-const storeTheme = theme => {
-  try {
-    localStorage.setItem('hubcast-colours', theme);
-  } catch {
-    // The choice counts until the page is closed.
-  }
-};
 const setUpAppearance = () => {
-  let theme = readTheme();
-  const showTheme = () => {
-    if (theme === 'system') delete document.documentElement.dataset.theme;
-    else document.documentElement.dataset.theme = theme;
-    $('themes').textContent = `Colours: ${theme}`;
-    $('themes').setAttribute('aria-label', `Colours: ${theme}. Press to change.`);
-    redraw();
-  };
-  $('themes').onclick = () => {
-    theme = THEMES[(THEMES.indexOf(theme) + 1) % THEMES.length];
-    storeTheme(theme);
-    showTheme();
-  };
-  matchMedia('(prefers-color-scheme: dark)').addEventListener('change', redraw);
+  addEventListener('themechange', redraw);
   new ResizeObserver(redraw).observe(document.documentElement);
   // The diagram is not drawn while it is outside of the window.
   const handleVisibility = entries => {
@@ -57,5 +27,5 @@ const setUpAppearance = () => {
     if (isDiagramVisible) update();
   };
   new IntersectionObserver(handleVisibility, {rootMargin: '80px'}).observe(diagram);
-  showTheme();
+  redraw();
 };
