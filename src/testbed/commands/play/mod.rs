@@ -24,9 +24,7 @@ mod story;
 
 use std::io;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
@@ -34,9 +32,10 @@ use std::time::Duration;
 use hubcast::config::UsageError;
 
 use super::open_folder;
+use super::serve::browser;
 use super::serve::http::{self, Body, Request, Response, Status};
 use super::stories::{is_in_memory, items, read_story, story_options};
-use super::{is_interactive, job, print};
+use super::{job, print};
 use crate::args::Given;
 use crate::args::caller;
 use crate::causes;
@@ -121,7 +120,6 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         .map(|folder| live::create(&folder.path, &story))
         .unzip();
     let site = Arc::new(Site {
-        address: address.to_string(),
         program: options.bin.clone(),
         story: story.clone(),
         last_run: Mutex::default(),
@@ -130,7 +128,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     print(&format!(
         "Open http://{address}/ in a browser. Press Ctrl-C to stop.\n"
     ));
-    open_browser(&format!("http://{address}/"));
+    browser::open(&format!("http://{address}/"));
     let serve = move || {
         for mut stream in listener.incoming().flatten() {
             let site = Arc::clone(&site);
@@ -194,29 +192,8 @@ fn fill(data: &str) -> String {
     PAGE.replace("/*DATA*/", &data.replace('<', "\\u003c"))
 }
 
-/// Opens the page in the user's browser, if there is a user at a screen of this machine.
-fn open_browser(address: &str) {
-    let is_set = |name: &&str| std::env::var_os(name).is_some_and(|value| !value.is_empty());
-    let is_remote = ["SSH_CONNECTION", "SSH_TTY"].iter().any(is_set);
-    let is_mac = cfg!(target_os = "macos");
-    let has_screen = is_mac || ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(is_set);
-    if is_remote || !has_screen || !is_interactive(&io::stdout()) {
-        return;
-    }
-    let mut command = Command::new(if is_mac { "open" } else { "xdg-open" });
-    command.arg(address);
-    command.stdin(Stdio::null()).stdout(Stdio::null());
-    // Ctrl-C must not end a browser that begins here.
-    command.stderr(Stdio::null()).process_group(0);
-    // Without such a program, the user opens the printed address.
-    if let Ok(mut opener) = command.spawn() {
-        thread::spawn(move || opener.wait());
-    }
-}
-
 /// What the server needs for its answers.
 struct Site {
-    address: String,
     program: Option<Program>,
     story: String,
     /// The last run with nodes in memory.
@@ -230,13 +207,7 @@ impl Site {
     }
 
     fn answer(&self, request: &Request) -> Response {
-        // Another site's page may neither read nor act, under whatever name it calls this server.
-        let port = self.address.rsplit(':').next().unwrap_or_default();
-        let own = [self.address.clone(), format!("localhost:{port}")];
-        let is_own_page = own
-            .iter()
-            .any(|own| request.origin == format!("http://{own}"));
-        if !own.contains(&request.host) || !(request.origin.is_empty() || is_own_page) {
+        if !request.is_for_loopback() || !request.is_same_origin() {
             return Response::error(Status::OtherHost);
         }
         let answer = match (request.path.as_str(), &request.sent, &self.live) {

@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::net::TcpStream;
+use std::net::{IpAddr, TcpStream};
 use std::time::Duration;
 
 /// How long a server waits for a request, and for a reader of its answer.
@@ -52,8 +52,8 @@ impl Status {
             Status::Found => "",
             Status::Malformed => "This is not an HTTP request.",
             Status::OtherHost => {
-                "This server only accepts requests for its own address, localhost or the --host \
-                 name."
+                "This server rejects requests for other host names and from other sites' pages. \
+                 Open it as localhost, or have your proxy send `Host: localhost`."
             }
             Status::NotFound => "There is no such file in store/.",
             Status::ReadOnly => "This server is read-only: use GET or HEAD.",
@@ -88,6 +88,8 @@ pub struct Request {
     pub wants_body: bool,
     /// The site whose page sends the request; empty if no page does.
     pub origin: String,
+    /// Whether the browser says that the requesting page has the origin of the URL it asked for.
+    pub is_from_own_page: bool,
     /// What the client sends; `None` if it only reads.
     pub sent: Option<String>,
 }
@@ -132,6 +134,38 @@ impl Request {
         Ok(Ok(request))
     }
 
+    /// The `Host` header without its port or brackets. The port proves nothing, and a tunnel such as
+    /// `ssh -L` changes it.
+    pub fn host_name(&self) -> &str {
+        let name = match self.host.rsplit_once(':') {
+            Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
+            _ => &self.host,
+        };
+        name.trim_matches(['[', ']'])
+    }
+
+    /// Whether the request is addressed to `localhost` or a loopback address. Any other name may be a
+    /// foreign site's that resolves to this machine (DNS rebinding).
+    pub fn is_for_loopback(&self) -> bool {
+        let name = self.host_name();
+        name.eq_ignore_ascii_case("localhost")
+            || name.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+    }
+
+    /// Whether the request comes from one of this server's pages, or from no page at all.
+    ///
+    /// A proxy may rewrite `Host`, so that it no longer matches `Origin`. Then `Sec-Fetch-Site` decides,
+    /// which pages cannot forge.
+    pub fn is_same_origin(&self) -> bool {
+        let authority = self
+            .origin
+            .split_once("://")
+            .map(|(_, authority)| authority);
+        self.origin.is_empty()
+            || authority.is_some_and(|authority| authority.eq_ignore_ascii_case(&self.host))
+            || self.is_from_own_page
+    }
+
     fn parse(head: &str) -> Result<Request, Status> {
         let first = head.split("\r\n").next().unwrap_or_default();
         let first: Vec<&str> = first.split(' ').collect();
@@ -150,6 +184,7 @@ impl Request {
             host: field(head, "host").to_owned(),
             wants_body: method != "HEAD",
             origin: field(head, "origin").to_owned(),
+            is_from_own_page: field(head, "sec-fetch-site") == "same-origin",
             sent: (method == "POST").then(String::new),
         })
     }

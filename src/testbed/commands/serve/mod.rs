@@ -8,12 +8,13 @@
 //! The server only reads. It answers requests for its own names alone, so a page of another site
 //! cannot read the files by giving its own name to this address.
 
+pub mod browser;
 mod files;
 pub mod http;
 mod pages;
 
 use std::io;
-use std::net::{TcpListener, TcpStream};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -85,8 +86,18 @@ pub fn main(options: &Serve) -> Result<(), Failure> {
         false => "",
     };
     print(&format!("Listening on http://{address}/\n{hint}"));
+    browser::open(&format!("http://{}/", local_address(address)));
     serve(&listener, &caller::runs_folder(), host);
     Ok(())
+}
+
+/// The address at which a browser on this machine reaches a server that listens on `address`.
+fn local_address(address: SocketAddr) -> SocketAddr {
+    if address.ip().is_unspecified() {
+        (Ipv4Addr::LOCALHOST, address.port()).into()
+    } else {
+        address
+    }
 }
 
 /// Answers all connections, each in a thread of its own.
@@ -135,7 +146,7 @@ impl Site {
 
     /// The answer to a request.
     fn answer(&self, request: &Request) -> Response {
-        if !self.is_own_name(&request.host) {
+        if !self.is_own_name(request.host_name()) || !request.is_same_origin() {
             return Response::error(Status::OtherHost);
         }
         if request.sent.is_some() {
@@ -150,20 +161,11 @@ impl Site {
 
     /// Whether this is a name of the server: an address, `localhost` or the name from the command
     /// line. Any other name may belong to a foreign site.
-    fn is_own_name(&self, host: &str) -> bool {
-        let is_port = |port: &str| port.bytes().all(|byte| byte.is_ascii_digit());
-        let name = match host.rsplit_once(':') {
-            Some((name, port)) if is_port(port) => name,
-            _ => host,
-        };
-        let is_address = || {
-            let address = name.trim_matches(['[', ']']);
-            address.parse::<std::net::IpAddr>().is_ok()
-        };
+    fn is_own_name(&self, name: &str) -> bool {
         name.is_empty()
             || name.eq_ignore_ascii_case("localhost")
             || name.eq_ignore_ascii_case(&self.host)
-            || is_address()
+            || name.parse::<std::net::IpAddr>().is_ok()
     }
 }
 
