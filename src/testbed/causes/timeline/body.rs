@@ -84,11 +84,13 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
             let kept = hits
                 .take(3)
                 .chain([0, 1, count.saturating_sub(2), count - 1]);
-            let parts = join(count, kept.collect(), |at| shorten(&elements[at], focus));
-            let total = if count > 4 {
-                format!("({count} items)")
-            } else {
+            let kept: BTreeSet<usize> = kept.collect();
+            let is_whole = kept.range(..count).count() == count;
+            let parts = join(count, kept, |at| shorten(&elements[at], focus));
+            let total = if is_whole {
                 String::new()
+            } else {
+                format!("({count} items)")
             };
             format!("[{parts}]{total}")
         }

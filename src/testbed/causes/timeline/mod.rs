@@ -16,7 +16,7 @@ use std::time::Duration;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::diagram::{Sentence, wrap};
+use super::diagram::Sentence;
 use crate::recording::reader::{Operation, Outage, Outcome, Party, Recorded};
 use crate::terminal;
 use crate::workloads::words::{list, plural, seconds};
@@ -130,14 +130,24 @@ fn hang(margin: &str, indent: usize, words: &str, width: usize) -> String {
         return format!("{margin}{words}\n");
     }
     let room = width.saturating_sub(margin.len() + indent).max(MIN_WIDTH);
-    let mut pieces = Vec::new();
-    for word in words.split(' ') {
-        let word: Vec<char> = word.chars().collect();
-        pieces.extend(word.is_empty().then(String::new));
-        pieces.extend(word.chunks(room).map(String::from_iter));
+    let (mut lines, mut rest) = (Vec::new(), words.as_str());
+    while let Some((limit, _)) = rest.char_indices().nth(room) {
+        // JSON without spaces breaks after a comma, and a time stays with its unit.
+        let head = &rest[..limit];
+        let mut spaces = head.rmatch_indices(' ').map(|(at, _)| at);
+        let space = spaces.find(|&at| {
+            !["s)", "s;", "s,", "s "]
+                .iter()
+                .any(|unit| rest[at + 1..].starts_with(unit))
+        });
+        let end = space
+            .or(head.rfind(',').map(|at| at + 1))
+            .unwrap_or(limit)
+            .max(1);
+        lines.push(rest[..end].trim_end());
+        rest = rest[end..].trim_start();
     }
-    let lines = wrap(&pieces.join(" "), room);
-    let lines: Vec<&str> = lines.iter().map(|line| line.trim()).collect();
+    lines.push(rest);
     let separator = format!("\n{}", " ".repeat(margin.len() + indent));
     format!("{margin}{}\n", lines.join(&separator))
 }

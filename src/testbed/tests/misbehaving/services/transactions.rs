@@ -50,7 +50,8 @@ const CASES: &[Case] = &[
             &[
                 "problem: aborted read (G1a): T* appended, although T* failed with definite error \
                  30",
-                "T*: n* refused T* with the error 30, which says that it has not happened, but lin-kv has",
+                "(cas_ok at ",
+                "n* -> c*  error code=30 *(T",
             ],
         )],
     },
@@ -64,7 +65,8 @@ const CASES: &[Case] = &[
                 FEW,
                 &[
                     "problem: * (G*): T",
-                    "T*: n* confirmed T*, and never stored its * for key * in lin-kv.",
+                    "n* -> lin-kv  cas key=",
+                    "n* -> c*  txn_ok",
                 ],
             ),
             strict(
@@ -85,7 +87,7 @@ const CASES: &[Case] = &[
             &[
                 "problem: own steps (internal): T",
                 "problem: intermediate read (G1b): T",
-                "T*: n* stored T* in * steps, from ",
+                "also sent * cas",
             ],
         )],
     },
@@ -98,7 +100,7 @@ const CASES: &[Case] = &[
             CONTENDED,
             &[
                 "problem: * skew (G*-item): T*, so T* came before T*, but T",
-                "T*: n* stored T* in * steps, from ",
+                "n* -> lin-kv  cas key=",
             ],
         )],
     },
