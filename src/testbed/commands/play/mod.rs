@@ -40,6 +40,7 @@ use crate::args::Given;
 use crate::args::caller;
 use crate::causes;
 use crate::causes::diagram::Sentence;
+use crate::causes::timeline::Timeline;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
 use crate::recording::reader::Files;
@@ -167,7 +168,7 @@ pub fn saved_page(
         Some(format!(
             "{}:{}",
             string(item),
-            string(&explanation.conclusion)
+            string(&answer_why(&explanation))
         ))
     });
     let whys = whys.collect::<Vec<_>>().join(",");
@@ -238,7 +239,7 @@ impl Site {
                 None => Err("no story has run yet".into()),
             },
         }?;
-        Ok(format!("{{\"text\":{}}}", string(&story.conclusion)))
+        Ok(format!("{{\"text\":{}}}", string(&answer_why(&story))))
     }
 
     fn page(&self) -> String {
@@ -330,4 +331,18 @@ fn read_loss(step: &str) -> Option<u64> {
 
 fn parse_story(text: &str) -> Result<Story, String> {
     text.parse().map_err(|bad: BadLine| bad.to_string())
+}
+
+/// The answer to "why?": the conclusion, followed by the evidence if something went wrong.
+fn answer_why(explanation: &causes::Explanation) -> String {
+    if explanation.mistake.is_none() {
+        return explanation.conclusion.clone();
+    }
+    let timeline = Timeline {
+        rows: explanation.sentences.clone(),
+        ..Timeline::default()
+    };
+    // The browser wraps the lines.
+    let rows = timeline.text(usize::MAX);
+    format!("{}\n\n{}", explanation.conclusion, rows.trim_end())
 }

@@ -87,7 +87,7 @@ const CASES: &[Case] = &[
             &[
                 "problem: own steps (internal): T",
                 "problem: intermediate read (G1b): T",
-                "also sent * cas",
+                "lin-kv rejected * cas calls (error 22).",
             ],
         )],
     },
