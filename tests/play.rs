@@ -191,12 +191,23 @@ impl Shown {
 
     /// The line with which `trace` must end.
     fn verdict(&self, step: &str) -> String {
-        let mut lacks = Vec::new();
+        let mut groups: Vec<(String, Vec<String>)> = Vec::new();
+        let mut add =
+            |node: usize, finding: String| match groups.iter_mut().find(|group| group.0 == finding)
+            {
+                Some((_, nodes)) => nodes.push(format!("n{node}")),
+                None => groups.push((finding, vec![format!("n{node}")])),
+            };
+        let list = |names: &[String]| match names {
+            [only] => only.clone(),
+            [first @ .., last] if first.len() <= 5 => format!("{} and {last}", first.join(", ")),
+            _ => format!("{} and {} more", names[..5].join(", "), names.len() - 5),
+        };
         for node in (0..5).filter(|node| !self.is_down[*node]) {
             if step == "add" {
                 let (sum, right) = (self.values[node].first().unwrap_or(&0), self.accepted.len());
                 if !(right..=right + self.unanswered).contains(&(*sum as usize)) {
-                    lacks.push(format!("n{node} shows {sum} instead of {right}"));
+                    add(node, format!("returned {sum} instead of {right}"));
                 }
                 continue;
             }
@@ -204,11 +215,28 @@ impl Shown {
             let missing = missing.filter(|value| !self.values[node].contains(value));
             let missing: Vec<String> = missing.map(i64::to_string).collect();
             if !missing.is_empty() {
-                lacks.push(format!("n{node} lacks {}", missing.join(" ")));
+                add(node, format!("is missing {}", list(&missing)));
             }
         }
-        match (lacks.is_empty(), step) {
-            (false, _) => format!("FAIL: {}\n", lacks.join(", ")),
+        let clauses = groups
+            .iter()
+            .take(2)
+            .map(|(finding, nodes)| match nodes.len() {
+                1 => format!("{} {finding}", nodes[0]),
+                _ => format!(
+                    "{} {}",
+                    list(nodes),
+                    finding.replace("is missing", "are missing")
+                ),
+            });
+        let mut clauses: Vec<String> = clauses.collect();
+        match groups.iter().skip(2).map(|(_, nodes)| nodes.len()).sum() {
+            0 => {}
+            1 => clauses.push("1 other node also failed".into()),
+            count => clauses.push(format!("{count} other nodes also failed")),
+        }
+        match (clauses.is_empty(), step) {
+            (false, _) => format!("FAIL: {}\n", clauses.join("; ")),
             (true, "add") => "PASS: all running nodes return the sum of all increments\n".into(),
             (true, "send") => "PASS: all running nodes have all messages\n".into(),
             (true, _) => "PASS: all running nodes have all values\n".into(),
@@ -273,7 +301,12 @@ fn play_random_games(args: &str, step: &str, games: u64) -> (u32, u32) {
         }
         let (output, status) = game.trace(&format!("{story}expect all\n"), args);
         let verdict = shown.verdict(gift);
-        assert!(output.contains(&verdict), "{verdict}\n{story}\n{output}");
+        assert!(
+            output
+                .replace('\n', " ")
+                .contains(&verdict.replace('\n', " report: ")),
+            "{verdict}\n{story}\n{output}"
+        );
         assert_eq!(status, Some(i32::from(verdict.starts_with("FAIL"))));
         failed += u32::from(verdict.starts_with("FAIL"));
     }
@@ -321,7 +354,7 @@ fn a_story_tells_what_reads_and_transactions_have_shown() {
         ),
         (
             "0 txn n1 w 1 6\n900 txn n2 r 1",
-            r#"n2 answers: [["r",1,6]]"#,
+            r#"n2 -> c2  txn_ok txn=[["r",1,6]]"#,
         ),
     ] {
         std::fs::write(folder.join("my.story"), story).expect("a file");
@@ -340,8 +373,11 @@ fn the_page_says_why_one_of_hubcasts_nodes_lacks_a_value() {
     game.ask("POST /story", "nodes 5\n0 cut n3\n0 broadcast n1 11\n");
     let why = game.ask("GET /why/11", "");
     let text = word(&why, "text");
-    assert!(text.starts_with("n0 sent it to n3 in "), "{why}");
-    assert!(text.contains("the partition dropped them"), "{why}");
+    assert!(text.starts_with("n0 sent it to n3 "), "{why}");
+    assert!(
+        text.contains("none arrived; a partition dropped the last"),
+        "{why}"
+    );
 }
 
 #[test]
@@ -439,10 +475,10 @@ fn a_users_own_node_runs_while_a_person_acts_and_ctrl_c_ends_it() {
     assert!(again.is_err_and(|error| error.contains("already arrived")));
     game.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
     let why = game.ask("GET /why/11", "").to_string();
-    assert!(why.contains("n2") && why.contains("lost"), "{why}");
+    assert!(why.contains("n2") && why.contains("dropped"), "{why}");
     let bin = format!("--bin {}", node.display());
     let (output, status) = game.trace(&format!("{story}expect all\n"), &bin);
-    assert!(output.contains("FAIL: n2 lacks 11\n"), "{output}");
+    assert!(output.contains("FAIL: n2 is missing 11\n"), "{output}");
     assert!(output.contains("The nodes sent 2 messages.\n"), "{output}");
     assert_eq!(status, Some(1));
 

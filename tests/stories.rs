@@ -294,12 +294,12 @@ fn the_story_of_a_log_ends_with_polls_which_show_who_lacks_what() {
     let (output, folder) = trace_text(story, &[]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     let transcript = text(&output.stdout);
-    for part in ["n0 sends n1 commit 2, term 0", "FAIL: n2 lacks 12\n"] {
+    for part in ["n0 sends n1 commit 2, term 0", "FAIL: n2 is missing 12\n"] {
         assert!(transcript.contains(part), "{part}:\n{transcript}");
     }
     let page = std::fs::read_to_string(folder.join("target/runs/trace/report.html"));
     let page = page.expect("trace writes it");
-    let why = "did not show it: the network dropped n0's message to n2";
+    let why = "It is missing from n2's last poll.";
     assert!(page.contains(why), "the page says why n2 lacks 12");
     let (_, rest) = page.split_once(r#""event":"end""#).expect("an end");
     assert!(
@@ -313,14 +313,14 @@ fn a_story_ends_with_its_end_for_other_programs_too() {
     let story = "nodes 3\n0 broadcast n1 11\n150 end\nexpect all\n";
     let (output, _) = trace_text(story, &["--bin", "star"]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
-    assert!(text(&output.stdout).contains("\nFAIL: n2 lacks 11\n"));
+    assert!(text(&output.stdout).contains("\nFAIL: n2 is missing 11\n"));
 }
 
 #[test]
 fn the_times_of_a_warm_story_are_those_of_its_steps() {
     let story = "nodes 3\nwarm\n300 broadcast n1 11\n";
     let (output, _) = trace_text(story, &["--bin", "star"]);
-    let request = "0.300 s  |    @    |     c1 sends n1 the value";
+    let request = "0.300 s  |    @    |     c1 sends it to n1";
     assert!(text(&output.stdout).contains(request), "{output:?}");
 }
 
@@ -335,7 +335,7 @@ fn the_lessons_nodes_refuse_stories_of_other_workloads() {
 #[test]
 fn the_story_of_transactions_says_that_they_fit_together() {
     let (output, _) = trace_text("nodes 3\n0 txn n1 r 1 w 1 6\n500 txn n2 r 1\n", &[]);
-    let way = "T1: no transaction contradicts another one.";
+    let way = "T1: n2 acknowledged it, and it is in none of the reported anomalies.";
     assert!(text(&output.stdout).contains(way), "{output:?}");
 }
 
@@ -388,7 +388,7 @@ fn another_program_can_run_a_story_and_the_way_of_each_value_is_told() {
     let story = stories().join("hole.story");
     let output = trace(&[&story, Path::new("--bin"), Path::new("flood")]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    let way = "value 11: it was on all 5 nodes after 200 ms, last on n3, via n1 -> n4 -> n3.";
+    let way = "value 11: reached all 5 nodes in 200 ms; n3 was last, via n1 -> n4 -> n3.";
     assert!(text(&output.stdout).contains(way), "{output:?}");
 }
 
@@ -412,7 +412,7 @@ fn after_a_failed_run_trace_tells_the_story_of_a_lost_value() {
             story.contains(&format!("\nvalue {item}: ")),
             "{args}: {story}"
         );
-        assert!(story.contains("the partition drops"), "{args}: {story}");
+        assert!(story.contains("a partition drops"), "{args}: {story}");
     }
     let unknown = run("trace 9999");
     assert_eq!(unknown.status.code(), Some(2));

@@ -162,9 +162,7 @@ fn is_same(shown: &str, printed: &str, tolerance: Tolerance) -> bool {
     let words = |text: &str| -> Vec<String> {
         // How long a node has kept a value, and which values are lost, depends on the machine.
         let end = match tolerance {
-            Tolerance::Times => text
-                .find(" had kept it for ")
-                .and_then(|end| text[..end].rfind(" after ")),
+            Tolerance::Times => text.find(" (held for "),
             _ => text.find(" lost: "),
         };
         let text = &text[..end.unwrap_or(text.len())];

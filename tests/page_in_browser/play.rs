@@ -147,7 +147,7 @@ pub fn check_play(page: &mut Page) {
         "play: 'why?' names the kill by which a node lost a value",
         "act(() => 'kill n2').then(() => act(() => 'start n2')).then(() => {
            goTo(run.outages.at(-1).t + 1); return drawn(); }).then(() => { $('values').querySelector('[data-why]').click();
-           return until(() => $('error').textContent.includes('.') && $('error').textContent); }).then(text => /was killed at/.test(text) || text)",
+           return until(() => $('error').textContent.includes('.') && $('error').textContent); }).then(text => /killed/.test(text) || text)",
     );
     page.eval("submit('Nodes\\t3\\nLatency  50\\n0 Broadcast N1 11')");
     page.check(
@@ -187,14 +187,14 @@ pub fn check_play_with_own_node(page: &mut Page) {
     page.eval("$('values').querySelector('[data-why]').click()");
     page.check(
         "play: 'why?' says so",
-        "until(() => $('error').textContent.includes('.') && $('error').textContent).then(text => /^n2 sent it to n0 once, at 0\\.\\d+ s; the network lost/.test(text) || text)",
+        "until(() => $('error').textContent.includes('.') && $('error').textContent).then(text => /^n2 sent it to n0 at 0\\.\\d+ s, but the network dropped/.test(text) || text)",
     );
     page.save_screen("play-own-node");
     check_saved_story(
         page,
         "forgetful",
         &format!("--bin {node}"),
-        "FAIL: n0 lacks 11",
+        "FAIL: n0 is missing 11",
     );
 
     page.eval("until(() => isFollowing)");
@@ -246,13 +246,13 @@ pub fn check_play_with_own_counter(page: &mut Page) {
     page.eval("$('values').querySelector('[data-why]').click()");
     page.check(
         "play: 'why?' says what a node with a wrong sum lacks",
-        "until(() => $('error').textContent.includes('.') && $('error').textContent).then(text => /^n0 showed 0 instead of 1: the network dropped n2's message to n0/.test(text) || text)",
+        "until(() => $('error').textContent.includes('.') && $('error').textContent).then(text => /^n0's .*read returned 0/.test(text) || text)",
     );
     check_saved_story(
         page,
         "own-counter",
         &format!("--bin {node}"),
-        "FAIL: n0 shows 0 instead of 1",
+        "FAIL: n0 returned 0 instead of 1",
     );
     let saved = page.eval("post('/page', $('story').value).then(({page}) => page)");
     let path = format!("{FOLDER}/saved-game.html");
@@ -263,7 +263,7 @@ pub fn check_play_with_own_counter(page: &mut Page) {
     page.check(
         "play: the saved page shows the game without a server, and says why",
         "goTo(run.end); drawn().then(() => $('values').querySelector('[data-why=n0]').click())
-           .then(() => /^n0 showed 0 instead of 1/.test($('error').textContent) || $('error').textContent)",
+           .then(() => /^n0's .*read returned 0/.test($('error').textContent) || $('error').textContent)",
     );
     page.save_screen("play-saved");
     page.check_console();

@@ -32,7 +32,7 @@ pub fn check_story(page: &mut Page) {
     page.check(
         "at the end all nodes have all values, and each value says how it came there",
         "$('values').querySelector('[data-why=\"11\"]').click();
-         drawn().then(() => /^it was on all 5 nodes after/.test($('error').textContent) || $('error').textContent)",
+         drawn().then(() => /^reached all 5 nodes in/.test($('error').textContent) || $('error').textContent)",
     );
     page.click("node-1");
     page.check(
@@ -98,7 +98,7 @@ pub fn check_lost_values(page: &mut Page) {
              const {message} = hubcast.state;
              dropped += message >= 0 && hubcast.itemsOf(message).includes(item) && hubcast.fates[message] > 1;
            }
-           return texts.length > 3 && dropped > 0 && /no node sent it again/.test(texts.at(-1)) || [texts, dropped];
+           return texts.length > 3 && dropped > 0 && /never retransmitted/.test(texts.at(-1)) || [texts, dropped];
          })()",
     );
     page.save_picture("lost");

@@ -12,6 +12,10 @@ use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::story::{Action, Story};
 use crate::workloads::plural;
 use crate::workloads::transactions::Consistency;
+use crate::workloads::words::list;
+
+/// The most findings about nodes that a verdict spells out.
+const MAX_CLAUSES: usize = 2;
 
 /// What was wrong with a story's run, and what it left untested.
 #[derive(Clone, Debug, Default)]
@@ -51,7 +55,7 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
     };
     let own = run.operations.iter().filter(is_from_story);
     let acknowledged = own.filter(|each| each.outcome == Outcome::Ok).count();
-    let lacks = find_lacks(run);
+    let missing = find_missing(run);
     if writes == 0 {
         problems =
             vec!["the story has no broadcast, send or add, so there is nothing to check".into()];
@@ -61,12 +65,12 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
         problems.insert(0, "nothing was acknowledged".into());
     } else if (0..run.nodes.len()).all(|node| is_down(run, node)) {
         problems = vec!["no node is running at the end, so there is nothing to check".into()];
-    } else if !lacks.is_empty() {
+    } else if !missing.is_empty() {
         // Except for a log, the checker would only say the same in more words.
         if !story.is_log() {
             problems.clear();
         }
-        problems.insert(0, lacks.join(", "));
+        problems.insert(0, missing.join("; "));
     }
     if (1..writes).contains(&acknowledged) {
         warnings.push(format!(
@@ -82,8 +86,9 @@ fn is_down(run: &Recorded<'_>, node: usize) -> bool {
     run.outages[node].iter().any(|outage| outage.end.is_none())
 }
 
-/// The running nodes that lack something that a node has confirmed, as parts of a sentence: "n4 lacks 11".
-pub fn find_lacks(run: &Recorded<'_>) -> Vec<String> {
+/// What the final reads of running nodes are missing, one clause each: "n4 is missing 11". Nodes with
+/// the same finding share a clause.
+pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
     let sums = replay(run, Consistency::default()).sums;
     let confirmed = |kind: &str, field: &str| {
         let all = run.operations.iter();
@@ -91,8 +96,15 @@ pub fn find_lacks(run: &Recorded<'_>) -> Vec<String> {
         let items = own.filter_map(|each| each.request.get(field)?.as_int());
         items.collect::<Vec<i64>>()
     };
-    let mut lacks = Vec::new();
-    for (node, name) in run.nodes.iter().enumerate() {
+    let mut findings: Vec<([String; 2], Vec<&str>)> = Vec::new();
+    let mut add = |name, [one, many]: [&str; 2], rest: &str| {
+        let predicate = [one, many].map(|verb| format!("{verb} {rest}").trim_end().to_owned());
+        match findings.iter_mut().find(|(other, _)| *other == predicate) {
+            Some((_, names)) => names.push(name),
+            None => findings.push((predicate, vec![name])),
+        }
+    };
+    for (node, name) in run.nodes.iter().map(String::as_str).enumerate() {
         if is_down(run, node) {
             continue;
         }
@@ -108,7 +120,7 @@ pub fn find_lacks(run: &Recorded<'_>) -> Vec<String> {
                 };
                 if let Some(sum) = read.filter(|sum| !is_possible(sum)) {
                     let right = sums.as_ref().map_or(0, |sums| sums.acknowledged);
-                    lacks.push(format!("{name} shows {sum} instead of {right}"));
+                    add(name, ["returned"; 2], &format!("{sum} instead of {right}"));
                 }
                 read.map(|_| Vec::new())
             }
@@ -124,15 +136,34 @@ pub fn find_lacks(run: &Recorded<'_>) -> Vec<String> {
             }),
         };
         let Some(missing) = missing else {
-            lacks.push(format!("{name} did not answer its final read"));
+            add(
+                name,
+                [
+                    "did not reply to its final read",
+                    "did not reply to their final reads",
+                ],
+                "",
+            );
             continue;
         };
-        let missing: Vec<String> = missing.iter().map(i64::to_string).collect();
         if !missing.is_empty() {
-            lacks.push(format!("{name} lacks {}", missing.join(" ")));
+            add(name, ["is missing", "are missing"], &list(missing));
         }
     }
-    lacks
+    let describe = |([one, many], names): &([String; 2], Vec<&str>)| {
+        format!(
+            "{} {}",
+            list(names),
+            if names.len() == 1 { one } else { many }
+        )
+    };
+    let mut clauses: Vec<String> = findings.iter().take(MAX_CLAUSES).map(describe).collect();
+    let others = findings.iter().skip(MAX_CLAUSES);
+    let others: usize = others.map(|(_, names)| names.len()).sum();
+    if others > 0 {
+        clauses.push(format!("{} also failed", plural(others, "other node")));
+    }
+    clauses
 }
 
 /// The messages in a node's final polls. These begin at the first message again, after a crash of the

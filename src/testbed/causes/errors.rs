@@ -34,7 +34,7 @@ impl Recorded<'_> {
         error.map_or(String::new(), |line| {
             let (name, at) = (&self.nodes[node], seconds(line.at));
             let text = clip(line.text.trim());
-            format!(" At {at} {name} wrote into its log: {text}")
+            format!(" At {at}, {name} logged: {text}")
         })
     }
 }

@@ -44,12 +44,6 @@ impl ItemIndex {
             .map(|segment| &self.segments[segment])
     }
 
-    /// Whether a message carries an item.
-    pub fn contains(&self, item: usize, message: usize) -> bool {
-        self.segments_of(item)
-            .any(|messages| messages.binary_search(&(message as u32)).is_ok())
-    }
-
     /// The messages that carry an item, ascending.
     pub fn get(&self, item: usize) -> Vec<usize> {
         let mut messages: Vec<usize> = self
@@ -90,9 +84,6 @@ mod tests {
                 let expected: Vec<usize> = (0..ranges.len())
                     .filter(|&message| ranges[message].contains(&item))
                     .collect();
-                for (message, range) in ranges.iter().enumerate() {
-                    assert_eq!(index.contains(item, message), range.contains(&item));
-                }
                 assert_eq!(index.get(item), expected, "item {item} of {items}");
             }
         }

@@ -16,9 +16,11 @@
 //! | [`witness`] | the conflicting operations of all other workloads |
 //! | [`timeline`] | the messages around some operations, for any protocol |
 //! | [`unanswered`] | requests without an answer, and nodes that stop answering |
+//! | [`availability`] | operations that did not succeed, by reason |
 //! | [`replay`] | the workload's checker, again on the recorded history |
 //! | [`diagram`], [`text`] | an explanation as text: a space-time diagram with sentences |
 
+mod availability;
 pub mod diagram;
 pub mod ending;
 mod errors;
@@ -79,6 +81,8 @@ pub struct Explanation {
     pub nodes: Vec<usize>,
     /// The last sentence: the cause, or how the item reached all nodes.
     pub conclusion: String,
+    /// What was left out, and counts over the whole run. Each is a complete sentence.
+    pub facts: Vec<String>,
     /// The kind of the mistake, as the end of a sentence: "was dropped and not sent again". Items
     /// with the same one are counted together. `None` if nothing is wrong, or if no cause was found.
     pub mistake: Option<&'static str>,
@@ -144,7 +148,12 @@ pub trait Explainer {
         }
         let all = self.items();
         let told = found.iter().take(MAX_ITEMS);
-        let told = told.filter_map(|item| self.tell(item).ok());
+        let told = told
+            .filter_map(|item| self.tell(item).ok())
+            .map(|mut explanation| {
+                explanation.add_outages(run);
+                explanation
+            });
         count_mistakes(told, command, |items| describe_others(&all, items))
     }
 }
@@ -188,6 +197,9 @@ pub fn tell_each<'a>(
             .find(|explanation| Some(&*explanation.item) == item)
         {
             Some(explanation) => explanation.clone(),
+            None if item == Some(availability::ITEM) => {
+                availability::explain(run).ok_or("every operation succeeded")?
+            }
             None => {
                 let all = all.as_ref()?;
                 let item = item.map(String::from).or_else(|| all.find_example());
@@ -221,7 +233,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let is_total = silences.iter().any(|silence| silence.is_total);
     let silences = silences.into_iter().map(|silence| silence.explanation);
     let mut first = count_mistakes(silences, command, |items| {
-        format!(", and those to {}", list(&items[1..]))
+        format!(" (likewise {})", list(&items[1..]))
     });
     if is_total {
         // Everything else may follow from that.
@@ -237,6 +249,18 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     }
     first.truncate(MAX_CAUSES);
     first
+}
+
+/// The explanation of the operations that did not succeed, if `item` names it.
+pub fn tell_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
+    (item == availability::ITEM).then(|| availability::explain(run))?
+}
+
+/// The operations that did not succeed, as the cause of a run that had too many of them.
+pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Vec<Cause> {
+    count_mistakes(availability::explain(run).into_iter(), command, |_| {
+        String::new()
+    })
 }
 
 /// Finds the mistakes in these explanations, the most frequent first. `describe_others` says which items have
@@ -259,6 +283,7 @@ fn count_mistakes(
         .into_iter()
         .map(|(mistake, (explanation, items))| Cause {
             count: items.len(),
+            timeline: Some(explanation.timeline()),
             others: match items.len() {
                 2.. if mistake != UNKNOWN => describe_others(&items),
                 _ => String::new(),
@@ -268,10 +293,13 @@ fn count_mistakes(
             title: explanation.title,
             mistake,
             why: explanation.conclusion,
-            timeline: None,
         });
     let mut causes: Vec<Cause> = causes.collect();
     causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
+    // The others often follow from the first, and `trace` has their evidence.
+    for cause in causes.iter_mut().skip(1) {
+        cause.timeline = None;
+    }
     causes
 }
 
@@ -290,10 +318,6 @@ fn describe_others(all: &[i64], items: &[String]) -> String {
 impl std::fmt::Display for Cause {
     /// What went wrong with how many items, and the one sentence that says why.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}{}: {}", self.title, self.others, self.why)?;
-        match &self.timeline {
-            Some(timeline) => write!(f, "\n\n{}", timeline.text(crate::terminal::width() - 2)),
-            None => Ok(()),
-        }
+        write!(f, "{}{}: {}", self.title, self.others, self.why)
     }
 }

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
-use crate::recording::event::Trigger;
-use crate::recording::reader::{LogLine, Operation, Recorded, Unread};
+use super::timeline::{MAX_MESSAGES, Timeline};
+use crate::nodes::is_echo;
+use crate::recording::reader::{LogLine, Operation, Recorded};
 use crate::workloads::plural;
 use crate::workloads::words::{duration, list, seconds};
 
@@ -22,6 +22,9 @@ const MAX_LOG_LINES: usize = 6;
 
 /// The maximum length of a log line in an explanation. Unit: characters.
 const MAX_LOG_LINE: usize = 110;
+
+/// The maximum length of a payload in a sentence. Unit: characters.
+const MAX_PAYLOAD: usize = 60;
 
 /// How long after an event a node's log lines belong to it.
 const MOMENT: Duration = Duration::from_millis(60);
@@ -52,6 +55,7 @@ impl Explanation {
             sentences,
             nodes,
             conclusion,
+            facts: Vec::new(),
             mistake,
         }
     }
@@ -87,7 +91,31 @@ impl Explanation {
             let hidden = plural(hidden, "more event");
             text += &format!("{:>11}({hidden} at the other nodes)\n", "");
         }
-        text + &diagram::fill(&format!("{}: {}", self.title, self.conclusion))
+        text += &diagram::fill(&format!("{}: {}", self.title, self.conclusion));
+        text.extend(self.facts.iter().map(|fact| diagram::fill(fact)));
+        text
+    }
+
+    /// The events as a short timeline. If there are too many, those at the nodes that matter stay.
+    pub(super) fn timeline(&self) -> Timeline {
+        let (mut rows, mut facts) = (self.sentences.clone(), self.facts.clone());
+        rows.sort_by_key(|row| row.at);
+        // Rows that come from a timeline have been selected already.
+        if self.word.is_some() && rows.len() > MAX_MESSAGES {
+            rows.retain(|row| {
+                row.marks.is_empty()
+                    || row
+                        .marks
+                        .iter()
+                        .any(|(node, mark)| *mark != '|' && self.nodes.contains(node))
+            });
+            if rows.len() > MAX_MESSAGES {
+                rows.drain(MAX_MESSAGES / 2..rows.len() - MAX_MESSAGES / 2);
+            }
+            let hidden = self.sentences.len() - rows.len();
+            facts.push(format!("Not shown: {}.", plural(hidden, "other event")));
+        }
+        Timeline { rows, facts }
     }
 
     /// The nodes with a lane: all, or if there are too many, first those that matter.
@@ -103,7 +131,7 @@ impl Explanation {
         lanes.into_iter().collect()
     }
 
-    /// Adds what happened to the nodes meanwhile: when they were killed, paused, and started again.
+    /// Adds what happened to the nodes meanwhile: when they were killed, paused and restarted.
     pub(super) fn add_outages(&mut self, run: &Recorded<'_>) {
         let times = self.sentences.iter().map(|sentence| sentence.at);
         let Some((first, last)) = times.clone().min().zip(times.max()) else {
@@ -114,7 +142,7 @@ impl Explanation {
         for (node, outages) in run.outages.iter().enumerate() {
             for outage in outages {
                 let [begin, end] = match outage.is_kill {
-                    true => ["killed", "started again"],
+                    true => ["killed", "restarted"],
                     false => ["paused", "resumed"],
                 };
                 let start = (outage.start.time, begin);
@@ -141,6 +169,7 @@ impl Explanation {
         let mut lines = Vec::new();
         for node in nodes {
             let mut log: Vec<&LogLine> = run.read_log(node).iter().collect();
+            log.retain(|line| !is_echo(&line.text));
             if let Some(word) = &self.word {
                 log.retain(|line| has_word(&line.text, word));
             }
@@ -196,29 +225,8 @@ impl Recorded<'_> {
         notes.iter().map(|note| diagram::fill(note)).collect()
     }
 
-    fn describe_unread(&self, unread: &Unread) -> String {
-        let trigger = match &unread.trigger {
-            Trigger::LateReply { id } => {
-                let reply = self.messages.iter().find(|message| message.id == *id);
-                let body = reply.map_or(String::new(), |reply| {
-                    format!(": {}", clip(&reply.body.to_string()))
-                });
-                format!("replied to a client that had already given up{body}")
-            }
-            Trigger::Malformed { problem, .. } => problem.replace('\n', "; "),
-        };
-        let until = unread
-            .end
-            .map_or(String::new(), |end| format!(" until {}", seconds(end.time)));
-        format!(
-            "From {}{until} the testbed ignored {}'s output, as Maelstrom would, because it {trigger}",
-            seconds(unread.start.time),
-            self.nodes[unread.node]
-        )
-    }
-
     fn describe_log_line(&self, node: usize, line: &LogLine) -> Sentence {
-        let text: String = line.text.chars().take(MAX_LOG_LINE).collect();
+        let text = shorten_to(&line.text, MAX_LOG_LINE);
         let words = format!("{}'s log: {text}", self.nodes[node]);
         Sentence::at_node(line.at, (node, '!'), words)
     }
@@ -235,7 +243,7 @@ impl Recorded<'_> {
         let (mut count, mut files) = (0, Vec::new());
         for (node, name) in self.nodes.iter().enumerate() {
             let lines = self.read_log(node).iter();
-            let lines = lines.filter(|line| !line.text.trim().is_empty());
+            let lines = lines.filter(|line| !line.text.trim().is_empty() && !is_echo(&line.text));
             let hidden = lines.filter(|line| {
                 let words = self.describe_log_line(node, line).words;
                 !shown.contains(&(line.at, words.as_str()))
@@ -255,12 +263,56 @@ impl Recorded<'_> {
     }
 }
 
-/// Whether a text has this word, and not only as a part of a longer word or number.
+/// Shortens a message's payload for use in a sentence.
+pub(super) fn shorten(text: &str) -> String {
+    shorten_to(text, MAX_PAYLOAD)
+}
+
+fn shorten_to(text: &str, length: usize) -> String {
+    match text.char_indices().nth(length) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text.to_owned(),
+    }
+}
+
+/// Whether `word` appears on its own: not inside a longer word, a number, a date or a time of day.
 fn has_word(text: &str, word: &str) -> bool {
-    let is_part = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
+    fn continues(mut chars: impl Iterator<Item = char>) -> bool {
+        match chars.next() {
+            Some('.' | '/' | ':' | '-') => chars.next().is_some_and(|c| c.is_ascii_digit()),
+            next => next.is_some_and(|c| c.is_alphanumeric() || c == '_'),
+        }
+    }
     text.match_indices(word).any(|(at, _)| {
-        let (before, after) = (&text[..at], &text[at + word.len()..]);
-        let is_longer = after.starts_with(|c: char| is_part(c) && c != '.');
-        !before.ends_with(is_part) && !is_longer
+        !continues(text[..at].chars().rev()) && !continues(text[at + word.len()..].chars())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::has_word;
+
+    #[test]
+    fn a_date_or_a_time_is_not_a_value() {
+        for line in [
+            "2026/12/25 x",
+            "2026-12-25",
+            "09:12:00 x",
+            "12:00:01",
+            "0.12",
+            "12.5",
+            "n12",
+        ] {
+            assert!(!has_word(line, "12"), "{line}");
+        }
+        for line in [
+            "2026/12/25 got 12",
+            "got 12.",
+            "[11,12]",
+            "value:12",
+            "12: stored",
+        ] {
+            assert!(has_word(line, "12"), "{line}");
+        }
+    }
 }

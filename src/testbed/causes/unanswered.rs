@@ -1,14 +1,11 @@
-//! Requests without an answer. They come before all other causes, because much follows from them: a
-//! node that has stopped also sends no values to others.
+//! Requests that got no reply. They are reported before any rule that was broken, because much
+//! follows from them: a node that hangs also stops forwarding values.
 //!
-//! At each node these facts are looked for, in this order:
-//!
-//! 1. It answered, but `in_reply_to` was not the request's `msg_id`.
-//! 2. It answered only when its input ended. Until then the answer had waited in a buffer, or the node
-//!    had not come to the request.
-//! 3. It stopped answering at some moment, and never began again.
-//! 4. It answered some requests, and many others not.
+//! The testbed's own actions come first. Once it stops reading a node, that node and all that wait
+//! for it appear silent, so nothing else is reported. A request that timed out during a kill, a
+//! pause or a long stall of the machine is not held against the node either.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -16,44 +13,61 @@ use hubcast::json::Json;
 
 use super::Explanation;
 use super::diagram::Sentence;
-use super::evidence::{Evidence, explain_ignored_error};
-use super::services::Calls;
-use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
+use super::timeline::{Exchanges, Focus, Timeline};
+use crate::recording::event::Trigger;
+use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, Unread};
 use crate::workloads::words::{duration, seconds};
 use crate::workloads::{Mark, plural};
-use crate::world::network::DropReason;
 
-/// The number of requests without an answer after which a node counts as one that has stopped.
-const MIN_SILENT: usize = 2;
+/// The fewest unanswered requests that are worth reporting.
+const MIN_UNANSWERED: usize = 2;
 
-/// The share of requests of one kind that a node leaves without an answer before this is a cause.
+/// The smallest share of unanswered requests of one type that is worth reporting.
 const MIN_SHARE: f64 = 0.2;
 
-/// After this time without any message a node has not reacted.
+/// A pause or a stall of this length is not ordinary scheduling noise.
 const LONG: Duration = Duration::from_secs(1);
 
-/// How long after a request a node's own requests belong to it.
-const REACTION: Duration = Duration::from_millis(50);
-
-/// A node with wrong or missing answers.
+/// A node whose replies are wrong, missing or ignored.
 #[derive(Debug)]
 pub struct Silence {
     /// Whether everything that happens later may follow from it.
     pub is_total: bool,
-    /// The explanation of the node's answers.
+    /// The evidence. Its item is the node's name.
     pub explanation: Explanation,
+}
+
+/// Something the testbed or its machine did that can make a request fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Interference {
+    Unread,
+    Kill,
+    Pause,
+    Stall,
+}
+
+/// What is wrong with a node's replies, and the messages that show it.
+struct Finding<'a> {
+    node: usize,
+    mistake: &'static str,
+    is_total: bool,
+    text: String,
+    focus: Focus<'a>,
+    /// The moment when the testbed stopped reading the node, if it did.
+    stop: Option<Mark>,
 }
 
 /// A client's request.
 struct Request<'a> {
     message: &'a Message<'a>,
     operation: &'a Operation<'a>,
-    is_answered: bool,
-    /// Whether the client has waited in vain for the answer of a node that was running.
+    /// The reply, if it came before the client gave up.
+    reply: Option<&'a Message<'a>>,
+    /// Whether the client waited in vain, and the testbed did not interfere.
     is_open: bool,
 }
 
-/// The requests of clients to one node, in the order of time.
+/// The requests to one node, oldest first.
 struct Requests<'a> {
     run: &'a Recorded<'a>,
     node: usize,
@@ -61,67 +75,150 @@ struct Requests<'a> {
     all: Vec<Request<'a>>,
 }
 
-/// The number in one of the fields with which requests and answers find each other.
-fn id(message: &Message<'_>, name: &str) -> Option<i64> {
-    message.body.get(name).and_then(Json::as_int)
+fn id(message: &Message<'_>, field: &str) -> Option<i64> {
+    message.body.get(field).and_then(Json::as_int)
 }
 
-/// The nodes with wrong or missing answers, in the order in which this began.
+/// The nodes with wrong, missing or ignored replies, earliest first.
 pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
     if run.is_truncated {
         return Vec::new();
     }
-    let silences = (0..run.nodes.len()).filter_map(|node| {
-        let requests = Requests::new(run, node);
-        let (is_total, reason) = (requests.find_wrong_id())
-            .or_else(|| Some((true, requests.find_late_answer()?)))
-            .or_else(|| Some((true, requests.find_stop()?)))
-            .or_else(|| Some((false, requests.find_gaps()?)))?;
-        let (name, conclusion) = (&run.nodes[node], (Some(reason.mistake), reason.why));
+    let findings: Vec<Finding<'_>> = if run.unread.is_empty() {
+        (0..run.nodes.len())
+            .map(|node| Requests::new(run, node))
+            .filter_map(|requests| {
+                (requests.find_wrong_id())
+                    .or_else(|| requests.find_unflushed())
+                    .or_else(|| requests.find_stop())
+                    .or_else(|| requests.find_gaps())
+            })
+            .collect()
+    } else {
+        let explain = |unread: &Unread| Requests::new(run, unread.node).explain_unread(unread);
+        run.unread.iter().map(explain).collect()
+    };
+    let exchanges = LazyCell::new(|| Exchanges::new(run));
+    let explain = |finding: Finding<'_>| {
+        let Timeline { mut rows, facts } = Timeline::around(&exchanges, &finding.focus);
+        let (node, name) = (finding.node, &run.nodes[finding.node]);
+        rows.extend(finding.stop.map(|stop| {
+            Sentence::at_node(
+                stop.time,
+                (node, '#'),
+                format!("-- the testbed stops reading {name}"),
+            )
+        }));
+        let conclusion = (Some(finding.mistake), finding.text);
         let title = format!("requests to {name}");
-        let explanation =
-            Explanation::new([name, &title], reason.sentences, vec![node], conclusion);
-        Some(Silence {
-            is_total,
-            explanation,
-        })
-    });
-    let mut silences: Vec<Silence> = silences.collect();
+        Silence {
+            is_total: finding.is_total,
+            explanation: Explanation {
+                facts,
+                ..Explanation::new([name, &title], rows, vec![node], conclusion)
+            },
+        }
+    };
+    let mut silences: Vec<Silence> = findings.into_iter().map(explain).collect();
     silences.sort_by_key(|silence| silence.explanation.sentences.first().map(|first| first.at));
     silences
 }
 
+impl<'a> Recorded<'a> {
+    /// An operation's request, and the reply if it came before the client gave up.
+    pub(super) fn find_exchange(
+        &self,
+        operation: &Operation<'_>,
+    ) -> Option<(&Message<'a>, Option<&Message<'a>>)> {
+        let index = (self.messages).binary_search_by_key(&operation.begun, |each| each.sent);
+        let request = &self.messages[index.ok()?];
+        let reply = (self.messages_after(request.sent).iter())
+            .take_while(|each| Some(each.sent) <= operation.ended)
+            .find(|each| {
+                each.dest == request.src && id(each, "in_reply_to") == id(request, "msg_id")
+            });
+        Some((request, reply))
+    }
+
+    /// What the testbed or the machine did while the client was waiting.
+    pub(super) fn find_interference(&self, operation: &Operation<'_>) -> Option<Interference> {
+        let (node, begun, ended) = (operation.node?, operation.begun, operation.ended?);
+        let overlaps =
+            |start: Mark, end: Option<Mark>| start < ended && end.is_none_or(|end| begun < end);
+        if (self.unread.iter()).any(|each| each.node == node && overlaps(each.start, each.end)) {
+            return Some(Interference::Unread);
+        }
+        if let Some(outage) = self.outages[node]
+            .iter()
+            .find(|each| overlaps(each.start, each.end))
+        {
+            return Some(if outage.is_kill {
+                Interference::Kill
+            } else {
+                Interference::Pause
+            });
+        }
+        (self.stalls.iter())
+            .filter(|stall| stall.time >= LONG && stall.node.is_none_or(|other| other == node))
+            .any(|stall| begun.time < stall.end && stall.end < ended.time + stall.time)
+            .then_some(Interference::Stall)
+    }
+
+    /// Says why and when the testbed stopped reading a node.
+    pub(super) fn describe_unread(&self, unread: &Unread) -> String {
+        let name = &self.nodes[unread.node];
+        let trigger = match (&unread.trigger, self.find_late_reply(unread)) {
+            (Trigger::Malformed { problem, .. }, _) => problem.replace('\n', "; "),
+            (_, Some([request, reply])) => format!(
+                "replied to {}'s {} {} after the request, when the client had given up",
+                self.name(request.src),
+                request.kind(),
+                duration(reply.sent.time - request.sent.time)
+            ),
+            (_, None) => "replied to a client that had given up".into(),
+        };
+        let until =
+            (unread.end).map_or(String::new(), |end| format!(" until {}", seconds(end.time)));
+        format!(
+            "Like Maelstrom, the testbed ignored {name}'s output from {}{until}, because {name} {trigger}",
+            seconds(unread.start.time)
+        )
+    }
+
+    /// The request and the late reply that made the testbed stop reading a node.
+    fn find_late_reply(&self, unread: &Unread) -> Option<[&Message<'a>; 2]> {
+        let Trigger::LateReply { id: late } = unread.trigger else {
+            return None;
+        };
+        let reply = self.messages.iter().find(|each| each.id == late)?;
+        let request = self.messages.iter().rfind(|each| {
+            each.sent < reply.sent
+                && each.src == reply.dest
+                && id(each, "msg_id") == id(reply, "in_reply_to")
+        })?;
+        Some([request, reply])
+    }
+}
+
 impl<'a> Requests<'a> {
     fn new(run: &'a Recorded<'a>, node: usize) -> Requests<'a> {
-        let own = run.operations.iter().filter(|each| each.node == Some(node));
-        let requests = own.filter_map(|operation| {
-            let messages = &run.messages;
-            let message = messages.binary_search_by_key(&operation.begun, |each| each.sent);
-            let message = &messages[message.ok()?];
-            let mut outages = run.outages[node].iter();
-            let was_down = outages.any(|outage| {
-                Some(outage.start) < operation.ended
-                    && outage.end.is_none_or(|end| operation.begun < end)
-            });
-            // An answer that came after the client had given up is none.
-            let mut later = run
-                .messages_after(operation.begun)
-                .iter()
-                .take_while(|each| Some(each.sent) <= operation.ended);
-            let is_answered = operation.outcome == Outcome::Ok
-                || later.any(|each| {
-                    let is_answer = id(each, "in_reply_to") == id(message, "msg_id");
-                    is_answer && each.dest == message.src
-                });
-            let is_lost = was_down || message.dropped.is_some();
-            Some(Request {
-                message,
-                operation,
-                is_answered,
-                is_open: operation.ended.is_some() && !is_answered && !is_lost,
+        let all = (run.operations.iter())
+            .filter(|operation| operation.node == Some(node))
+            .filter_map(|operation| {
+                let (message, reply) = run.find_exchange(operation)?;
+                let is_open = reply.is_none()
+                    && operation.outcome != Outcome::Ok
+                    && operation.ended.is_some()
+                    && message.dropped.is_none()
+                    && run.find_interference(operation).is_none();
+                Some(Request {
+                    message,
+                    operation,
+                    reply,
+                    is_open,
+                })
             })
-        });
-        let all = requests.collect();
+            .collect();
         Requests {
             run,
             node,
@@ -130,7 +227,6 @@ impl<'a> Requests<'a> {
         }
     }
 
-    /// The requests without an answer.
     fn open(&self) -> impl Iterator<Item = &Request<'a>> {
         self.all.iter().filter(|each| each.is_open)
     }
@@ -141,250 +237,218 @@ impl<'a> Requests<'a> {
         later.filter(|each| each.src == Party::Node(self.node))
     }
 
-    /// The node's answers name other requests. Also says whether this explains most open requests.
-    fn find_wrong_id(&self) -> Option<(bool, Evidence)> {
-        let (run, node, name) = (self.run, self.node, self.name);
-        // An answer that comes too late for its request is none with a wrong number.
-        let asked = |client: Party, shown: Option<i64>| {
-            let mut own = self.all.iter().filter(|each| each.message.src == client);
-            own.any(|each| id(each.message, "msg_id") == shown)
+    /// A finding whose evidence is these requests, and a reply that their clients did not accept.
+    fn report(
+        &self,
+        (mistake, is_total): (&'static str, bool),
+        text: String,
+        requests: &[&Request<'a>],
+        reply: Option<&Message<'_>>,
+    ) -> Finding<'a> {
+        let index = |reply: &Message<'_>| {
+            self.run
+                .messages
+                .partition_point(|each| each.sent < reply.sent)
         };
-        let wrong = self.open().filter_map(|request| {
-            let (client, ended) = (request.message.src, request.operation.ended?);
-            let mut answers = self.sent_after(request.message.sent);
-            let answer = answers
-                .find(|each| each.dest == client && !asked(client, id(each, "in_reply_to")))?;
-            (answer.sent <= ended).then_some((request.message, answer))
-        });
-        let wrong: Vec<(&Message<'_>, &Message<'_>)> = wrong.collect();
-        let (request, answer) = wrong.first()?;
-        let (client, kind) = (run.name(request.src), request.kind());
+        let focus = Focus {
+            operations: requests.iter().map(|request| request.operation).collect(),
+            messages: reply.map(index).into_iter().collect(),
+            ..Focus::default()
+        };
+        Finding {
+            node: self.node,
+            mistake,
+            is_total,
+            text,
+            focus,
+            stop: None,
+        }
+    }
+
+    fn explain_unread(&self, unread: &Unread) -> Finding<'a> {
+        let exchange = self.run.find_late_reply(unread);
+        let request = exchange
+            .and_then(|[request, _]| self.all.iter().find(|each| each.message.id == request.id));
+        let text = self.run.describe_unread(unread)
+            + ". Timeouts and lost data after that point may just be consequences.";
+        let kind = (
+            "were cut off when the testbed stopped reading the node",
+            true,
+        );
+        Finding {
+            stop: Some(unread.start),
+            ..self.report(
+                kind,
+                text,
+                request.as_slice(),
+                exchange.map(|[_, reply]| reply),
+            )
+        }
+    }
+
+    /// The node's replies have the wrong `in_reply_to`.
+    fn find_wrong_id(&self) -> Option<Finding<'a>> {
+        // A late reply to an earlier request does not have a wrong id.
+        let was_asked = |client: Party, wanted: Option<i64>| {
+            let mut own = self.all.iter().filter(|each| each.message.src == client);
+            own.any(|each| id(each.message, "msg_id") == wanted)
+        };
+        let wrong: Vec<(&Request<'a>, &Message<'_>)> = self
+            .open()
+            .filter_map(|request| {
+                let (client, ended) = (request.message.src, request.operation.ended?);
+                let reply = self
+                    .sent_after(request.message.sent)
+                    .take_while(|each| each.sent <= ended)
+                    .find(|each| {
+                        each.dest == client && !was_asked(client, id(each, "in_reply_to"))
+                    })?;
+                Some((request, reply))
+            })
+            .collect();
+        let (first, reply) = *wrong.first()?;
+        let request = first.message;
+        let (name, client, kind) = (self.name, self.run.name(request.src), request.kind());
         let wanted = id(request, "msg_id")?;
-        let shown = match answer.body.get("in_reply_to") {
-            Some(shown) => format!("in_reply_to {shown}"),
+        let found = match reply.body.get("in_reply_to") {
+            Some(found) => format!("in_reply_to {found}"),
             None => "no in_reply_to".into(),
         };
-        // Perhaps it is the number of another message that the node sent for this request.
-        let mut own = self
-            .sent_after(request.sent)
-            .take_while(|each| each.sent < answer.sent);
-        let own = id(answer, "in_reply_to")
-            .and_then(|shown| own.find(|each| id(each, "msg_id") == Some(shown)));
-        let own = own.map_or(String::new(), |own| {
-            let (kind, dest) = (own.kind(), run.name(own.dest));
-            format!(" That is the msg_id of {name}'s own {kind} to {dest}.")
-        });
-        let more = match wrong.len() {
-            1 => String::new(),
-            count => format!(" {name} sent {count} like this."),
-        };
-        let why = format!(
-            "{name} answered {client}'s {kind} with {shown}, and its msg_id was {wanted}.{own} The client \
-         cannot use such an answer.{more}"
+        let mut text = format!(
+            "{name} replied to {client}'s {kind} with {found}, but the request had msg_id {wanted}."
         );
-        let asks = format!("{client} sends {name} the {kind} with msg_id {wanted}");
-        let answers = format!("{name} answers {client} with {shown}");
-        let reason = Evidence {
-            mistake: "were answered with a wrong in_reply_to",
-            why,
-            sentences: vec![
-                Sentence::at_node(request.sent.time, (node, '@'), asks),
-                Sentence::at_node(answer.sent.time, (node, 'x'), answers),
-            ],
-        };
-        Some((wrong.len() * 2 > self.open().count(), reason))
+        if let Some(found) = id(reply, "in_reply_to")
+            && let Some(own) = (self.sent_after(request.sent))
+                .take_while(|each| each.sent < reply.sent)
+                .find(|each| id(each, "msg_id") == Some(found))
+        {
+            let (kind, dest) = (own.kind(), self.run.name(own.dest));
+            text += &format!(" {name}'s own {kind} to {dest} had msg_id {found}.");
+        }
+        if wrong.len() > 1 {
+            text += &format!(" {} replies were like this.", wrong.len());
+        }
+        let is_total = wrong.len() * 2 > self.open().count();
+        let kind = ("were answered with a wrong in_reply_to", is_total);
+        Some(self.report(kind, text, &[first], Some(reply)))
     }
 
-    /// The node wrote its answers when its input ended.
-    fn find_late_answer(&self) -> Option<Evidence> {
-        let late = self.sent_after(self.run.input_ended?);
-        let late = late.map(|each| (each.dest, id(each, "in_reply_to")));
-        let late: BTreeSet<(Party, Option<i64>)> = late.collect();
+    /// The node's replies only appeared when its stdin was closed.
+    fn find_unflushed(&self) -> Option<Finding<'a>> {
+        let closed = self.run.input_ended?;
+        let late = self.sent_after(closed);
+        let late: BTreeSet<_> = late
+            .map(|each| (each.dest, id(each, "in_reply_to")))
+            .collect();
         let is_late =
             |each: &&Request<'_>| late.contains(&(each.message.src, id(each.message, "msg_id")));
-        let first = self.open().find(is_late)?.message;
-        let others = match self.open().filter(is_late).count() {
-            1 => String::new(),
-            count => format!(", and {} more", plural(count - 1, "answer")),
+        let first = self.open().find(is_late)?;
+        let count = plural(self.open().filter(is_late).count(), "request");
+        // Any later output would have flushed the buffer.
+        let was_writing = (self.sent_after(first.message.sent))
+            .any(|each| each.sent.time > first.message.sent.time + LONG && each.sent < closed);
+        let hint = if was_writing {
+            ", although it kept sending other messages"
+        } else {
+            ": flush each line"
         };
-        let (name, client, kind) = (self.name, self.run.name(first.src), first.kind());
-        // What a node writes later also empties its buffer.
-        let mut own = self.sent_after(first.sent);
-        let was_busy = own.any(|each| {
-            each.sent.time > first.sent.time + LONG && Some(each.sent) < self.run.input_ended
-        });
-        let reason = match was_busy {
-            true => {
-                "It wrote other messages until then, and had not come to it: it is too slow for all that \
-                 it receives."
-            }
-            false => "Until then it was in a buffer: flush each line.",
-        };
-        let why = format!(
-            "{name} wrote its answer to {client}'s {kind}{others} only when its input ended. {reason}"
+        let text = format!(
+            "{} replied to {count} only after its stdin was closed{hint}.",
+            self.name
         );
-        let reason = Evidence::new("were answered when the input ended", why);
-        Some(reason.with_request(self.run, first))
-    }
-
-    /// From some moment on, the node answered nothing.
-    fn find_stop(&self) -> Option<Evidence> {
-        let (run, node, name) = (self.run, self.node, self.name);
-        let answered = self.all.iter().filter(|each| each.is_answered);
-        let last = answered.filter_map(|each| each.operation.ended).max();
-        let later = self
-            .all
-            .iter()
-            .filter(|each| Some(each.message.sent) > last);
-        let later: Vec<&Request<'_>> = later.collect();
-        let is_silent = later.len() >= MIN_SILENT && later.iter().all(|each| each.is_open);
-        let first = later.first().filter(|_| is_silent)?.message;
-        let own = self.sent_after(Mark::default()).last();
-        let since = last.or(own.map(|own| own.sent)).unwrap_or(first.sent);
-        let count = later.len();
-        let begin = match last {
-            Some(last) => format!(
-                "{name} stopped answering at {}: none of the {count} later requests got an answer.",
-                seconds(last.time)
-            ),
-            None => format!("{name} never answered any of its {count} requests."),
-        };
-        // What a node writes to its log then is the best explanation.
-        let end = match run.describe_error(node, [since.time, first.sent.time]) {
-            error if !error.is_empty() => error,
-            _ => (self.describe_question(first.sent))
-                .or_else(|| self.describe_last_moments(own?, since))
-                .unwrap_or_default(),
-        };
-        let mut reason = Evidence::new("got no answer from some moment on", begin + &end);
-        let words = format!("{name} sends its last answer");
-        let sentence = Sentence::at_node(since.time, (node, '#'), words);
-        reason.sentences.push(sentence);
-        Some(reason.with_request(self.run, first))
-    }
-
-    /// Describes what a node did when it stopped answering: what it waits for, or what reached it then.
-    /// `own` is its last message to anybody.
-    fn describe_last_moments(&self, own: &Message<'_>, stopped: Mark) -> Option<String> {
-        let run = self.run;
-        if own.sent.time > stopped.time + LONG {
-            let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
-            for message in self.sent_after(stopped) {
-                *kinds.entry(message.kind()).or_default() += 1;
-            }
-            let count = plural(kinds.values().sum(), "message");
-            let (kind, _) = kinds.into_iter().max_by_key(|(_, count)| *count)?;
-            return Some(format!(
-                " It still ran, and sent {count} after that, most of them {kind}."
-            ));
-        }
-        if let Some(lost) = describe_missing_answer(run, own) {
-            let (at, kind, dest) = (seconds(own.sent.time), own.kind(), run.name(own.dest));
-            return Some(format!(
-                " Its last message, at {at}, was a {kind} to {dest}{lost}"
-            ));
-        }
-        let next = run.messages.iter().filter(|each| {
-            let is_new = each.is_between_servers() && each.arrived > Some(own.sent);
-            is_new && each.dest == Party::Node(self.node)
-        });
-        let next = next.min_by_key(|each| each.arrived)?;
-        let (src, kind, at) = (run.name(next.src), next.kind(), seconds(next.arrived?.time));
-        Some(format!(
-            " It sent nothing more to anybody. The first message that reached it after that was a {kind} from \
-         {src}, at {at}."
+        Some(self.report(
+            ("were answered when the input ended", true),
+            text,
+            &[first],
+            None,
         ))
     }
 
-    /// If a node asked another server right after this request and got no answer, or did nothing with it, a
-    /// sentence that says so.
-    fn describe_question(&self, since: Mark) -> Option<String> {
-        let own = self.sent_after(since);
-        let mut own = own.take_while(|each| each.sent.time <= since.time + REACTION);
-        own.find_map(|own| {
-            let (kind, dest) = (own.kind(), self.run.name(own.dest));
-            let end = describe_missing_answer(self.run, own)?;
-            Some(format!(
-                " After the first one it sent a {kind} to {dest}{end}"
-            ))
-        })
+    /// The node stopped replying for good.
+    fn find_stop(&self) -> Option<Finding<'a>> {
+        let answered = self.all.iter().filter(|each| each.reply.is_some());
+        let answered = answered.max_by_key(|each| each.operation.ended);
+        let last = answered.and_then(|each| each.reply);
+        let later = self
+            .all
+            .iter()
+            .filter(|each| Some(each.message.sent) > last.map(|last| last.sent));
+        let later: Vec<&Request<'a>> = later.collect();
+        if later.len() < MIN_UNANSWERED || !later.iter().all(|each| each.is_open) {
+            return None;
+        }
+        let (name, count, first) = (self.name, later.len(), later[0]);
+        let since = last.unwrap_or(first.message).sent;
+        let mut text = match last {
+            Some(_) => format!(
+                "{name} last replied to a client at {}; the next {count} requests timed out.",
+                seconds(since.time)
+            ),
+            None => format!("all {count} requests to {name} timed out."),
+        };
+        text += &self.describe_activity(since);
+        text += &self
+            .run
+            .describe_error(self.node, [since.time, first.message.sent.time]);
+        let requests: Vec<&Request<'a>> = answered.into_iter().chain([first]).collect();
+        Some(self.report(
+            ("got no answer from some moment on", true),
+            text,
+            &requests,
+            None,
+        ))
     }
 
-    /// The node left many requests of one kind without an answer.
-    fn find_gaps(&self) -> Option<Evidence> {
+    /// Says what the node sent after this moment, and the first message it received after falling silent.
+    fn describe_activity(&self, since: Mark) -> String {
+        let Some(last) = self.sent_after(Mark::default()).last() else {
+            return String::new();
+        };
+        if last.sent.time > since.time + LONG {
+            let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
+            for message in self.sent_after(since) {
+                *kinds.entry(message.kind()).or_default() += 1;
+            }
+            let count = plural(kinds.values().sum(), "message");
+            let (kind, _) = kinds
+                .into_iter()
+                .max_by_key(|(_, count)| *count)
+                .unwrap_or_default();
+            return format!(" It sent {count} after that, mostly `{kind}`.");
+        }
+        let next = (self.run.messages.iter())
+            .filter(|each| each.dest == Party::Node(self.node) && each.is_between_servers())
+            .filter(|each| each.arrived > Some(last.sent))
+            .min_by_key(|each| each.arrived);
+        let next = next.map_or(String::new(), |next| {
+            format!(
+                " The next message it received was a `{}` from {}.",
+                next.kind(),
+                self.run.name(next.src)
+            )
+        });
+        format!(
+            " It sent nothing at all after {}.{next}",
+            seconds(last.sent.time)
+        )
+    }
+
+    /// The node left many requests of one type unanswered.
+    fn find_gaps(&self) -> Option<Finding<'a>> {
         let first = self.open().next()?;
-        let (name, begun) = (self.name, first.message.sent);
-        let (client, kind) = (self.run.name(first.message.src), first.message.kind());
+        let kind = first.message.kind();
         let same = self.all.iter().filter(|each| each.message.kind() == kind);
         let (all, open) = (
             same.clone().count(),
             same.filter(|each| each.is_open).count(),
         );
-        if open < MIN_SILENT || (open as f64) < all as f64 * MIN_SHARE {
+        if open < MIN_UNANSWERED || (open as f64) < all as f64 * MIN_SHARE {
             return None;
         }
-        let why = match explain_ignored_error(&Calls::new(self.run), first.operation) {
-            Some(error) => format!(" {}", error.why),
-            None => self.describe_question(begun).unwrap_or_default(),
-        };
-        let at = seconds(begun.time);
-        let why = format!(
-            "{name} did not answer {open} of {all} {kind} requests, the first one from {client} at {at}.{why}"
+        let text = format!(
+            "{open} of {all} {kind} requests to {} timed out.",
+            self.name
         );
-        Some(Evidence::new("got no answer", why).with_request(self.run, first.message))
-    }
-}
-
-/// If a request to another server got no answer, or if its node did nothing with the answer, the end of
-/// a sentence that says so.
-fn describe_missing_answer(run: &Recorded<'_>, request: &Message<'_>) -> Option<String> {
-    let is_request = request.is_between_servers() && request.body.get("msg_id").is_some();
-    if !is_request || request.body.get("in_reply_to").is_some() {
-        return None;
-    }
-    // A node that goes on with something else does not wait for this answer.
-    let mut later = run.messages_after(request.sent).iter();
-    let silent = match later.find(|each| each.src == request.src) {
-        None => "sent nothing more".into(),
-        Some(next) if next.sent.time > request.sent.time + LONG => {
-            let time = duration(next.sent.time - request.sent.time);
-            format!("sent nothing for {time} after that")
-        }
-        Some(_) => return None,
-    };
-    let name = run.name(request.src);
-    let answer = run.find_answer(request);
-    let what = match (&request.dropped, answer) {
-        (Some((_, DropReason::Partition)), _) => "and the partition dropped it",
-        (Some((_, DropReason::Down)), _) => "and that node was down",
-        (Some(_), _) => "and the network lost it",
-        (None, None) => "which sent no answer",
-        (None, Some(answer)) if answer.dropped.is_some() => "and the network dropped the answer",
-        (None, Some(answer)) => {
-            let at = seconds(answer.arrived?.time);
-            return Some(format!(
-                ". The answer reached it at {at}, and {name} {silent}. Perhaps it reads no input while it \
-                 waits."
-            ));
-        }
-    };
-    Some(format!(
-        ", {what}. {name} {silent}: a node that waits for an answer needs a timeout."
-    ))
-}
-
-impl Evidence {
-    /// Adds a client's request without an answer.
-    fn with_request(mut self, run: &Recorded<'_>, request: &Message<'_>) -> Evidence {
-        let (client, name) = (run.name(request.src), run.name(request.dest));
-        let words = format!(
-            "{client} sends {name} a {}, and gets no answer",
-            request.kind()
-        );
-        if let Party::Node(node) = request.dest {
-            let sentence = Sentence::at_node(request.sent.time, (node, '@'), words);
-            self.sentences.push(sentence);
-        }
-        self
+        Some(self.report(("got no answer", false), text, &[first], None))
     }
 }

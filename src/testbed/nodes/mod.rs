@@ -26,7 +26,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use crate::story::Action;
 use crate::world::network::DropReason;
 use hubcast::time::Instant;
-pub use node_log::{NodeLog, log_path, log_warnings, read_log, read_log_since};
+pub use node_log::{NodeLog, is_echo, log_path, log_warnings, read_log, read_log_since};
 use stalls::Stall;
 
 /// The nodes of a run, and its clock.

@@ -79,7 +79,9 @@ pub fn run_live(
 /// node. A recording that is too long for that gets a note.
 fn explain(result: &mut RunResult, folder: &Path) {
     // Much can follow from a request without an answer, also if the run is valid.
-    let needs_causes = result.validity == Validity::NotValid || result.counts.timeouts > 0;
+    let needs_causes = result.validity == Validity::NotValid
+        || result.counts.timeouts > 0
+        || !result.is_available();
     let needs_bill =
         result.options.bin.is_some() && entry(result.options.workload).has_integer_items;
     if !(needs_causes || needs_bill) {
@@ -107,6 +109,13 @@ fn explain(result: &mut RunResult, folder: &Path) {
         let command = format!("{command} {}", caller::quote(&folder.display().to_string()));
         let items = result.verdict.problems.items();
         result.causes = causes::causes(&run, &items, &command);
+        if result.lacks_successes() {
+            for mut cause in causes::unsuccessful_operations(&run, &command) {
+                // One example is enough.
+                cause.timeline.take_if(|_| !result.causes.is_empty());
+                result.causes.push(cause);
+            }
+        }
     }
     if needs_bill {
         result.bill = Bill::new(&run);

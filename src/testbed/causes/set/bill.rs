@@ -1,4 +1,4 @@
-//! The bill of a run: what its messages were for.
+//! The message breakdown of a run: what its messages were for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -27,7 +27,7 @@ pub struct Bill {
     /// All others, by their types.
     pub others: BTreeMap<String, usize>,
     /// Whether there is more than one way between two nodes in the topology that the nodes use.
-    pub has_rings: bool,
+    pub has_cycles: bool,
 }
 
 impl Bill {
@@ -44,7 +44,7 @@ impl Bill {
         let bringers: BTreeSet<usize> = bringers.filter_map(|(_, message)| message).collect();
         let mut bill = Bill {
             values: values.items.len(),
-            has_rings: has_rings(run),
+            has_cycles: has_cycles(run),
             ..Bill::default()
         };
         let messages = run.messages.iter().enumerate();
@@ -70,9 +70,9 @@ impl Bill {
     }
 }
 
-/// Whether the nodes send their messages along a topology with rings. In a tree there is one edge less
-/// than there are nodes.
-fn has_rings(run: &Recorded<'_>) -> bool {
+/// Whether the nodes send their messages along a topology with cycles. A tree has one edge fewer
+/// than it has nodes.
+fn has_cycles(run: &Recorded<'_>) -> bool {
     let links = run.messages.iter().filter_map(Message::link);
     let links = links.map(|(src, dest)| (src.min(dest), src.max(dest)));
     let links: BTreeSet<(usize, usize)> = links.collect();
@@ -96,8 +96,8 @@ impl fmt::Display for Bill {
                 _ => format!("{share:.1}").trim_end_matches(".0").to_owned(),
             }
         };
-        let rings = match self.has_rings {
-            true => " (the topology has rings)",
+        let cycles = match self.has_cycles {
+            true => " (the topology has cycles)",
             false => "",
         };
         let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
@@ -105,16 +105,13 @@ impl fmt::Display for Bill {
         let kinds = others.iter().take(MAX_KINDS);
         let kinds: Vec<&str> = kinds.map(|(kind, _)| kind.as_str()).collect();
         let parts = [
-            (self.news, "brought it to a node that lacked it".into()),
-            (
-                self.repeats,
-                format!("went to a node that had it already{rings}"),
-            ),
-            (self.lost, "were lost".into()),
-            (self.answers, "were answers".into()),
+            (self.news, "delivered it".into()),
+            (self.repeats, format!("were redundant{cycles}")),
+            (self.lost, "were dropped".into()),
+            (self.answers, "were replies".into()),
             (
                 self.others.values().sum(),
-                format!("had no value, such as {}", kinds.join(" and ")),
+                format!("carried no value ({})", kinds.join(" and ")),
             ),
         ];
         let parts = parts.iter().filter(|(count, _)| count * 20 >= self.values);
@@ -123,7 +120,11 @@ impl fmt::Display for Bill {
             .collect();
         let total = each(self.total());
         let messages = if total == "1" { "message" } else { "messages" };
-        write!(f, "a value costs {total} {messages}: {}", parts.join(", "))
+        write!(
+            f,
+            "each value costs {total} {messages}: {}",
+            parts.join(", ")
+        )
     }
 }
 

@@ -1,61 +1,43 @@
-//! Finds out why a node lacks a value.
+//! Where a lost value stopped spreading.
 //!
-//! Each sentence is a fact of the recording. Before one says that a value was not sent, all messages are
-//! searched for it, also those that only [mention](crate::causes::fields::Carriers::mentions) it.
+//! Every sentence is a fact from the recording. Before one says that a value was never sent, all
+//! messages are searched for it, including those that only
+//! [mention](crate::causes::fields::Carriers::mentions) it.
 
 use std::collections::BTreeSet;
 
 use hubcast::json::Json;
-use hubcast::message::clip;
 use hubcast::time::Instant;
 
-use super::habits::Shown;
 use super::{Conclusion, Way};
-use crate::recording::reader::{Message, Outcome, Party};
-use crate::workloads::Mark;
-use crate::workloads::words::{list, seconds};
+use crate::causes::text::shorten;
+use crate::recording::reader::{Message, Party};
+use crate::workloads::words::{list, seconds, times};
+use crate::workloads::{Mark, plural};
 
-/// The length from which on a message is long. Unit: bytes.
-const LONG: usize = 100;
-
-/// What a node that has stopped did.
-const STOPPED: &str = "did not answer any client in time after that";
-
-/// How well a reason explains why a node lacks a value: the first kind best.
+/// How far a value got towards a node that is missing it. The most informative case comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Order {
-    /// Messages with the value were sent to the node.
+enum Progress {
+    /// It was sent to the node.
     Sent,
-    /// A node that had it stopped answering.
-    Silent,
-    /// A node that had it did not pass it on.
-    Kept,
-    /// The node had it, and lost it.
-    Lost,
-    /// No node that had it sends this one any messages.
-    Apart,
+    /// It reached a peer of the node.
+    AtPeer,
+    /// The node received it.
+    Received,
+    /// It only reached nodes that never talk to this one.
+    Unconnected,
 }
 
-/// The reason why one node lacks a value, and when it happened. It names the node that lacks the value, or
-/// the one that could have sent it.
-type Reason = (Order, Instant, Conclusion);
+/// What happened to the value on its way to one node, and when.
+type Finding = (Progress, Instant, Conclusion);
 
-/// The content of a message without its type and its ids.
-fn text_of(message: &Message<'_>) -> String {
-    Json::Object(message.content().cloned().collect()).to_string()
-}
-
-/// Says how many of the values that a node received in some way it shows; empty if it shows all.
-fn describe_count((shown, all): Shown, way: &str) -> String {
-    match shown {
-        _ if shown == all || all == 1 => String::new(),
-        0 => format!(" It shows none of the {all} values that it received{way}."),
-        _ => format!(" It shows {shown} of the {all} values that it received{way}."),
-    }
+/// A message's payload, without its type and ids.
+fn payload(message: &Message<'_>) -> String {
+    shorten(&Json::Object(message.content().cloned().collect()).to_string())
 }
 
 impl<'a> Way<'a> {
-    /// Finds the cause because of which these nodes lack the value.
+    /// Describes where the value stopped on its way to the nodes that are missing it.
     pub(super) fn find_cause(&self, missing: &[usize]) -> Conclusion {
         let (origin, values) = (self.name(self.origin), self.values);
         let names = self.names(missing.iter().copied());
@@ -66,58 +48,72 @@ impl<'a> Way<'a> {
         };
         let other = |node: &usize| Some((self.name(*node), values.others.get(node)?));
         if let Some((name, element)) = missing.iter().find_map(other) {
-            let text = format!("{name} shows {element}, and clients sent integers.");
+            let text = format!("{name} returned {element}, but clients sent integers.");
             return conclude("shown in another form", text);
         }
         let kill = self.run.next_kill(self.origin, self.operation.begun);
         if missing.contains(&self.origin) && kill.is_none() {
             return self.explain_received(self.origin).2;
         }
+        // What such a node sent is not in the recording.
+        if let Some(unread) = self.run.unread.iter().find(|unread| {
+            let had = self.arrivals.get(&unread.node);
+            had.is_some_and(|(had, _)| unread.end.is_none_or(|end| *had < end))
+        }) {
+            let (name, at) = (self.name(unread.node), seconds(unread.start.time));
+            let text = format!(
+                "it reached {name}, whose output the testbed stopped reading at {at}. It is \
+                 missing from {names}."
+            );
+            return conclude("reached a node whose output was ignored", text);
+        }
         if !self.run.messages.iter().any(Message::is_between_servers) {
-            let text = format!("no node ever sent another one a message, so only {origin} had it.");
+            let text = format!("the nodes sent no messages, so it never left {origin}.");
             return conclude("no messages between nodes", text);
         }
         if !values.are_recognised() {
             let next = self.describe_next(self.origin, None, self.operation.begun);
             let text = format!(
-                "{names} lacked it in the end. The reason is not known, because the nodes send values in a \
-                 form that is not recognised.{next}"
+                "it is missing from {names}. Its path is unknown, because the testbed cannot \
+                 find the values in these nodes' messages.{next}"
             );
             return conclude("lost for a reason that is not known", text);
         }
         if let Some(text) = self.find_kill_of_all(missing) {
             return conclude("killed with all nodes that had it", text);
         }
-        let reasons = missing.iter().map(|node| self.find_reason(*node));
-        let reason = reasons.min_by_key(|(order, at, _)| (*order, *at));
-        let mut conclusion = reason.map_or_else(Conclusion::default, |(.., conclusion)| conclusion);
-        let way = conclusion.nodes.first().map(|node| self.find_path(*node));
-        conclusion.nodes = [&way.unwrap_or_default(), missing].concat();
+        let mut conclusion = missing
+            .iter()
+            .map(|node| self.follow_to(*node))
+            .min_by_key(|(progress, at, _)| (*progress, *at))
+            .map_or_else(Conclusion::default, |(.., conclusion)| conclusion);
+        let path = conclusion.nodes.first().map(|node| self.find_path(*node));
+        conclusion.nodes = [&path.unwrap_or_default(), missing].concat();
         if missing.len() > 1 {
-            conclusion.text += &format!(" In the end {names} lacked it.");
+            conclusion.text += &format!(" It is missing from {names}.");
         }
         conclusion
     }
 
-    /// Whether all nodes with the value were killed, so that no other one had it then.
+    /// Describes the last kill, if every node that received the value was killed afterwards.
     fn find_kill_of_all(&self, missing: &[usize]) -> Option<String> {
         if missing.len() < self.last_reads.len() {
             return None;
         }
-        let nodes = 0..self.run.nodes.len();
-        let had = nodes.filter_map(|node| Some((node, self.last_receipt(node, &self.mentions)?)));
-        let kills = had.map(|(node, had)| Some((self.run.next_kill(node, had)?.time, node)));
-        let kills: Vec<(Instant, usize)> = kills.collect::<Option<_>>()?;
+        let kills: Vec<(Instant, usize)> = (0..self.run.nodes.len())
+            .filter_map(|node| Some((node, self.last_receipt(node, &self.mentions)?)))
+            .map(|(node, had)| Some((self.run.next_kill(node, had)?.time, node)))
+            .collect::<Option<_>>()?;
         let (last, _) = *kills.iter().max()?;
         let killed = kills.iter().filter(|(at, _)| *at == last);
         let killed: Vec<usize> = killed.map(|(_, node)| *node).collect();
         let (were, at) = (self.subject(&killed, ["was", "were"]), seconds(last));
         Some(format!(
-            "{were} killed at {at}, and no other node had it then."
+            "the testbed killed every node that had it; {were} last, at {at}."
         ))
     }
 
-    /// When a node got the value for the last time, from a client or in one of these messages.
+    /// When a node last received the value, from a client or in one of these messages.
     fn last_receipt(&self, node: usize, messages: &[usize]) -> Option<Mark> {
         let given = self.item.given.iter().filter(|(_, to)| *to == node);
         let received = self.messages_to(node, messages);
@@ -125,268 +121,220 @@ impl<'a> Way<'a> {
         given.map(|(at, _)| *at).max().max(last)
     }
 
-    /// The first message to a node after a moment that mentioned the value, and when it arrived.
+    /// The first message sent to a node after `since` that mentioned the value and arrived.
     pub(super) fn find_mention(&self, node: usize, since: Mark) -> Option<(Mark, &'a Message<'a>)> {
-        let messages = self.messages_to(node, &self.mentions);
-        let later = messages.filter(|each| each.sent >= since && each.arrived.is_some());
-        let first = later.min_by_key(|each| each.arrived)?;
-        Some((first.arrived?, first))
+        self.messages_to(node, &self.mentions)
+            .filter(|each| each.sent >= since)
+            .filter_map(|each| Some((each.arrived?, each)))
+            .min_by_key(|(at, _)| *at)
     }
 
-    /// Finds the reason why one node lacks the value.
-    fn find_reason(&self, node: usize) -> Reason {
+    /// Follows the value towards one node that is missing it.
+    fn follow_to(&self, node: usize) -> Finding {
         let had = self.last_receipt(node, &self.carriers);
-        let kill = had.and_then(|had| self.run.next_kill(node, had));
-        let since = match (had, kill) {
-            (None, _) => Mark::default(),
-            (Some(_), Some(kill)) => kill,
-            (Some(_), None) => return self.explain_received(node),
+        let since = match had.map(|had| self.run.next_kill(node, had)) {
+            None => Mark::default(),
+            Some(Some(kill)) => kill,
+            Some(None) => return self.explain_received(node),
         };
-        let tries = self.messages_to(node, &self.mentions);
-        let tries: Vec<&Message<'_>> = tries.filter(|each| each.sent >= since).collect();
+        let attempts = self.messages_to(node, &self.mentions);
+        let attempts: Vec<&Message<'_>> = attempts.filter(|each| each.sent >= since).collect();
         let name = self.name(node);
-        let source = match tries.last().map(|last| last.src) {
+        let source = match attempts.last().map(|last| last.src) {
             Some(Party::Node(src)) => src,
             _ => node,
         };
         let mention = self.find_mention(node, since);
-        let (order, at, mistake, text) = if let Some((at, message)) = mention {
-            let (mistake, text) = self.explain_ignored(node, at, message, tries[0]);
-            (Order::Sent, at, mistake, text)
-        } else if let [first, ..] = tries[..] {
-            let text = self.describe_tries(name, &tries);
-            (Order::Sent, first.sent, "dropped and not sent again", text)
+        let (progress, at, mistake, text) = if let Some((at, message)) = mention {
+            let (mistake, text) = self.describe_delivery(node, at, Some(message));
+            let count = self.values.describe_returned(node, true);
+            (Progress::Sent, at, mistake, text + &count)
+        } else if let [first, ..] = attempts[..] {
+            let text = self.describe_attempts(name, &attempts);
+            (
+                Progress::Sent,
+                first.sent,
+                "dropped and not sent again",
+                text,
+            )
         } else if let Some(had) = had {
             let [at, killed] = [had, since].map(|at| seconds(at.time));
             let text = format!(
-                "{name} had it from {at} on, was killed at {killed}, and no node sent it again."
+                "{name} received it at {at} and was killed at {killed}. It was never retransmitted."
             );
-            (Order::Lost, had, "forgotten in a restart", text)
+            (Progress::Received, had, "forgotten in a restart", text)
         } else {
             return self.explain_never_sent(node);
         };
-        (order, at.time, Conclusion::new(mistake, text, source))
+        (progress, at.time, Conclusion::new(mistake, text, source))
     }
 
-    /// The node got the value only in a message of a type that it ignores. `first` is the first message
-    /// with the value to it.
-    fn explain_ignored(
+    /// Describes a delivery of the value (by a client if there is no `message`) and the node's
+    /// reads after it. Also returns the kind of failure.
+    fn describe_delivery(
         &self,
         node: usize,
         at: Mark,
-        message: &Message<'_>,
-        first: &Message<'_>,
+        message: Option<&Message<'_>>,
     ) -> (&'static str, String) {
-        let (name, src, kind) = (self.name(node), self.run.name(message.src), message.kind());
-        let (mut lost, mut again) = (String::new(), "");
-        if let Some(drop) = self.find_drop(first) {
-            let (src, at) = (self.run.name(first.src), seconds(first.sent.time));
-            lost = format!(
-                "{} {} {src}'s message with it to {name} at {at}. ",
-                drop.subject, drop.verbs[1]
-            );
-            again = " again";
+        let source = message.map_or("a client".into(), |message| {
+            format!("{} in a `{}`", self.run.name(message.src), message.kind())
+        });
+        let reads = self.values.reads.iter().filter(|read| read.node == node);
+        let returned = (reads.clone()).rfind(|read| read.shown.contains(self.item.number));
+        let since = returned.map_or(at, |read| read.ended.max(at));
+        let stale = reads.clone().find(|read| read.begun > since);
+        let (mistake, mut end) = match (returned, stale) {
+            (_, None) => ("arrived too late", "after its final read.".into()),
+            (None, _) => (
+                "received and not shown",
+                "but never returned it in a read.".into(),
+            ),
+            (Some(returned), Some(stale)) => {
+                let [last, first] = [returned, stale].map(|read| seconds(read.ended.time));
+                let end = format!("and returned it at {last}, but not from {first} on.");
+                ("shown and then gone", end)
+            }
+        };
+        if let Some(stale) = stale.filter(|_| returned.is_some() || message.is_none())
+            && let Some(last) = self.run.messages.iter().rfind(|each| {
+                let is_between = each.arrived > Some(since) && each.arrived < Some(stale.ended);
+                is_between && each.dest == Party::Node(node) && self.values.has_values(each)
+            })
+        {
+            let (src, kind, body) = (self.run.name(last.src), last.kind(), payload(last));
+            end += &format!(" Before the first read without it, {src} delivered `{kind}` {body}.");
         }
-        let (mistake, end) = self.describe_neglect(node, at);
-        let count = describe_count(self.values.count_shown(node)[1], " only in this way");
-        let at = seconds(message.sent.time);
-        let text =
-            format!("{lost}{src} sent it{again} at {at} in a `{kind}`, and {name} {end}.{count}");
+        let (name, at) = (self.name(node), seconds(at.time));
+        let text = format!("{name} received it from {source} at {at}, {end}");
         (mistake, text)
     }
 
-    /// Describes what a node did with the value that it received at this moment: the mistake, and the end
-    /// of a sentence.
-    fn describe_neglect(&self, node: usize, at: Mark) -> (&'static str, &'static str) {
-        let mut reads = self.values.reads.iter().filter(|read| read.node == node);
-        let last = self.last_reads.get(&node);
-        if self.values.is_silent_after(node, at) {
-            ("stopped answering", STOPPED)
-        } else if last.is_some_and(|last| last.begun < at) {
-            ("arrived too late", "was not read after that")
-        } else if reads.any(|read| read.shown.contains(self.item.number)) {
-            ("shown and then gone", "did not show it in its last read")
-        } else {
-            ("received and not shown", "never showed it in a read")
-        }
+    /// The node received the value and was not killed afterwards.
+    fn explain_received(&self, node: usize) -> Finding {
+        let (at, message) = self.arrivals[&node];
+        let message = message.map(|index| &self.run.messages[index]);
+        let (mistake, text) = self.describe_delivery(node, at, message);
+        let count = self.values.describe_returned(node, false);
+        let text = text + &count + &self.run.describe_error(node, [at.time; 2]);
+        (
+            Progress::Received,
+            at.time,
+            Conclusion::new(mistake, text, node),
+        )
     }
 
-    /// The node received the value, was not killed after that, and does not show it.
-    fn explain_received(&self, node: usize) -> Reason {
-        let ((at, message), name) = (self.arrivals[&node], self.name(node));
-        let (mistake, end) = self.describe_neglect(node, at);
-        if let Some(text) = self.find_replacement(node, at) {
-            let mistake = "replaced by the values of a message";
-            return (Order::Lost, at.time, Conclusion::new(mistake, text, node));
-        }
-        let (mut src, mut answer) = ("a client".into(), String::new());
-        if let Some(index) = message {
-            let message = &self.run.messages[index];
-            src = self.run.name(message.src);
-            if mistake == "arrived too late" {
-                answer = self.describe_wait(index);
-            } else if let Some(found) = self.run.find_answer(message) {
-                answer = format!(", answered {}", found.kind());
-            }
-        } else if self.operation.outcome == Outcome::Ok && node == self.origin {
-            answer = format!(", answered {}_ok", self.operation.kind);
-        }
-        let order = match mistake {
-            "stopped answering" => Order::Silent,
-            _ => Order::Lost,
-        };
-        let why = match self.run.describe_error(node, [at.time; 2]) {
-            error if error.is_empty() => describe_count(self.values.count_shown(node)[0], ""),
-            error => error,
-        };
-        let time = seconds(at.time);
-        let text = format!("{name} received it from {src} at {time}{answer}, and {end}.{why}");
-        (order, at.time, Conclusion::new(mistake, text, node))
-    }
-
-    /// If the nodes replace their values by those of each message: the first message without this one
-    /// that came to a node after it had the value.
-    fn find_replacement(&self, node: usize, had: Mark) -> Option<String> {
-        if !self.values.replace_values() {
-            return None;
-        }
-        let later = self.values.received(node).filter(|(at, _)| *at > had);
-        let without = later.filter(|(_, each)| self.carriers.binary_search(each).is_err());
-        let (at, next) = without.min()?;
-        let (name, at) = (self.name(node), seconds(at.time));
-        let src = self.run.name(self.run.messages[next].src);
-        Some(format!(
-            "{name} shows only the values of the last message that it got. {src}'s, which arrived at {at}, \
-             did not have this one."
-        ))
-    }
-
-    /// No message to this node had the value.
-    fn explain_never_sent(&self, node: usize) -> Reason {
+    /// No message to this node contained the value.
+    fn explain_never_sent(&self, node: usize) -> Finding {
         let (name, missing) = (self.name(node), self.missing());
-        // The nodes that could have sent it, and how well this explains the loss.
-        let holders = self.arrivals.iter().filter_map(|(holder, (since, _))| {
-            let was_killed = self.run.next_kill(*holder, *since).is_some();
-            let order = match self.values.is_silent_after(*holder, *since) {
-                true if !was_killed => Order::Silent,
-                _ if missing.contains(holder) => return None,
-                _ if self.values.links.contains(&(*holder, node)) => Order::Kept,
-                _ => Order::Apart,
-            };
-            Some((order, *since, *holder))
+        let holders = self.arrivals.iter();
+        let holders = holders.filter(|(holder, _)| !missing.contains(holder));
+        let peer = holders
+            .clone()
+            .filter(|(holder, _)| self.values.links.contains(&(**holder, node)))
+            .min_by_key(|(_, (since, _))| *since);
+        let Some((&peer, &(since, message))) = peer else {
+            let holders = self.names(self.arrivals.keys().copied());
+            let text = format!("it only reached {holders}, and was never sent to {name}.");
+            let conclusion = Conclusion::new("not passed on", text, self.origin);
+            return (Progress::Unconnected, self.operation.begun.time, conclusion);
+        };
+        let is_own = |each: &Message<'_>| each.src == Party::Node(peer);
+        let dest = self.messages(&self.mentions).any(is_own).then_some(node);
+        let to = dest.map_or("any node", |dest| self.name(dest));
+        // The payload may matter, for example if it has a hop count.
+        let body = message.map_or(String::new(), |index| {
+            format!(" in {}", payload(&self.run.messages[index]))
         });
-        let holders: Vec<(Order, Mark, usize)> = holders.collect();
-        // A node that answers is a better source than one that does not.
-        let kept = holders.iter().filter(|(order, ..)| *order == Order::Kept);
-        let (order, since, holder) = match kept.min().or_else(|| holders.iter().min()) {
-            Some(holder) => *holder,
-            None => (Order::Apart, self.operation.begun, self.origin),
-        };
-        let (source, at) = (self.name(holder), seconds(since.time));
-        let text = match order {
-            Order::Silent => format!("{source} received it at {at}, and {STOPPED}."),
-            Order::Kept => {
-                let is_own = |each: &Message<'_>| each.src == Party::Node(holder);
-                let dest = self.messages(&self.mentions).any(is_own).then_some(node);
-                let to = dest.map_or("another node", |dest| self.name(dest));
-                let (_, message) = self.arrivals[&holder];
-                let body = message.map(|message| text_of(&self.run.messages[message]));
-                // The message may have told the node not to pass it on.
-                let body = body.filter(|body| body.len() < LONG);
-                let body = body.map_or(String::new(), |body| format!(" in {body}"));
-                let next = self.describe_next(holder, dest, since);
-                format!("{source} got it at {at}{body}, and never sent it to {to}.{next}")
-            }
-            _ => {
-                let holders = self.names(holders.iter().map(|(.., holder)| *holder));
-                format!("{holders} had it, and never sent {name} a message.")
-            }
-        };
-        let mistake = match order {
-            Order::Silent => "stopped answering",
-            _ => "not passed on",
-        };
-        (order, since.time, Conclusion::new(mistake, text, holder))
+        let (source, at) = (self.name(peer), seconds(since.time));
+        let next = self.describe_next(peer, dest, since);
+        let text = format!("{source} received it at {at}{body}, but never sent it to {to}.{next}");
+        (
+            Progress::AtPeer,
+            since.time,
+            Conclusion::new("not passed on", text, peer),
+        )
     }
 
-    /// Describes what a node sent to `dest`, or to any node, after this moment. The next message with
-    /// values comes before all others.
+    /// Describes what `src` sent to `dest`, or to any node, after `since`. Messages with values
+    /// take precedence.
     fn describe_next(&self, src: usize, dest: Option<usize>, since: Mark) -> String {
-        let (values, name) = (self.values, self.name(src));
-        let to = dest.map_or("another node", |dest| self.name(dest));
+        let name = self.name(src);
         let is_own = |each: &&Message<'_>| {
             let link = each.link().filter(|(from, _)| *from == src);
             link.is_some_and(|(_, to)| dest.is_none_or(|dest| dest == to))
         };
-        let later = self.run.messages_after(since);
-        let mut own = later.iter().filter(is_own);
-        let first = own.clone().next();
-        let next = own.find(|each| values.has_values(each)).or(first);
+        let mut later = self.run.messages_after(since).iter().filter(is_own);
+        let mut with_values = later.clone().filter(|each| self.values.has_values(each));
+        let next = with_values.next().or_else(|| later.next());
         let kill = self.run.next_kill(src, since);
         if let Some(kill) = kill.filter(|kill| next.is_none_or(|next| *kill < next.sent)) {
-            return format!(" {name} was killed at {}.", seconds(kill.time));
+            return format!(" The testbed killed {name} at {}.", seconds(kill.time));
         }
+        let describe = |message: &Message<'_>| {
+            let (to, at) = (self.run.name(message.dest), seconds(message.sent.time));
+            format!("`{}` {} to {to} at {at}", message.kind(), payload(message))
+        };
         if let Some(next) = next {
-            let (kind, at, text) = (next.kind(), seconds(next.sent.time), text_of(next));
-            let was = match text.len() {
-                LONG.. if values.are_recognised() => "did not have it".into(),
-                _ => format!("was {}", clip(&text)),
-            };
-            return format!(" {name}'s next `{kind}` to {to}, at {at}, {was}.");
+            let rest = with_values
+                .clone()
+                .next_back()
+                .map_or(String::new(), |last| {
+                    let count = with_values.count();
+                    format!(" It sent {count} more, ending with {}.", describe(last))
+                });
+            return format!(" {name}'s next message was {}.{rest}", describe(next));
         }
-        let earlier = &self.run.messages[..self.run.messages.len() - later.len()];
-        let Some(last) = earlier.iter().rfind(is_own) else {
-            return format!(" {name} never sent {to} a message.");
+        let Some(last) = self.run.messages.iter().rfind(is_own) else {
+            return String::new();
         };
-        let answer = match last.body.get("msg_id") {
-            Some(_) if self.run.find_answer(last).is_none() => {
-                format!(", which {} never answered", self.run.name(last.dest))
-            }
-            _ => String::new(),
-        };
+        let is_open = last.body.get("msg_id").is_some() && self.run.find_answer(last).is_none();
+        let reply = if is_open { ", which got no reply" } else { "" };
         let error = self.run.describe_error(src, [last.sent.time; 2]);
-        let (at, kind) = (seconds(last.sent.time), last.kind());
-        format!(" {name}'s last message to {to} was a `{kind}` at {at}{answer}.{error}")
+        format!(
+            " {name}'s last message was {}{reply}.{error}",
+            describe(last)
+        )
     }
 
-    /// Describes the messages with the value to a node. None of them arrived.
-    fn describe_tries(&self, name: &str, tries: &[&Message<'_>]) -> String {
-        let last = tries[tries.len() - 1];
-        let sources: BTreeSet<Party> = tries.iter().map(|each| each.src).collect();
+    /// Describes the messages with the value to a node, none of which arrived.
+    fn describe_attempts(&self, name: &str, attempts: &[&Message<'_>]) -> String {
+        let last = attempts[attempts.len() - 1];
+        let sources: BTreeSet<Party> = attempts.iter().map(|each| each.src).collect();
         let names = list(sources.iter().map(|source| self.run.name(*source)));
         let at = seconds(last.sent.time);
         let Some(drop) = self.find_drop(last) else {
-            return format!("{names} sent it to {name} at {at}, and it never arrived.");
+            return format!("{names} sent it to {name} at {at}; it was in flight at the end.");
         };
-        let others = tries.iter().filter_map(|each| self.find_drop(each));
-        let have_one_reason =
-            others.filter(|other| other.subject == drop.subject).count() == tries.len();
-        let (when, which) = match tries.len() {
-            1 => ("once, at".into(), "that message"),
-            count => {
-                let which = if have_one_reason {
-                    "them"
-                } else {
-                    "the last one"
-                };
-                (format!("in {count} messages, the last one at"), which)
+        let (cause, verb) = (drop.subject, drop.verbs[1]);
+        let end = drop.end.map_or(String::new(), |(at, what)| {
+            format!(", even after {what} at {}", seconds(at))
+        });
+        if attempts.len() > 1 {
+            let count = times(attempts.len());
+            let rest = if end.is_empty() {
+                ""
+            } else {
+                ", and there were no more retries"
+            };
+            return format!(
+                "{names} sent it to {name} {count}, and none arrived; {cause} {verb} the last \
+                 attempt at {at}{rest}{end}."
+            );
+        }
+        let rest = match (self.values.count_never_retried(), last.link()) {
+            (Some(count @ 2..), _) => {
+                format!(
+                    " None of the {} was retried.",
+                    plural(count, "dropped message")
+                )
             }
-        };
-        let (past, end) = (format!("{} {}", drop.subject, drop.verbs[1]), drop.end);
-        let end = end.map_or(String::new(), |end| format!(", also not after {end}"));
-        // A node that has sent it again has given up. Then its next message does not matter.
-        let rest = match (self.values.count_lost_for_good(), last.src, last.dest) {
-            _ if tries.len() > 1 => String::new(),
-            (Some(lost @ 2..), ..) => {
-                format!(" None of the {lost} lost messages with values was sent again.")
-            }
-            (None, Party::Node(src), Party::Node(dest)) => {
-                self.describe_next(src, Some(dest), last.sent)
-            }
+            (None, Some((src, dest))) => self.describe_next(src, Some(dest), last.sent),
             _ => String::new(),
         };
         format!(
-            "{names} sent it to {name} {when} {at}; {past} {which}, and no node sent it again{end}.{rest}"
+            "{names} sent it to {name} at {at}, but {cause} {verb} the message. It was never \
+             retransmitted{end}.{rest}"
         )
     }
 }

@@ -1,10 +1,10 @@
 //! The explanations of the values of `broadcast` and `g-set`: how a value spread from node to node, and
-//! why a node lacks it in the end.
+//! where it stopped if it was lost.
 
 pub mod bill;
 mod cause;
+mod counts;
 pub mod flights;
-mod habits;
 #[cfg(test)]
 mod tests;
 
@@ -22,7 +22,7 @@ use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::words::{duration, list, seconds};
 use crate::workloads::{Mark, plural};
 use crate::world::network::DropReason;
-use habits::Habits;
+use counts::Counts;
 
 /// The maximum time between events that are told in one sentence.
 const TOGETHER: Duration = Duration::from_millis(5);
@@ -46,7 +46,7 @@ pub struct Values<'a> {
     carriers: Carriers,
     /// The pairs of nodes of which the first sends messages to the second.
     links: BTreeSet<(usize, usize)>,
-    habits: Habits,
+    counts: Counts,
 }
 
 /// The way of one value.
@@ -74,8 +74,8 @@ struct Drop {
     subject: String,
     /// What it does with the message, and what it did.
     verbs: [&'static str; 2],
-    /// When the reason ended, as the end of "also not after".
-    end: Option<String>,
+    /// When the fault ended, and a clause that says so.
+    end: Option<(Instant, String)>,
 }
 
 /// The end of an explanation.
@@ -129,7 +129,7 @@ impl<'a> Values<'a> {
             reads,
             others,
             links: run.messages.iter().filter_map(Message::link).collect(),
-            habits: Habits::default(),
+            counts: Counts::default(),
         }
     }
 
@@ -218,6 +218,8 @@ impl Explainer for Values<'_> {
         let mut sentences = vec![way.describe_request()];
         sentences.extend(way.describe_arrivals());
         sentences.extend(way.describe_drops());
+        sentences.extend(way.describe_heal());
+        sentences.extend(way.describe_last_delivery());
         sentences.extend(way.describe_last_reads());
         let (number, conclusion) = (way.item.number.to_string(), way.conclude());
         Ok(Explanation {
@@ -227,6 +229,7 @@ impl Explainer for Values<'_> {
             sentences,
             nodes: conclusion.nodes,
             conclusion: conclusion.text,
+            facts: Vec::new(),
             mistake: conclusion.mistake,
         })
     }
@@ -274,12 +277,12 @@ impl<'a> Way<'a> {
     fn describe_request(&self) -> Sentence {
         let (client, origin) = (self.operation.client, self.name(self.origin));
         let answer = match (self.operation.outcome, self.operation.duration()) {
-            (Outcome::Ok, Some(Duration::ZERO)) => format!("{origin} confirms it at once"),
-            (Outcome::Ok, Some(time)) => format!("{origin} confirms it after {}", duration(time)),
-            (Outcome::Failed, _) => format!("{origin} refuses it"),
-            _ => format!("{origin} never confirms it"),
+            (Outcome::Ok, Some(Duration::ZERO)) => "acknowledged immediately".into(),
+            (Outcome::Ok, Some(time)) => format!("acknowledged after {}", duration(time)),
+            (Outcome::Failed, _) => "rejected".into(),
+            _ => "never acknowledged".into(),
         };
-        let words = format!("c{client} sends {origin} the value; {answer}");
+        let words = format!("c{client} sends it to {origin}; {answer}");
         Sentence::at_node(self.operation.begun.time, (self.origin, '@'), words)
     }
 
@@ -325,11 +328,8 @@ impl<'a> Way<'a> {
         let kept = had.map_or(Duration::ZERO, |(had, _)| message.sent.time - had.time);
         match earlier.count() {
             0 if kept < KEPT => String::new(),
-            0 => {
-                let src = self.run.name(message.src);
-                format!(" after {src} had kept it for {}", duration(kept))
-            }
-            tries => format!(" after {} that did not arrive", plural(tries, "message")),
+            0 => format!(" (held for {})", duration(kept)),
+            failed => format!(" (attempt {})", failed + 1),
         }
     }
 
@@ -356,12 +356,11 @@ impl<'a> Way<'a> {
             let sources: BTreeSet<usize> = messages.iter().map(|(src, ..)| *src).collect();
             let nodes: BTreeSet<usize> = messages.iter().map(|(_, dest, ..)| *dest).collect();
             let nodes: Vec<usize> = nodes.into_iter().collect();
-            let count = match messages.len() {
-                1 => "message".into(),
-                count => format!("{count} messages"),
-            };
             let (from, to) = (self.names(sources), self.names(nodes.iter().copied()));
-            let words = format!("{until}{drops} {from}'s {count} with it to {to}");
+            let words = match messages.len() {
+                1 => format!("{drops} {from}'s message to {to}"),
+                count => format!("{until}{drops} {count} messages from {from} to {to}"),
+            };
             add_message(Sentence::at_nodes(at, &nodes, 'x', words), src, first)
         });
         sentences.collect()
@@ -374,23 +373,25 @@ impl<'a> Way<'a> {
             (DropReason::Partition, _) => {
                 let mut partitions = self.run.partitions.iter().rev();
                 let partition = partitions.find(|partition| partition.start <= at.time);
-                let end = partition.and_then(|partition| Some(("had ended", partition.end?)));
-                ("the partition".into(), ["drops", "dropped"], end)
+                let end = partition
+                    .and_then(|partition| Some((partition.end?, "the partition healed".into())));
+                ("a partition".into(), ["drops", "dropped"], end)
             }
             (DropReason::Down, Party::Node(node)) => {
                 let mut outages = self.run.outages[node].iter().rev();
                 let outage = outages.find(|outage| outage.start <= *at);
                 let is_paused = outage.is_some_and(|outage| !outage.is_kill);
-                let end = outage.and_then(|outage| Some(("was up again", outage.end?.time)));
+                let end = outage.and_then(|outage| {
+                    Some((outage.end?.time, format!("{} came back", self.name(node))))
+                });
                 let verbs = match is_paused {
-                    true => ["is paused and loses", "was paused and lost"],
-                    false => ["is down and loses", "was down and lost"],
+                    true => ["is paused and misses", "was paused and missed"],
+                    false => ["is down and misses", "was down and missed"],
                 };
                 (self.name(node).into(), verbs, end)
             }
-            _ => ("the network".into(), ["loses", "lost"], None),
+            _ => ("the network".into(), ["drops", "dropped"], None),
         };
-        let end = end.map(|(what, end)| format!("{subject} {what} at {}", seconds(end)));
         Some(Drop {
             subject,
             verbs,
@@ -398,12 +399,56 @@ impl<'a> Way<'a> {
         })
     }
 
-    /// Describes the last reads without the value.
+    /// The last message with the value that reached a node before a final read without it.
+    fn describe_last_delivery(&self) -> Option<Sentence> {
+        let missing = self.missing();
+        let deliveries = self.mentions.iter().filter_map(|index| {
+            let message = &self.run.messages[*index];
+            let (link, at) = (message.link()?, message.arrived?);
+            let is_first = self
+                .arrivals
+                .get(&link.1)
+                .is_some_and(|(first, _)| *first == at);
+            let is_ignored = missing.contains(&link.1) && at < self.last_reads[&link.1].begun;
+            (is_ignored && !is_first).then_some((at, link, *index))
+        });
+        let (at, (src, dest), index) = deliveries.max()?;
+        let (from, to, kind) = (
+            self.name(src),
+            self.name(dest),
+            self.run.messages[index].kind(),
+        );
+        let words = format!("{to} receives it from {from} in a `{kind}` (last delivery)");
+        Some(add_message(
+            Sentence::at_node(at.time, (dest, '*'), words),
+            src,
+            index,
+        ))
+    }
+
+    /// The end of the last partition that kept the value from a node that is still missing it.
+    fn describe_heal(&self) -> Option<Sentence> {
+        let missing = self.missing();
+        let last = self.messages(&self.carriers).filter(|each| {
+            matches!(each.dropped, Some((_, DropReason::Partition)))
+                && each.link().is_some_and(|(_, dest)| missing.contains(&dest))
+        });
+        let (at, _) = self.find_drop(last.last()?)?.end?;
+        Some(Sentence::at_nodes(
+            at,
+            &[],
+            '#',
+            "the partition heals".into(),
+        ))
+    }
+
+    /// Describes the final reads without the value.
     fn describe_last_reads(&self) -> Option<Sentence> {
         let missing = self.missing();
         let at = self.last_reads[missing.first()?].ended.time;
-        let answer = ["answers its last read", "answer their last reads"];
-        let words = self.subject(&missing, answer) + " without the value";
+        let reads = if missing.len() == 1 { "read" } else { "reads" };
+        let names = self.names(missing.iter().copied());
+        let words = format!("missing from the final {reads} of {names}");
         Some(Sentence::at_nodes(at, &missing, '@', words))
     }
 
@@ -418,10 +463,10 @@ impl<'a> Way<'a> {
         let last = self.arrivals.iter().max_by_key(|(_, (at, _))| *at);
         let text = match last {
             _ if !missing.is_empty() => {
-                format!("{origin} never confirmed it, so it may be missing.")
+                format!("{origin} never acknowledged it, so losing it is allowed.")
             }
             _ if self.last_reads.is_empty() => {
-                format!("{origin} got it, and no node was read after that.")
+                format!("{origin} received it, and there were no reads afterwards.")
             }
             Some((last, (_, Some(_)))) => {
                 let nodes = plural(self.arrivals.len(), "node");
@@ -432,15 +477,15 @@ impl<'a> Way<'a> {
                 let (last, way) = (self.name(*last), way.join(" -> "));
                 return Conclusion {
                     mistake: None,
-                    text: format!(
-                        "it was on {all}{nodes} after {time}, last on {last}, via {way}."
-                    ),
+                    text: format!("reached {all}{nodes} in {time}; {last} was last, via {way}."),
                     nodes: path,
                 };
             }
-            _ if self.run.nodes.len() == 1 => format!("{origin} is the only node, and showed it."),
-            _ => "all nodes showed it. It is not known how it came to them, because no values are \
-                  recognised in the messages between the nodes."
+            _ if self.run.nodes.len() == 1 => {
+                format!("{origin} is the only node, and returned it.")
+            }
+            _ => "all nodes returned it. Its path is unknown, because the testbed cannot find the \
+                  values in these nodes' messages."
                 .into(),
         };
         Conclusion::new(None, text, self.origin)

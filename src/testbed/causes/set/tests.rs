@@ -24,16 +24,19 @@ fn a_value_that_was_not_sent_again_has_the_next_message_of_nodes_that_do_so_with
         900 c0 n0 read [[5,7]]
         900 c1 n1 read [[5,5],[7,7]]
     "#;
-    let sent = "n0 sent it to n1 once, at 0.300 s; the network lost that message, and no node sent it again.";
-    let next = "n0's next `gossip` to n1, at 0.350 s, was {\"value\":7}.";
+    let sent = "n0 sent it to n1 at 0.300 s, but the network dropped the message. It was never retransmitted.";
+    let next = "n0's next message was `gossip` {\"value\":7} to n1 at 0.350 s.";
     check(text, &format!("{sent} {next}"));
     let killed = text.replace("350 c0", "320 kill 0\n340 start 0\n350 c0");
-    check(&killed, &format!("{sent} n0 was killed at 0.320 s."));
+    check(
+        &killed,
+        &format!("{sent} The testbed killed n0 at 0.320 s."),
+    );
     // Now no lost message is sent again.
     let never = text
         .replace("200 n0 n1", "200 n0 n2")
         .replace("[[5,5],", "[");
-    let count = "None of the 2 lost messages with values was sent again.";
+    let count = "None of the 2 dropped messages was retried.";
     check(&never, &format!("{sent} {count}"));
 }
 
@@ -65,9 +68,8 @@ fn a_value_that_was_sent_again_in_a_message_that_its_receiver_ignores_was_sent_a
     let text = run_with_repetition(r#"{"type":"sync","all":[5,6,10,11,12,13]}"#);
     check(
         &text,
-        "the partition dropped n0's message with it to n1 at 0.110 s. n0 sent it again at 0.800 s in a \
-         `sync`, and n1 never showed it in a read. It shows none of the 2 values that it received only in \
-         this way.",
+        "n1 received it from n0 in a `sync` at 0.820 s, but never returned it in a read. Its final \
+         read has 0 of the 2 values it received only this way.",
     );
 }
 
@@ -83,7 +85,7 @@ fn a_counter_with_the_same_number_as_a_value_does_not_send_it_again() {
         830 n0 n1 {"type":"beat","data":8}"#,
     ] {
         let conclusion = conclusion(&run_with_repetition(body));
-        assert!(conclusion.contains("no node sent it again"), "{conclusion}");
+        assert!(conclusion.contains("never retransmitted"), "{conclusion}");
     }
 }
 
@@ -102,7 +104,7 @@ fn a_value_that_only_killed_nodes_had_is_lost_with_them() {
     "#;
     check(
         text,
-        "n0 was killed at 0.310 s, and no other node had it then.",
+        "the testbed killed every node that had it; n0 was last, at 0.310 s.",
     );
     let both = text.replace(
         "310 kill 0",
@@ -110,13 +112,14 @@ fn a_value_that_only_killed_nodes_had_is_lost_with_them() {
     );
     check(
         &both,
-        "n0 and n1 were killed at 0.330 s, and no other node had it then.",
+        "the testbed killed every node that had it; n0 and n1 were last, at 0.330 s.",
     );
     let one = both
         .replace("330 kill 0 1", "330 kill 0")
         .replace("n1 read [[5,5]]", "n1 read [[5,6]]")
         .replace("900 c2 n2 read [[5,5]]", "");
-    let forgotten = "n0 had it from 0.300 s on, was killed at 0.330 s, and no node sent it again.";
+    let forgotten =
+        "n0 received it at 0.300 s and was killed at 0.330 s. It was never retransmitted.";
     check(&one, forgotten);
 }
 
@@ -136,14 +139,14 @@ fn a_node_that_keeps_a_value_is_told_what_it_sent_instead() {
     for (sent, next) in [
         (
             "",
-            "last message to another node was a `gossip` at 0.100 s, which n1 never answered.",
+            "last message was `gossip` {\"value\":5} to n1 at 0.100 s, which got no reply.",
         ),
         (
             r#"400 n0 n1 {"type":"digest","count":2}"#,
-            "next `digest` to another node, at 0.400 s, was {\"count\":2}.",
+            "next message was `digest` {\"count\":2} to n1 at 0.400 s.",
         ),
     ] {
-        let kept = "n0 got it at 0.300 s, and never sent it to another node.";
+        let kept = "n0 received it at 0.300 s, but never sent it to any node.";
         check(&run(sent), &format!("{kept} n0's {next}"));
     }
 }
@@ -162,13 +165,13 @@ fn a_node_that_does_not_pass_a_value_on_may_have_been_told_so_by_a_message() {
     "#;
     check(
         text,
-        "n1 got it at 0.320 s in {\"value\":6,\"hops\":0}, and never sent it to another node. n1's last \
-         message to another node was a `flood` at 0.120 s.",
+        "n1 received it at 0.320 s in {\"value\":6,\"hops\":0}, but never sent it to any node. n1's \
+         last message was `flood` {\"value\":5,\"hops\":0} to n2 at 0.120 s.",
     );
 }
 
 #[test]
-fn a_node_that_answers_no_client_any_more_is_the_cause_of_what_others_lack() {
+fn a_value_is_followed_to_a_node_that_has_no_final_read() {
     let text = r#"
         100 c0 n0 broadcast 5
         100 n0 n1 {"type":"gossip","value":5}
@@ -181,7 +184,8 @@ fn a_node_that_answers_no_client_any_more_is_the_cause_of_what_others_lack() {
     "#;
     check(
         text,
-        "n1 received it at 0.320 s, and did not answer any client in time after that.",
+        "n1 received it at 0.320 s in {\"value\":6}, but never sent it to any node. n1's last \
+         message was `gossip` {\"value\":5} to n2 at 0.120 s.",
     );
 }
 
@@ -194,7 +198,7 @@ fn nodes_that_never_send_another_one_a_message_are_named() {
         900 c1 n1 read [[6,6]]
         900 c2 n2 read []
     "#;
-    check(text, "n0 and n1 had it, and never sent n2 a message.");
+    check(text, "it only reached n0 and n1, and was never sent to n2.");
 }
 
 #[test]
@@ -230,8 +234,8 @@ fn nodes_that_replace_their_values_by_those_of_a_message_lose_their_own() {
     );
     check(
         &text,
-        "n0 shows only the values of the last message that it got. n1's, which arrived at 0.090 s, did \
-         not have this one.",
+        "n0 received it from a client at 0.060 s, but never returned it in a read. Before the first \
+         read without it, n1 delivered `state` {\"values\":[5]}.",
     );
 }
 
@@ -253,7 +257,7 @@ fn a_node_that_falls_silent_has_the_error_in_its_log() {
         let mut files = files(text);
         files.folder = folder.into();
         let explanation = tell(&files.parse(), Some("6")).expect("a story");
-        let error = "At 0.101 s n0 wrote into its log: RuntimeError: Set changed size";
+        let error = "At 0.101 s, n0 logged: RuntimeError: Set changed size";
         assert!(
             explanation.conclusion.ends_with(error),
             "{}",
@@ -303,8 +307,9 @@ fn if_no_value_is_recognised_a_message_is_shown() {
     "#;
     check(
         text,
-        "n1 lacked it in the end. The reason is not known, because the nodes send values in a form that is \
-         not recognised. n0's next `merge` to another node, at 0.200 s, was {\"from\":\"n0\",\"elements\":{}}.",
+        "it is missing from n1. Its path is unknown, because the testbed cannot find the values in \
+         these nodes' messages. n0's next message was `merge` {\"from\":\"n0\",\"elements\":{}} to n1 \
+         at 0.200 s.",
     );
 }
 

@@ -127,12 +127,13 @@ fn the_explanation_of_a_lost_value_names_the_message_that_was_dropped() {
     let run = files.parse();
     let text = tell(&run, Some("6")).expect("a story").text(&run);
     let expected = "   clock   n0   n1   n2    value 6
-  0.300 s  @    |    |     c0 sends n0 the value; n0 confirms it at once
+  0.300 s  @    |    |     c0 sends it to n0; acknowledged immediately
   0.320 s  |--->*    |     n1 receives it from n0
-  0.340 s  |    |---x|     the partition drops n1's message with it to n2
-  0.900 s  |    |    @     n2 answers its last read without the value
-value 6: n1 sent it to n2 once, at 0.320 s; the partition dropped that message,
-and no node sent it again, also not after the partition had ended at 0.500 s.
+  0.340 s  |    |---x|     a partition drops n1's message to n2
+  0.500 s  |    |    |     the partition heals
+  0.900 s  |    |    @     missing from the final read of n2
+value 6: n1 sent it to n2 at 0.320 s, but a partition dropped the message. It
+was never retransmitted, even after the partition healed at 0.500 s.
 ";
     assert_eq!(text, expected);
 }
@@ -143,7 +144,7 @@ fn a_value_without_a_problem_has_the_way_to_its_last_node() {
     assert_eq!(explanation.mistake, None);
     assert_eq!(
         explanation.conclusion,
-        "it was on all 3 nodes after 40 ms, last on n2, via n0 -> n1 -> n2."
+        "reached all 3 nodes in 40 ms; n2 was last, via n0 -> n1 -> n2."
     );
 }
 
@@ -164,8 +165,8 @@ fn a_node_that_does_not_pass_a_value_on_is_named_with_what_it_sent_instead() {
     "#;
     assert_eq!(
         conclusion(text),
-        "n1 got it at 0.320 s in {\"value\":6}, and never sent it to another node. n1's next `gossip` to \
-         another node, at 0.420 s, was {\"value\":7}."
+        "n1 received it at 0.320 s in {\"value\":6}, but never sent it to any node. n1's next \
+         message was `gossip` {\"value\":7} to n2 at 0.420 s."
     );
 }
 
@@ -184,7 +185,7 @@ fn nodes_that_never_send_a_message_are_the_cause_of_all_losses() {
     };
     assert_eq!(
         cause.to_string(),
-        "value 5, and 1 more like it: no node ever sent another one a message, so only n0 had it."
+        "value 5, and 1 more like it: the nodes sent no messages, so it never left n0."
     );
     assert_eq!(cause.command, "trace RUN 5");
 }
@@ -250,8 +251,8 @@ fn a_counter_below_the_values_does_not_count_as_their_way() {
     let explanation = explanation(&lines.collect::<String>(), "2");
     assert_eq!(
         explanation.conclusion,
-        "all nodes showed it. It is not known how it came to them, because no values are recognised in \
-         the messages between the nodes."
+        "all nodes returned it. Its path is unknown, because the testbed cannot find the values in \
+         these nodes' messages."
     );
 }
 
@@ -305,5 +306,47 @@ fn a_node_that_is_too_slow_is_not_told_to_flush_its_lines() {
     let in_a_buffer = mistake("");
     assert!(in_a_buffer.contains("flush each line"), "{in_a_buffer}");
     let busy = mistake(r#"8000 n0 n1 {"type":"values","values":[1]}"#);
-    assert!(busy.contains("had not come to it"), "{busy}");
+    assert!(busy.contains("kept sending other messages"), "{busy}");
+}
+
+#[test]
+fn silence_after_the_testbed_stops_reading_is_not_blamed_on_the_node() {
+    let text = "100 c0 n0 broadcast 6\n300 c0 n0 read ?\n400 c0 n0 read ?\n900 c1 n1 read []";
+    let files = files(text);
+    let mut run = files.parse();
+    let before = causes(&run, &[], "trace");
+    assert!(
+        before[0].why.contains("the next 2 requests timed out"),
+        "{before:?}"
+    );
+    run.unread.push(crate::recording::reader::Unread {
+        node: 0,
+        start: run.messages[2].sent,
+        end: None,
+        trigger: crate::recording::event::Trigger::Malformed {
+            line: "oops".into(),
+            problem: "wrote a malformed line\nthe line was: oops".into(),
+        },
+    });
+    let after = causes(&run, &[], "trace");
+    let [cause] = &after[..] else {
+        panic!("{after:?}")
+    };
+    let expected = "Like Maelstrom, the testbed ignored n0's output from 0.100 s, because n0 wrote \
+                    a malformed line; the line was: oops.";
+    assert!(cause.why.starts_with(expected), "{cause}");
+    let value = tell(&run, Some("6")).expect("a trace").conclusion;
+    assert!(value.contains("the testbed stopped reading"), "{value}");
+}
+
+#[test]
+fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
+    let text = "50 c0 n0 broadcast 6\n100 cut\n200 c0 n0 read ?\n300 c0 n0 read ?\n500 heal
+                600 kill 1\n700 c1 n1 read ?\n800 start 1\n900 c0 n0 read [[6,6]]";
+    assert_eq!(
+        conclusion_of(text, "errors"),
+        "2 of 3 read requests to n0 timed out, all during the partition from 0.100 s to 0.500 s. \
+         1 of 1 read requests to n1 timed out because the testbed killed the node, none during a \
+         partition."
+    );
 }

@@ -198,6 +198,6 @@ fn check(story: &BuiltIn, result: &RunResult, folder: &Path) -> Result<Option<Fi
     Ok(Some(Finding {
         summary: problems.join("; "),
         details: causes::tell(&run, None).map_or(String::new(), |trace| trace.text(&run)),
-        may_be_late: !ending::find_lacks(&run).is_empty(),
+        may_be_late: !ending::find_missing(&run).is_empty(),
     }))
 }

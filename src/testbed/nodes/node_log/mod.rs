@@ -22,6 +22,22 @@ const MAX_LOG: u64 = 16 << 20;
 /// parts. Unit: bytes.
 const MAX_LINE: u64 = 64 << 10;
 
+/// Whether a log line merely repeats a message, as Maelstrom's libraries do for every one.
+pub fn is_echo(line: &str) -> bool {
+    const VERBS: &str =
+        "received receiving recv got sent sending send message msg in out info debug t z";
+    let Some((prefix, message)) = line.split_once('{') else {
+        return false;
+    };
+    // The single letters are part of an ISO 8601 timestamp.
+    let is_verb = |word: &str| VERBS.split(' ').any(|verb| verb.eq_ignore_ascii_case(word));
+    let mut words = prefix.split(|c: char| !c.is_alphabetic());
+    ["\"type\"", "'type'", "\"src\""]
+        .iter()
+        .any(|field| message.contains(field))
+        && words.all(|word| word.is_empty() || is_verb(word))
+}
+
 /// The path of a node's log, in the folder of its run.
 pub fn log_path(folder: &Path, node: &str) -> PathBuf {
     folder.join("node-logs").join(format!("{node}.log"))

@@ -125,3 +125,18 @@ fn an_excerpt_has_the_first_and_the_last_lines_since_a_time() {
         assert!(log_warnings(folder, &["n0".into()]).is_empty());
     });
 }
+
+#[test]
+fn only_lines_that_just_repeat_a_message_are_echoes() {
+    for (line, expected) in [
+        (
+            r#"2026/12/25 09:00:00 Received {c1 n1 {"type":"read"}}"#,
+            true,
+        ),
+        (r#"2026/12/25 09:00:00 Sent {"src":"n1","dest":"c1"}"#, true),
+        (r#"no handler for {"type":"sync"}"#, false),
+        ("sending {11, 12}", false),
+    ] {
+        assert_eq!(super::is_echo(line), expected, "{line}");
+    }
+}

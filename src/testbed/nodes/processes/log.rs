@@ -12,7 +12,7 @@ const READ_SIZE: usize = 64 << 10;
 
 /// How much of the end of a node's stderr is kept in memory for that. Unit: bytes. Ten lines of a
 /// stack trace take 1 kB.
-const MAX_LAST: usize = 16 << 10;
+pub const MAX_LAST: usize = 16 << 10;
 
 /// The maximum length of a line on the testbed's stderr. A longer one is divided. Unit: bytes.
 const MAX_LINE: usize = 64 << 10;

@@ -13,10 +13,13 @@ use std::time::Duration;
 
 use super::hints::is_error;
 use super::log::Log;
+use super::log::MAX_LAST;
 use super::{EXIT_TIME, EXITING_TIME, wait_for};
+use crate::nodes::is_echo;
 use crate::nodes::locked;
 use crate::nodes::signals::{self, Group};
 use crate::terminal::strip_controls;
+use hubcast::message::clip;
 use hubcast::stdio::{self, Line, Lines};
 
 /// How many of the last stderr lines of a failed node are shown.
@@ -205,11 +208,19 @@ impl Process {
     /// with the error, and has the lines from there on.
     pub fn last_log_lines(&self, has_ended: bool) -> String {
         let text = locked(&self.stderr_end);
+        let is_partial = text.len() >= MAX_LAST;
         let text = strip_controls(&String::from_utf8_lossy(text.trim_ascii_end()));
         if text.is_empty() {
             return "; it wrote nothing to stderr".into();
         }
-        let lines: Vec<&str> = text.lines().collect();
+        // The buffer may begin in the middle of a long line.
+        let lines = text
+            .lines()
+            .skip(usize::from(is_partial && text.contains('\n')));
+        let lines: Vec<String> = lines.filter(|line| !is_echo(line)).map(clip).collect();
+        if lines.is_empty() {
+            return "; its stderr ends with copies of messages only".into();
+        }
         let last = lines.len().saturating_sub(LAST_LINES);
         let crash = lines.iter().rposition(|line| is_error(line));
         match crash.filter(|_| has_ended) {

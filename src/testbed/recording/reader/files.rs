@@ -315,6 +315,8 @@ impl<'a> Recorded<'a> {
         for message in &self.messages {
             let Mark { index, time } = message.sent;
             match (message.src, message.dest) {
+                // In a story, these have the same time as the first operations.
+                _ if ["init", "topology"].contains(&message.kind()) => {}
                 (Party::Client(client), Party::Node(node)) => {
                     let Some(waiting) = waiting.get_mut(&client) else {
                         continue;

@@ -12,6 +12,9 @@ use crate::world::services::key_in_words;
 use hubcast::json::Json;
 use hubcast::message::clip;
 
+/// The default limit of Go's `bufio.Scanner` and Python's `asyncio.StreamReader`. Unit: bytes.
+const COMMON_LINE_LIMIT: usize = 64 << 10;
+
 impl Engine<'_> {
     /// Adds the details to a node's failure: how the node ended, the consequence in Maelstrom, and
     /// the first problem before the failure.
@@ -30,8 +33,15 @@ impl Engine<'_> {
         }
         let last_line = &self.faults.slots[node].last_line;
         if failure.kind == FailureKind::Died && !last_line.is_empty() {
-            let last_line = clip(&String::from_utf8_lossy(last_line));
-            text += &format!("\nthe last message sent to it was {last_line}");
+            let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
+            text += &format!("\nthe last message sent to it was {quoted}");
+        }
+        let longest = self.faults.slots[node].longest_line;
+        if failure.kind == FailureKind::Died && longest > COMMON_LINE_LIMIT {
+            text += &format!(
+                "\nhint: it was sent a line of {longest} bytes; some line readers, such as Go's \
+                 bufio.Scanner, stop at 64 KiB"
+            );
         }
         text += &self.early_requests_hint(node);
         let problems = &self.counts.problems;

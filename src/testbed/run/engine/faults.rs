@@ -55,6 +55,8 @@ pub struct NodeSlot {
     pub early_requests: usize,
     /// The last line that it was sent.
     pub last_line: Vec<u8>,
+    /// The length of the longest line that it was sent. Unit: bytes.
+    pub longest_line: usize,
     /// The oldest messages for the node while it is not up.
     kept: Vec<KeptLine>,
 }
@@ -78,6 +80,7 @@ impl NodeSlot {
             has_init: true,
             early_requests: 0,
             last_line: Vec::new(),
+            longest_line: 0,
             kept: Vec::new(),
         }
     }

@@ -96,7 +96,9 @@ impl Engine<'_> {
     pub(super) fn write_to(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
         let numbered = self.transport.number_line(line);
         self.log_recv(self.host.now(), &numbered);
-        self.faults.slots[node].last_line.clone_from(&numbered);
+        let slot = &mut self.faults.slots[node];
+        slot.last_line.clone_from(&numbered);
+        slot.longest_line = slot.longest_line.max(numbered.len());
         self.host.send(node, &numbered)?;
         self.read_built_in(node)
     }

@@ -105,7 +105,14 @@ impl RunResult {
 
     /// The problems that the [causes](RunResult::causes) do not explain.
     pub fn unexplained_problems(&self) -> Vec<String> {
-        if self.causes.is_empty() {
+        let checked = violations(
+            &self.options,
+            &self.counts,
+            &self.verdict,
+            &self.verdict.problems,
+        );
+        // If the checker found nothing, the problems are gaps in the evidence, which have no items.
+        if self.causes.is_empty() || checked.is_empty() {
             return self.problems.clone();
         }
         let others = self.verdict.problems.without_items();
@@ -122,6 +129,16 @@ impl RunResult {
         let is_required = !is_own || (is_strict && !has_crashes());
         let share = self.availability.filter(|_| is_required);
         share.is_none_or(|part| part >= self.options.availability)
+    }
+
+    /// Whether the run fails because too few operations succeeded.
+    pub fn lacks_successes(&self) -> bool {
+        let mut kinds = self.counts.kinds.iter();
+        let has_few =
+            kinds.any(|kind| kind.role == Role::Required && kind.outcomes.ok < kind.outcomes.all());
+        let has_no_witness = self.validity == Validity::NotValid && self.causes.is_empty();
+        !self.is_available()
+            || (has_few && has_no_witness && self.verdict.problems.items().is_empty())
     }
 
     /// Whether the required share of operations succeeded.
@@ -216,7 +233,7 @@ fn violations(
 /// what the others were given.
 fn silence(options: &Options, counts: &Counts) -> Option<String> {
     let is_silent = options.nodes > 1 && counts.ops > 0 && counts.server.total == 0;
-    let text = "no node sent another one a message, so each has only what its own clients sent";
+    let text = "the nodes sent no messages, so nothing was replicated";
     (entry(options.workload).needs_messages && is_silent).then(|| text.into())
 }
 

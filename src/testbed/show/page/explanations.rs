@@ -82,7 +82,8 @@ fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
         let silent = silent
             .iter()
             .find(|explanation| explanation.item == *item)
-            .cloned();
+            .cloned()
+            .or_else(|| causes::tell_errors(run, item));
         let subject = item.strip_suffix(LAST_READ).unwrap_or(item);
         let Some(mut explanation) = silent.or_else(|| all.tell(subject).ok()) else {
             continue;

@@ -42,19 +42,49 @@ impl Layout {
     }
 
     /// Wraps `text`. The first line is indented by `first` columns, the others by `rest`. Anything
-    /// after a line break is quoted output, and is only indented.
+    /// after a line break is quoted output, which keeps its own indentation.
     pub fn paragraph(self, first: usize, rest: usize, text: &str) -> String {
         let text = terminal::strip_controls(text);
         let mut quoted = text.lines();
         let sentence = quoted.next().unwrap_or_default();
         let mut lines = wrap(sentence, self.width.saturating_sub(first));
-        let head = format!("{:first$}{}\n", "", lines.remove(0));
+        let mut text = self.indent(first, rest, &lines.remove(0));
         if !lines.is_empty() {
-            lines = wrap(&lines.join(" "), self.width.saturating_sub(rest));
+            text += &self.indent(rest, rest, &lines.join(" "));
         }
-        lines.extend(quoted.map(String::from));
-        let tail = lines.iter().map(|line| format!("{:rest$}{line}\n", ""));
-        std::iter::once(head).chain(tail).collect()
+        for line in quoted {
+            let indent = rest + line.len() - line.trim_start_matches(' ').len();
+            text += &self.indent(indent, indent + 2, line.trim_start_matches(' '));
+        }
+        text
+    }
+
+    /// Indents one line, and breaks it where it is too long. JSON may break anywhere, other text
+    /// only at spaces, so that paths stay whole.
+    fn indent(self, first: usize, rest: usize, mut line: &str) -> String {
+        let (mut text, mut indent) = (String::new(), first);
+        while let Some((limit, _)) = line
+            .char_indices()
+            .nth(self.width.saturating_sub(indent).max(1))
+        {
+            let space = if line[limit..].starts_with(' ') {
+                Some(limit)
+            } else {
+                line[..limit].rfind(' ')
+            };
+            let word = line.find(' ').unwrap_or(line.len());
+            let end = space.unwrap_or(if line[..word].contains('"') {
+                limit
+            } else {
+                word
+            });
+            if end == line.len() {
+                break;
+            }
+            text += &format!("{:indent$}{}\n", "", line[..end].trim_end());
+            (line, indent) = (line[end..].trim_start(), rest);
+        }
+        text + &format!("{:indent$}{line}\n", "")
     }
 
     /// Wraps a sentence that starts at the left margin.
@@ -104,6 +134,13 @@ mod tests {
             ),
             "FAIL: three values\n      were lost in\n      the last\n      partition\n"
         );
+    }
+
+    #[test]
+    fn quoted_output_wraps_except_for_paths() {
+        let text = "n0 died\n  at the end of a long line\n{\"values\":[1,2,3,4,5,6,7]}\nlog: a/very/long/path/to/n0.log";
+        let expected = "n0 died\n    at the end of a\n      long line\n  {\"values\":[1,2,3,4\n    ,5,6,7]}\n  log:\n    a/very/long/path/to/n0.log\n";
+        assert_eq!(NARROW.sentence(text), expected);
     }
 
     #[test]

@@ -130,7 +130,11 @@ impl RunResult {
 
     /// Observations that do not affect the verdict.
     fn notes(&self, layout: Layout) -> String {
-        let mut notes = self.counts.unread_nodes.clone();
+        let mut notes = Vec::new();
+        // Otherwise this is the first cause below the verdict.
+        if self.causes.is_empty() || !self.fails() {
+            notes.clone_from(&self.counts.unread_nodes);
+        }
         notes.extend(self.useless_replies());
         let stricter = self.stricter_notes();
         // A passing run already has the first one among its warnings.

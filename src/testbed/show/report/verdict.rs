@@ -73,11 +73,13 @@ impl RunResult {
     /// Why the run failed, one indented paragraph per cause.
     fn explanations(&self, layout: Layout) -> String {
         let indented = |text: &str| layout.paragraph(2, 2, text);
-        let mut paragraphs: Vec<String> = self
-            .causes
-            .iter()
-            .map(|cause| indented(&cause.to_string()))
-            .collect();
+        let mut paragraphs: Vec<String> = Vec::new();
+        for cause in &self.causes {
+            paragraphs.push(indented(&cause.to_string()));
+            let timeline = cause.timeline.as_ref();
+            let timeline = timeline.map(|timeline| timeline.text(layout.width));
+            paragraphs.extend(timeline.filter(|text| !text.is_empty()));
+        }
         for disorder in &self.verdict.disorders {
             paragraphs.push(
                 disorder

@@ -60,9 +60,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "test -w broadcast",
-            &[
-                "first problem: no node sent another one a message, so each has only what its own clients sent",
-            ],
+            &["first problem: the nodes sent no messages, so nothing was replicated"],
         )],
     },
     Case {

@@ -60,6 +60,8 @@ struct Element {
     sent: OperationId,
     /// The moment from which on the value is known.
     known: Option<Mark>,
+    /// Whether its broadcast was acknowledged. Otherwise only a read can make it known.
+    is_acknowledged: bool,
     /// The beginning of the last read that shows the value.
     last_present: Option<Mark>,
     /// The last read without the value: the one that began last.
@@ -89,6 +91,7 @@ impl Set {
     pub fn handle_broadcast_ok(&mut self, now: Mark, value: i64) {
         let element = self.elements.entry(value).or_default();
         element.known.get_or_insert(now);
+        element.is_acknowledged = true;
     }
 
     /// The definite error `code` has answered the broadcast of `value`.
@@ -196,10 +199,21 @@ impl Set {
             } else {
                 "were"
             };
-            let (values, named) = (
-                plural(verdict.lost.len(), "value"),
-                name_some(&verdict.lost),
-            );
+            let (count, named) = (verdict.lost.len(), name_some(&verdict.lost));
+            let acknowledged = self.elements.values().filter(|each| each.is_acknowledged);
+            let is_acknowledged = |value| {
+                self.elements
+                    .get(value)
+                    .is_some_and(|each| each.is_acknowledged)
+            };
+            let values = if verdict.lost.iter().all(is_acknowledged) {
+                format!(
+                    "{count} of {}",
+                    plural(acknowledged.count(), "acknowledged value")
+                )
+            } else {
+                plural(count, "value")
+            };
             let text = format!("{values} {were} lost: {named}");
             verdict.problems.add(text);
         }
@@ -356,7 +370,7 @@ mod tests {
         assert_eq!(
             verdict.problems.all(),
             [
-                "8 values were lost: 1, 2, 3, 4, 5 and 3 more",
+                "8 of 9 acknowledged values were lost: 1, 2, 3, 4, 5 and 3 more",
                 "n1 is missing 7 values that were acknowledged or seen: 1, 2, 3, 4, 5 and 2 more",
                 "n2 is missing 1 value that was acknowledged or seen: 8"
             ]

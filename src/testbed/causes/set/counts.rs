@@ -1,0 +1,84 @@
+//! Counts over all values of a run, which show whether one loss is the exception or the rule.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+
+use super::Values;
+use crate::recording::reader::Message;
+use crate::workloads::Mark;
+
+/// The counts, each computed on first use.
+#[derive(Debug, Default)]
+pub(super) struct Counts {
+    never_retried: OnceCell<Option<usize>>,
+    /// Per node, for values that were carried and for those that were only mentioned: how many its
+    /// final read returned, and how many it had received.
+    returned: OnceCell<Vec<[(usize, usize); 2]>>,
+}
+
+impl Values<'_> {
+    /// Whether messages of this type carry values.
+    pub(super) fn has_values(&self, message: &Message<'_>) -> bool {
+        let mut fields = self.carriers.fields.iter();
+        fields.any(|field| field.split('.').next() == Some(message.kind()))
+    }
+
+    /// Whether all values that the nodes returned arrived in recognized messages.
+    pub(super) fn are_recognised(&self) -> bool {
+        !self.carriers.fields.is_empty() && self.carriers.unexplained == 0
+    }
+
+    /// How many messages with values were dropped, or `None` if any such value was retransmitted.
+    pub(super) fn count_never_retried(&self) -> Option<usize> {
+        *self.counts.never_retried.get_or_init(|| {
+            let mut all = BTreeSet::new();
+            for item in 0..self.items.len() {
+                let mut lost = Vec::new();
+                for index in &self.carriers.mentions.get(item) {
+                    let Message { src, dest, .. } = &self.run.messages[*index];
+                    if lost.contains(&(src, dest)) {
+                        return None;
+                    }
+                    if self.run.messages[*index].dropped.is_some() {
+                        lost.push((src, dest));
+                        all.insert(*index);
+                    }
+                }
+            }
+            Some(all.len())
+        })
+    }
+
+    /// Says how many of the values that a node received are in its final read; empty if all are.
+    /// With `are_mentions`, this counts the values that messages only mentioned.
+    pub(super) fn describe_returned(&self, node: usize, are_mentions: bool) -> String {
+        let counts = self.counts.returned.get_or_init(|| {
+            let mut counts = vec![[(0, 0); 2]; self.run.nodes.len()];
+            for way in (0..self.items.len()).map(|index| self.way(index)) {
+                for (node, read) in &way.last_reads {
+                    let received = match way.arrivals.get(node) {
+                        Some((_, None)) => continue,
+                        Some((at, _)) => Some((*at, 0)),
+                        None => {
+                            let mention = way.find_mention(*node, Mark::default());
+                            mention.map(|(at, _)| (at, 1))
+                        }
+                    };
+                    if let Some((_, kind)) = received.filter(|(at, _)| *at < read.begun) {
+                        let (shown, all) = &mut counts[*node][kind];
+                        *shown += usize::from(read.shown.contains(way.item.number));
+                        *all += 1;
+                    }
+                }
+            }
+            counts
+        });
+        let how = if are_mentions { " only this way" } else { "" };
+        match counts[node][usize::from(are_mentions)] {
+            (returned, all) if returned == all || all == 1 => String::new(),
+            (returned, all) => {
+                format!(" Its final read has {returned} of the {all} values it received{how}.")
+            }
+        }
+    }
+}
