@@ -24,21 +24,14 @@ mod availability;
 pub mod diagram;
 pub mod ending;
 mod errors;
-#[allow(dead_code)] // Goes with its last use in `unanswered`.
-mod evidence;
 mod fields;
 mod item_index;
-#[allow(dead_code)] // Goes with `evidence`.
-mod reach;
 pub mod replay;
-#[allow(dead_code)] // Goes with `evidence`.
-mod services;
 mod set;
 pub use set::bill::Bill;
 pub use set::flights;
 #[cfg(test)]
 mod tests;
-#[allow(dead_code)] // `Operation::describe` goes with `evidence`.
 mod text;
 pub mod timeline;
 mod unanswered;

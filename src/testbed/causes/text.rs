@@ -7,9 +7,9 @@ use hubcast::time::Instant;
 
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
-use super::timeline::{MAX_MESSAGES, Timeline};
+use super::timeline::{MAX_MESSAGES, Timeline, is_fault};
 use crate::nodes::is_echo;
-use crate::recording::reader::{LogLine, Operation, Recorded};
+use crate::recording::reader::{LogLine, Recorded};
 use crate::workloads::plural;
 use crate::workloads::words::{duration, list, seconds};
 
@@ -28,16 +28,6 @@ const MAX_PAYLOAD: usize = 60;
 
 /// How long after an event a node's log lines belong to it.
 const MOMENT: Duration = Duration::from_millis(60);
-
-impl Operation<'_> {
-    /// Describes its request and its answer with these words.
-    pub(super) fn describe(&self, [request, answer]: [String; 2]) -> Vec<Sentence> {
-        let mark = (self.node.unwrap_or_default(), '@');
-        let request = Sentence::at_node(self.begun.time, mark, request);
-        let answer = (self.ended).map(|at| Sentence::at_node(at.time, mark, answer));
-        [request].into_iter().chain(answer).collect()
-    }
-}
 
 impl Explanation {
     /// The explanation of an item without a word of its own. `conclusion` is the mistake, if there is one, and the
@@ -96,12 +86,18 @@ impl Explanation {
         text
     }
 
+    /// The conclusion and the facts, as one paragraph.
+    pub fn paragraph(&self) -> String {
+        let sentences = [&self.conclusion].into_iter().chain(&self.facts);
+        sentences.map(String::as_str).collect::<Vec<_>>().join(" ")
+    }
+
     /// The events as a short timeline. If there are too many, those at the nodes that matter stay.
-    pub(super) fn timeline(&self) -> Timeline {
+    pub fn timeline(&self) -> Timeline {
         let (mut rows, mut facts) = (self.sentences.clone(), self.facts.clone());
         rows.sort_by_key(|row| row.at);
         // Rows that come from a timeline have been selected already.
-        if self.word.is_some() && rows.len() > MAX_MESSAGES {
+        if self.word.is_some() && rows.iter().filter(|row| !is_fault(row)).count() > MAX_MESSAGES {
             rows.retain(|row| {
                 row.marks.is_empty()
                     || row

@@ -128,10 +128,10 @@ impl Explainer for Witnesses<'_> {
         let Timeline { rows, facts } = self.timeline(&witness);
         let operations = witness.focus.operations.iter();
         let nodes = operations.filter_map(|each| each.node).collect();
-        let conclusion = format!("{}. {}", witness.summary, facts.join(" "));
-        let conclusion = (witness.anomaly, conclusion.trim_end().into());
+        let conclusion = (witness.anomaly, format!("{}.", witness.summary));
         Ok(Explanation {
             word: witness.focus.values.first().cloned(),
+            facts,
             ..Explanation::new([item, &witness.title], rows, nodes, conclusion)
         })
     }

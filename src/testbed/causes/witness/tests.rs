@@ -8,7 +8,10 @@ const WRITE_OK: &str = r#""type":"write_ok""#;
 #[track_caller]
 fn assert_shows(explanation: &Explanation, expected: &[&str]) {
     let rows = explanation.sentences.iter().map(|row| &row.words);
-    let lines: Vec<&String> = rows.chain([&explanation.conclusion]).collect();
+    let lines: Vec<&String> = rows
+        .chain([&explanation.conclusion])
+        .chain(&explanation.facts)
+        .collect();
     let mut rest = lines.iter();
     for text in expected {
         assert!(rest.any(|line| line.contains(text)), "{text}: {lines:#?}");
@@ -128,7 +131,7 @@ fn only_a_duplicate_number_above_2_to_the_53_gets_the_float_hint() {
         }
         let explanation = sample.tell(None);
         assert_shows(&explanation, &["n0 -> c0", "n1 -> c1", "sent no messages"]);
-        assert_eq!(explanation.conclusion.contains("2^53"), has_hint);
+        assert_eq!(explanation.paragraph().contains("2^53"), has_hint);
     }
 }
 

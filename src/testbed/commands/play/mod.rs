@@ -40,7 +40,6 @@ use crate::args::Given;
 use crate::args::caller;
 use crate::causes;
 use crate::causes::diagram::Sentence;
-use crate::causes::timeline::Timeline;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
 use crate::recording::reader::Files;
@@ -338,11 +337,7 @@ fn answer_why(explanation: &causes::Explanation) -> String {
     if explanation.mistake.is_none() {
         return explanation.conclusion.clone();
     }
-    let timeline = Timeline {
-        rows: explanation.sentences.clone(),
-        ..Timeline::default()
-    };
     // The browser wraps the lines.
-    let rows = timeline.text(usize::MAX);
+    let rows = explanation.timeline().text(usize::MAX);
     format!("{}\n\n{}", explanation.conclusion, rows.trim_end())
 }

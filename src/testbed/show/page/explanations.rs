@@ -100,7 +100,7 @@ fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
         let texts = [
             &explanation.item,
             &explanation.title,
-            &explanation.conclusion,
+            &explanation.paragraph(),
         ]
         .map(|text| string(text));
         let explanation = format!("[{},{}]", texts.join(","), list(sentences));

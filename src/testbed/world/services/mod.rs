@@ -307,12 +307,6 @@ fn text_of(body: &Json<'_>, name: &str) -> String {
     field(body, name).to_string()
 }
 
-/// Whether two values are equal for the services.
-pub fn are_equal(one: &Json<'_>, other: &Json<'_>) -> bool {
-    // Mostly the members are in the same order.
-    one == other || normalize(one) == normalize(other)
-}
-
 /// The value with the members of its objects sorted by name and without duplicates, so that equal
 /// objects have equal text. A number that is no integer equals only the same text.
 fn normalize(json: &Json<'_>) -> Json<'static> {
