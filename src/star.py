@@ -1,33 +1,33 @@
 #!/usr/bin/env python3
-"""The star: a broadcast node that loses no value, on one page. star.rs is the same in Rust.
+"""The star: a small broadcast node that loses no values. star.rs is the Rust version.
 
-The first node is the hub, all others are leaves. A leaf sends a new value to the hub at
-once. The hub collects values for a moment, and then sends each leaf all of them together.
+The first node is the hub and the rest are leaves. A leaf forwards each new value to the
+hub immediately. The hub batches values briefly, then sends each leaf one message.
 The values from one node to another form a numbered stream, as in TCP. Nodes send this:
 
     {"type": "delta", "offset": 7, "values": [41, 42], "ack": 12}
 
-"You have my first 7 values. Here are all the others. And I have your first 12."
-If such a message is lost, the next one makes up for it. No node even has to notice.
+"You have my first 7 values. Here are the rest. I have your first 12."
+If a message is dropped, the next one supersedes it, so nobody needs to notice.
 """
 import json
 from select import select
 from time import monotonic as clock
 
-BATCH_TIME = 0.190        # The hub collects for 190 ms. With two hops of 100 ms that is 390 ms.
-ACK_DELAY = 1.0           # An ack waits this long for values that can take it along.
-RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Then send the values again.
+BATCH_TIME = 0.190        # The hub batches for 190 ms. Two 100 ms hops make that 390 ms.
+ACK_DELAY = 1.0           # How long an ack waits to piggyback on outgoing values.
+RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
 NEVER = float("inf")
 
 
 class Link:
-    """One neighbour, and the two streams between it and this node."""
+    """A neighbour, and the streams to and from it."""
     def __init__(self):
-        self.stream = []        # all values for the neighbour, in order
+        self.stream = []        # every value queued for the neighbour, in order
         self.acked = 0          # how many of them the neighbour has acknowledged
-        self.received = 0       # how many values of the neighbour have arrived: our ack
-        self.send_at = NEVER    # when the values without an ack are due
-        self.ack_at = NEVER     # when our ack is due, if no values take it along
+        self.received = 0       # how many values we have received from it: our ack
+        self.send_at = NEVER    # when to send the unacknowledged values
+        self.ack_at = NEVER     # when to send our ack if it cannot piggyback
 
 
 def send(dest, **body):
@@ -35,27 +35,27 @@ def send(dest, **body):
 
 
 def add_value(value, sender):
-    """Stores a value. A new value goes to all neighbours except its sender."""
+    """Stores a value and, if it is new, queues it for every neighbour except the sender."""
     if value in values:
         return
     values.add(value)
     for name, link in links.items():
         if name != sender:
             link.stream.append(value)
-            # The first value of a batch sets the time. The others join it.
+            # The first value in a batch sets the deadline for all of them.
             link.send_at = min(link.send_at, clock() + (BATCH_TIME if is_hub else 0))
 
 
-def handle_delta(sender, offset, values, ack, **_):  # `**_` takes fields that have no use here.
-    """Handles a neighbour's message: its ack for our values, then its own values."""
+def handle_delta(sender, offset, values, ack, **_):  # `**_` ignores any other fields.
+    """Handles a neighbour's delta: first its ack of our values, then its own values."""
     link = links[sender]
-    if ack <= len(link.stream):  # A higher one is for an earlier run of this node.
-        link.acked = max(link.acked, ack)  # A late message has an old ack.
+    if ack <= len(link.stream):  # A higher ack was meant for an earlier run of this node.
+        link.acked = max(link.acked, ack)  # A delayed message carries a stale ack.
     if link.acked == len(link.stream):
         link.send_at = NEVER  # The neighbour has everything.
-    # `offset` is an earlier ack of ours. So we have all values before it, unless we were restarted.
+    # `offset` is an ack we sent, so we have every value before it, unless we have restarted.
     link.received = max(link.received, offset + len(values))
-    if values:  # Old values need an ack, too: perhaps the first one was lost.
+    if values:  # Acknowledge duplicates too, in case the first ack was dropped.
         link.ack_at = min(link.ack_at, clock() + ACK_DELAY)
     for value in values:
         add_value(value, sender)
@@ -71,27 +71,27 @@ def handle_message(src, body, **_):
 
 
 def end_turn():
-    """Sends what is due: at most one message to each neighbour."""
+    """Sends whatever is due, at most one message per neighbour."""
     for name, link in links.items():
         if min(link.send_at, link.ack_at) <= clock():
-            values = link.stream[link.acked:]  # All without an ack, new or sent before.
+            values = link.stream[link.acked:]  # Everything unacknowledged, new or not.
             send(name, type="delta", offset=link.acked, values=values, ack=link.received)
             link.ack_at = NEVER
             link.send_at = clock() + RETRANSMIT_AFTER if values else NEVER
 
 
-# The first line is always `init`. It gives all nodes the same list of names, so they agree
-# on the hub without a message. (stdin has no buffer, because `select` cannot see into one.)
+# The first line is always `init`. Every node gets the same node list, so they agree on the
+# hub without communicating. (stdin is unbuffered because `select` cannot see buffered data.)
 stdin = open(0, "rb", buffering=0)
 init = json.loads(next(line for line in stdin if line.strip()))
 me, nodes = init["body"]["node_id"], init["body"]["node_ids"]
 is_hub = me == nodes[0]
 links = {name: Link() for name in (nodes[1:] if is_hub else nodes[:1])}
-values = set()    # all values that the node has, for `read`
+values = set()    # every value the node has seen, for `read`
 handle_message(**init)
 
 while True:
-    # Sleep until a line arrives or a message is due, an hour at most: `select` rejects infinity.
+    # Sleep until a line arrives or a message is due, but at most an hour: `select` rejects infinity.
     due = min([NEVER] + [min(link.send_at, link.ack_at) for link in links.values()])
     if select([stdin], [], [], max(0, min(due - clock(), 3600)))[0]:
         if not (line := stdin.readline()):

@@ -1,41 +1,41 @@
-//! A broadcast node that can be read in one sitting, and rewritten in any language.
+//! A broadcast node small enough to read in one sitting and port to any language.
 //!
-//! The first node is the hub, all others are leaves. A leaf sends a new value to the hub at once.
-//! The hub collects values for a moment, then sends them to each leaf in one message:
+//! The first node is the hub and the rest are leaves. A leaf forwards each new value to the hub
+//! immediately. The hub batches values briefly, then sends each leaf one message:
 //!
 //! ```text
 //! client -> leaf -> hub (collects for up to 190 ms) -> all other leaves
 //! ```
 //!
-//! The network can lose, repeat and reorder messages. So the values from one node to another form
-//! a numbered stream, as in TCP, and each value is sent again until it is acknowledged. There is
-//! one type of message between nodes, for values and for acks:
+//! The network can drop, duplicate and reorder messages, so the values from one node to another
+//! form a numbered stream, as in TCP, and each is retransmitted until it is acknowledged. A single
+//! message type carries both values and acks:
 //!
 //! ```text
 //! {"src": "n3", "dest": "n0",
 //!  "body": {"type": "delta", "offset": 7, "values": [41, 42], "ack": 12}}
 //! ```
 //!
-//! It means: "You have acknowledged my first 7 values. Here are all values after them, also those
-//! that I have sent before. I have your first 12 values." So each message makes up for all messages
-//! before it, whether they were lost or not.
+//! This says: "You have acknowledged my first 7 values. Here is everything after them, including
+//! any I have already sent. I have your first 12." Each message thus supersedes all earlier ones,
+//! whether or not they arrived.
 //!
-//! The star solves challenges 3a to 3e, and loses no value when messages are lost or the network
-//! is cut. It cannot do four things. The lesson (`src/lesson`) shows how hubcast, the full node of
-//! this project, does them:
+//! The star solves challenges 3a to 3e and loses no values to dropped messages or partitions. It
+//! has four limitations, and the lesson (`src/lesson`) shows how hubcast, this project's full
+//! node, overcomes them:
 //!
-//! - It does not adapt. Its times are constants for a latency of 100 ms (`timetable.md`).
-//! - It never gives up a neighbour. While one is away, the messages for it grow (chapter 6).
-//! - It spreads no values while the hub is cut off (chapter 7).
-//! - A restarted node is empty, and its neighbours do not notice (chapter 8).
+//! - It does not adapt. Its timers are constants tuned for 100 ms of latency (`timetable.md`).
+//! - It never gives up on a neighbour. Messages to an unreachable one keep growing (chapter 6).
+//! - Values stop spreading while the hub is cut off (chapter 7).
+//! - A restarted node comes back empty, and its neighbours do not notice (chapter 8).
 //!
 //! ```text
 //! ./run.sh efficient --bin target/release/star
 //! ./run.sh partition --bin target/release/star --virtual
 //! ```
 //!
-//! Read `src/flood.rs` first: it is simpler. `star.py`, beside this file, is the same node in
-//! Python. After the star, read the four small modules that it uses: [`message`],
+//! Start with `src/flood.rs`, which is simpler. `src/star.py` is this node in
+//! Python. Afterwards, read the four small modules the star uses: [`message`],
 //! [`json`](hubcast::json), [`stdio`](hubcast::stdio) and [`time`](hubcast::time).
 
 use std::collections::BTreeSet;
@@ -47,50 +47,50 @@ use hubcast::message::{self, Message};
 use hubcast::stdio::{Arrival, Input, Line, LogOutput};
 use hubcast::time::Instant;
 
-/// How long the hub collects values. Two hops take 100 ms each. So a value takes at most 390 ms if
-/// no message is lost. Challenge 3d allows a median of 400 ms, and a maximum of 600 ms.
+/// How long the hub batches values. With two hops of 100 ms, a value takes at most 390 ms unless a
+/// message is dropped. Challenge 3d allows a median of 400 ms and a maximum of 600 ms.
 const BATCH_TIME: Duration = Duration::from_millis(190);
 
-/// How long an ack waits for the next message with new values, which takes it along. After that the
-/// ack gets a message of its own.
+/// How long an ack waits to piggyback on a message with new values. After that, it is sent on its
+/// own.
 const ACK_DELAY: Duration = Duration::from_millis(1000);
 
-/// How long a node waits for an ack before it sends the same values again. It must be longer than a
-/// round trip (200 ms) and [`ACK_DELAY`] together.
+/// How long a node waits for an ack before retransmitting. This must exceed one round trip
+/// (200 ms) plus [`ACK_DELAY`].
 const RETRANSMIT_AFTER: Duration = Duration::from_millis(1400);
 
-/// One neighbour, and the two streams between it and this node.
+/// A neighbour, and the streams to and from it.
 #[derive(Debug, Default)]
 struct Link {
     neighbour: String,
-    /// All values for the neighbour. A value's index is its number in the stream.
+    /// Every value queued for the neighbour. A value's index is its offset in the stream.
     stream: Vec<i64>,
-    /// How many values of `stream` the neighbour has acknowledged.
+    /// How many values in `stream` the neighbour has acknowledged.
     acked: usize,
-    /// How many values of the neighbour's stream have arrived. This is our ack.
+    /// How many values we have received from the neighbour. This is our ack.
     received: usize,
-    /// When `stream[acked..]` is sent next, for the first time or again.
+    /// When to send or retransmit `stream[acked..]`.
     send_at: Option<Instant>,
-    /// When our ack is sent, at the latest.
+    /// The deadline for sending our ack.
     ack_at: Option<Instant>,
 }
 
-/// The node. It reads no clock and does no I/O: its caller passes in the time and the messages.
+/// The node. It has no clock and does no I/O: the caller passes in the time and the messages.
 #[derive(Debug, Default)]
 pub struct Star {
     id: String,
     is_hub: bool,
     links: Vec<Link>,
-    /// All values that the node has, for `read`.
+    /// Every value the node has seen, for `read`.
     values: BTreeSet<i64>,
 }
 
 impl Star {
-    /// Handles one message. Replies to clients go to `out` at once.
+    /// Handles one message. Replies to clients are written to `out` immediately.
     ///
     /// # Errors
     ///
-    /// The reason why the message is ignored.
+    /// Returns the reason if the message is ignored.
     pub fn handle_line(
         &mut self,
         now: Instant,
@@ -103,7 +103,7 @@ impl Star {
         if self.id.is_empty() && kind != "init" {
             return Err(format!("{kind} before init"));
         }
-        // Only the reply to `read` has values.
+        // Only the reply to `read` carries values.
         let (reply, values) = match kind {
             "init" => {
                 let to_string = |name: &Json| name.as_str().map(String::from);
@@ -111,7 +111,7 @@ impl Star {
                 self.init(body.text("node_id")?, &nodes)?;
                 ("init_ok", None)
             }
-            // The star ignores Maelstrom's proposal: all links lead to the hub.
+            // Ignore the suggested topology: every link leads to the hub.
             "topology" => ("topology_ok", None),
             "broadcast" => {
                 self.add_value(now, body.int("message")?, src);
@@ -140,7 +140,7 @@ impl Star {
         Ok(())
     }
 
-    /// The hub gets a link to each leaf. A leaf gets one link, to the hub.
+    /// Links the hub to every leaf, or a leaf to the hub.
     fn init(&mut self, id: &str, nodes: &[String]) -> Result<(), String> {
         let (hub, leaves) = nodes.split_first().ok_or("node_ids is empty")?;
         self.id = id.into();
@@ -154,7 +154,7 @@ impl Star {
         Ok(())
     }
 
-    /// Stores a value. A new value goes to all neighbours except its sender.
+    /// Stores a value and, if it is new, queues it for every neighbour except the sender.
     fn add_value(&mut self, now: Instant, value: i64, sender: &str) {
         if !self.values.insert(value) {
             return;
@@ -163,8 +163,8 @@ impl Star {
         for link in &mut self.links {
             if link.neighbour != sender {
                 link.stream.push(value);
-                // The first value of a batch sets the time for the whole batch. If only old values
-                // wait to be sent again, the new value brings that forward.
+                // The first value in a batch sets the batch's deadline. If only a retransmission
+                // is pending, the new value brings it forward.
                 if link.send_at.is_none_or(|time| time > send_at) {
                     link.send_at = Some(send_at);
                 }
@@ -172,7 +172,7 @@ impl Star {
         }
     }
 
-    /// Handles a neighbour's message: its ack for our values, then its own values.
+    /// Handles a neighbour's delta: first its ack of our values, then its own values.
     fn handle_delta(
         &mut self,
         now: Instant,
@@ -184,8 +184,8 @@ impl Star {
         let link = self.links.iter_mut().find(|link| link.neighbour == sender);
         let link = link.ok_or("a delta from a node that is not a neighbour")?;
 
-        // A late message has an old ack, so the highest one counts. An ack beyond the stream is for an
-        // earlier run of this node.
+        // A delayed message carries a stale ack, so keep the highest. An ack past the end of the
+        // stream was meant for an earlier run of this node.
         if ack <= link.stream.len() {
             link.acked = link.acked.max(ack);
         }
@@ -193,10 +193,10 @@ impl Star {
             link.send_at = None;
         }
 
-        // A delta begins after the last ack that its sender has from this node. So this node has all
-        // values before it, unless it was restarted since then.
+        // A delta starts at the last ack its sender got from us, so we already have every earlier
+        // value, unless we have restarted since.
         link.received = link.received.max(offset + values.len());
-        // Repeated values need an ack, too, because the first ack may be lost.
+        // Acknowledge duplicates too, in case the first ack was dropped.
         if !values.is_empty() && link.ack_at.is_none() {
             link.ack_at = Some(now + ACK_DELAY);
         }
@@ -206,16 +206,16 @@ impl Star {
         Ok(())
     }
 
-    /// Sends what is due: at most one message to each neighbour. The caller calls this after new
-    /// messages, and at the time that [`Star::poll_timeout`] returns.
+    /// Sends whatever is due, at most one message per neighbour. Call this after handling new
+    /// messages, and at the time returned by [`Star::poll_timeout`].
     pub fn end_turn(&mut self, now: Instant, out: &mut Vec<u8>) {
         let is_due = |time: Option<Instant>| time.is_some_and(|time| time <= now);
         for link in &mut self.links {
             if !is_due(link.send_at) && !is_due(link.ack_at) {
                 continue;
             }
-            // Each message has all values without an ack, even if only our own ack is due. So it
-            // replaces all messages before it, and it does not matter whether they were lost.
+            // Include every unacknowledged value, even if only our ack is due. The message then
+            // supersedes all earlier ones, so it does not matter whether they arrived.
             let values = &link.stream[link.acked..];
             message::write(out, &self.id, &link.neighbour, |body| {
                 body.word("type", "delta");
@@ -232,7 +232,7 @@ impl Star {
         }
     }
 
-    /// When the next message is due; `None` if there is nothing to send.
+    /// Returns when the next message is due, or `None` if there is nothing to send.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let links = self.links.iter();
         let times = links.flat_map(|link| [link.send_at, link.ack_at]);
@@ -240,14 +240,14 @@ impl Star {
     }
 }
 
-/// Works in turns: sleeps until a line arrives or a message is due, handles all lines that have
-/// arrived, and sends what is due.
+/// Runs the event loop. Each turn sleeps until a line arrives or a message is due, handles all
+/// available lines, and sends whatever is due.
 ///
-/// In another language, `select` with a timeout can wait for both.
+/// In other languages, `select` with a timeout can wait for both.
 fn main() -> io::Result<()> {
     let (mut star, mut out) = (Star::default(), Vec::new());
     let (mut input, mut log) = (Input::stdin()?, LogOutput::stderr()?);
-    // The library's `Instant` counts from the start of the node. So tests can invent the time.
+    // The library's `Instant` counts from node startup, so tests can simulate time.
     let start = std::time::Instant::now();
     let clock = || Instant::ZERO + start.elapsed();
     loop {

@@ -1,7 +1,7 @@
 //! Points in time, in microseconds since the driver started.
 //!
-//! The core never reads a clock. Its driver (the poll loop, the testbed or a test) passes `now`
-//! in. So a test can simulate an hour in a moment.
+//! The core never reads a clock. Its driver (the poll loop, the testbed or a test) passes in `now`,
+//! so a test can simulate an hour almost instantly.
 
 use std::fmt;
 use std::ops::{Add, Sub};

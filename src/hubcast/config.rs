@@ -1,6 +1,6 @@
-//! The node's settings and its command line.
+//! The node's settings and command line.
 //!
-//! Users set a *latency target*: how soon a value must reach all nodes. It trades latency for
+//! Users set a *latency target*: how soon a value must reach every node. It trades latency for
 //! messages: the longer a hub may wait for more items, the fewer messages it sends
 //! ([`timetable`](crate::gossip::timetable)).
 

@@ -1,7 +1,7 @@
-//! Former names of public items. Each leads to the item that has replaced it.
+//! Former names of public items, each forwarding to its replacement.
 //!
-//! Programs that were written for an earlier version go on compiling, with a warning that names
-//! the new item. Fields, variants and trait items cannot be forwarded, so they keep their names.
+//! Code written against an earlier version still compiles, with a warning that names the new item.
+//! Fields, variants and trait items cannot be forwarded, so they keep their names.
 
 #![allow(deprecated)]
 

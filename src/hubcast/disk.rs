@@ -1,17 +1,16 @@
-//! The files of a journal: the journal itself, a lock, and the replacement during a compaction.
+//! A journal's files: the journal itself, a lock, and the replacement written during compaction.
 //!
-//! The journal is `DIR/<node>.journal`. The lock belongs to a file of its own, `DIR/<node>.lock`.
-//! A lock on the journal would be lost when the replacement takes its place. The system releases
-//! the lock when the process ends, even after a crash.
+//! The journal is `DIR/<node>.journal`. The lock is held on a separate file, `DIR/<node>.lock`,
+//! because a lock on the journal would be lost when the journal is replaced. The OS releases the
+//! lock when the process exits, even after a crash.
 //!
-//! People and programs delete, move and replace files while a node runs. The node would go on writing
-//! to a file that has no name any more, and a restart would not find it. So each sync ends with a
-//! check that both paths still lead to the open files. It took 16 microseconds where a
-//! sync took 4 ms.
+//! Files can be deleted, moved or replaced under a running node, which would keep writing to an
+//! unlinked file that a restart cannot find. Each sync therefore ends by checking that both paths
+//! still refer to the open files. The check took 16 microseconds, against 4 ms for the sync.
 //!
-//! Network shares and shared folders of virtual machines may have no locks, or cannot sync folders.
-//! There the node runs nevertheless, and [`Files::open`] returns a warning. The journal's file itself
-//! must be synced everywhere.
+//! Network shares and VM shared folders may not support locking or syncing directories. The node
+//! still runs there, and [`Files::open`] returns a warning. Syncing the journal file itself is
+//! always required.
 
 use std::ffi::c_int;
 use std::fs::{self, File, OpenOptions, TryLockError};

@@ -1,10 +1,9 @@
-//! Events: what a node reports to its driver, for the log and for tests.
+//! Events that a node reports to its driver, for logging and tests.
 //!
-//! The core does not print. Its driver takes the events with
-//! [`poll_event`](crate::node::AnyNode::poll_event). The poll loop writes them to stderr as
-//! logfmt: `level=warn event=suspect peer=n3 unacked=12`. Maelstrom and the testbed collect
-//! stderr in one file per node. The testbed's report page reads these lines, and shows them with the
-//! messages.
+//! The core never prints. Its driver collects events with
+//! [`poll_event`](crate::node::AnyNode::poll_event), and the poll loop writes them to stderr as
+//! logfmt: `level=warn event=suspect peer=n3 unacked=12`. Maelstrom and the testbed capture stderr
+//! in one file per node. The testbed's report shows these lines alongside the messages.
 
 use std::collections::VecDeque;
 use std::fmt::{self, Display};

@@ -1,10 +1,10 @@
-//! The node's process: its arguments, its poll loop and its exit codes.
+//! The node's binary: arguments, poll loop and exit codes.
 //!
-//! The exit code is 0 at the end of the input, and 2 for invalid arguments. It is 1 if stdin,
-//! stdout or the journal fails. A closed stdout is such a failure.
+//! It exits with 0 at end of input, 2 for invalid arguments, and 1 if stdin, stdout or the journal
+//! fails. A closed stdout counts as a failure.
 //!
-//! With a command, as in `hubcast test -w broadcast --bin ./node`, the process execs the testbed
-//! installed next to it, so that one program is both a node and a test harness.
+//! Given a command, as in `hubcast test -w broadcast --bin ./node`, it execs the testbed installed
+//! next to it, so one program is both a node and a test harness.
 
 use std::io::{self, ErrorKind, IsTerminal};
 use std::path::PathBuf;

@@ -1,6 +1,6 @@
-//! The full node. The library offers its modules in its root, as `hubcast::gossip` and so on.
+//! The full node. Its modules are re-exported at the crate root, as in `hubcast::gossip`.
 //!
-//! `main.rs` and `disk.rs` are the node's process, which uses the library like any other program.
+//! `main.rs` and `disk.rs` form the node's binary, which uses the library like any other program.
 
 pub mod config;
 pub mod consensus;

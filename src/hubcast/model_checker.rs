@@ -1,11 +1,11 @@
-//! A model checker for tests. It visits every state that a system can reach within some bounds,
-//! breadth first, and takes no samples.
+//! A model checker for tests. It explores every state reachable within given bounds, breadth first
+//! and without sampling, and checks two properties:
 //!
-//! - Each state and each step is safe: no invariant is violated, and nothing panics.
-//! - From each state the system converges: without further faults it reaches a final state.
+//! - Safety: no state or step violates an invariant or panics.
+//! - Convergence: from every state, the system reaches a final state if no further faults occur.
 //!
-//! States are the same if they have the same [fingerprint]. If a check fails, the panic has the
-//! shortest path to that state.
+//! States with the same [fingerprint] are considered equal. A failed check panics with the shortest
+//! path to the offending state.
 
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, HashSet};

@@ -1,13 +1,13 @@
-//! JSON without a library: a value, a parser and functions that write (RFC 8259).
+//! Dependency-free JSON (RFC 8259): a value type, a parser and a writer.
 //!
-//! [`Json::parse`] turns one line into one [`Json`] value. The value borrows from the line: a
-//! name or a string without escapes is a slice of the input. So a small message costs two
-//! allocations, for its two objects, and no copies.
+//! [`Json::parse`] turns a line into a [`Json`] value that borrows from it: keys and strings
+//! without escapes are slices of the input. A small message therefore costs two allocations, one
+//! per object, and no copies.
 //!
-//! Writing needs no value in between: [`object`], [`list`] and [`encode_int`] append to the output.
+//! [`object`], [`list`] and [`encode_int`] write straight to the output, without building a value.
 //!
-//! After this file, read `parser.rs` and `write.rs`. The others can wait: `strings.rs` has the
-//! escapes, `numbers.rs` writes a million integers quickly, and `limits.rs` protects the memory.
+//! Read `parser.rs` and `write.rs` next. The rest can wait: `strings.rs` handles escapes,
+//! `numbers.rs` writes a million integers quickly, and `limits.rs` bounds memory use.
 
 mod limits;
 mod numbers;

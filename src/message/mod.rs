@@ -1,8 +1,8 @@
-//! The envelope of a message, and readers for the fields of its body.
+//! The message envelope, and accessors for the fields of a body.
 //!
-//! In Maelstrom's protocol (its `doc/protocol.md`) a message is one line with a JSON object. The
-//! object has a source, a destination and a body. A body has a type. The body of a request also
-//! has a number, `msg_id`, and the reply repeats it as `in_reply_to`:
+//! In Maelstrom's protocol (see its `doc/protocol.md`), a message is a single-line JSON object with
+//! a source, a destination and a body. Every body has a type. A request also carries a number,
+//! `msg_id`, which the reply echoes as `in_reply_to`:
 //!
 //! ```text
 //! {"src":"c1","dest":"n3","body":{"type":"broadcast","msg_id":7,"message":42}}
@@ -11,10 +11,10 @@
 //! {"src":"n0","dest":"n3","body":{"type":"ack","offset":120,"ack":10}}
 //! ```
 //!
-//! [`Message::read`] reads the envelope, and [`write()`] writes it. Other modules read the rest of a
-//! body with [`Fields`], and write it with [`json::Object`].
+//! [`Message::read`] parses the envelope and [`write()`] writes it. Other modules read the rest of
+//! the body with [`Fields`] and write it with [`json::Object`].
 //!
-//! The file `refusals.rs` has what a node says about requests and lines that it refuses.
+//! `refusals.rs` defines how a node reports the requests and lines it rejects.
 
 mod refusals;
 

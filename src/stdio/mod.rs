@@ -1,7 +1,7 @@
-//! The standard streams: the node waits for input, reads lines and writes replies and logs.
+//! Standard I/O: waiting for input, reading lines, and writing replies and logs.
 //!
-//! One call, poll(2), waits for input and for the node's next deadline at once. The node needs no
-//! threads and no busy wait, and an idle node uses no processor time.
+//! A single poll(2) call waits for input or the node's next deadline, whichever comes first. There
+//! are no threads and no busy-waiting, so an idle node uses no CPU.
 //!
 //! ```text
 //! loop:   timeout = node.poll_timeout() - now       no deadline: no timeout
@@ -11,19 +11,19 @@
 //!         node.poll_transmit() ... -> one write
 //! ```
 //!
-//! Without a deadline the node waits until input arrives. The lesson shows
-//! [how to observe that](crate::lesson::silence).
+//! With no deadline pending, the node blocks until input arrives. The lesson shows [how to observe
+//! this](crate::lesson::silence).
 //!
-//! Poll does not work with a buffered reader. `std::io::Stdin` reads ahead into its own buffer, so
-//! poll would report no input while a message waits in that buffer. This module therefore reads
-//! the descriptor directly, into [`Lines`].
+//! Polling does not mix with buffered reads. `std::io::Stdin` reads ahead, so poll would report no
+//! input while a message sits in its buffer. This module therefore reads the file descriptor
+//! directly into [`Lines`].
 //!
-//! This is the only module with `unsafe` code, because std has no counterpart of `poll`, `fcntl` and
-//! `signal`, and its counterpart of `execv` would add 28 KB to the node.
+//! This is the library's only module with `unsafe` code: std has no equivalent of `poll`, `fcntl`
+//! or `signal`, and its equivalent of `execv` would add 28 KB to the node.
 //!
-//! After this file, read `poll.rs` and `lines.rs`. The others can wait. `log.rs` has a log that
-//! never blocks, `output.rs` writes large replies, `exec.rs` starts another program, and
-//! `signals.rs` is for containers.
+//! Read `poll.rs` and `lines.rs` next. The rest can wait: `log.rs` is a non-blocking log,
+//! `output.rs` writes large replies, `exec.rs` starts another program, and `signals.rs` is for
+//! containers.
 
 mod exec;
 mod lines;

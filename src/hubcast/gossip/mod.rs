@@ -1,51 +1,50 @@
 //! Gossip: which items a node sends to which neighbours, and when.
 //!
-//! An [item](Item) is a change that must reach other nodes, such as one broadcast value. The
-//! neighbours of a node are its parent and its children in the [tree]. A node with children is a
-//! *hub*, and the parent of a node is its *own hub*. A [link] to each neighbour delivers the
-//! items, whatever the network loses.
+//! An [item](Item) is a change that must reach other nodes, such as a broadcast value. A node's
+//! neighbours are its parent and its children in the [tree]. A node with children is a *hub*, and a
+//! node's parent is its *own hub*. A [link] to each neighbour delivers items despite message loss.
 //!
 //! **Split horizon.** A node sends each new item to every neighbour except the one it came from.
 //!
-//! **Batches.** A node has two batches: one for its parent, and one for all its children. An item
-//! waits until its batch departs. Then each link sends the items that wait on it in one message, a
-//! *delta*.
+//! **Batches.** A node keeps two batches: one for its parent and one for all its children. Items
+//! wait until their batch is flushed (*departs*, in the code). Each link then sends its pending
+//! items in one message, a *delta*.
 //!
-//! The [`timetable`] decides when a batch departs: as late as the *promise* allows. This is the
-//! time within which a value must reach all nodes. Items from the parent need no second wait,
-//! because the parent has batched them already. They go to the children at once, together with all
-//! items that wait for the children.
+//! The [`timetable`] schedules each flush as late as possible within the *latency target*, the time
+//! allowed for a value to reach every node. Items from the parent have already been batched, so
+//! they do not wait again. They go to the children immediately, along with anything else pending
+//! for them.
 //!
-//! Some items do not wait for a departure:
+//! Some items skip the schedule:
 //!
-//! - An item for a single node, or on the path to the one node that needs it first ([`Route`]).
-//! - The first item of the root. Its ack measures the network.
-//! - All items on a link whose neighbour was suspect and has just answered, or requests a digest.
+//! - An item addressed to a single node, or on its way to the node that needs it first ([`Route`]).
+//! - The root's first item, whose ack measures the network.
+//! - All items for a suspect neighbour that has just responded, or for one that requests a digest.
 //!
-//! **Suspects** are neighbours that do not answer. They get only probes. When one suspect answers,
-//! the node probes all others at once, because the whole network may have healed (`recovery.rs`).
+//! **Suspects** are unresponsive neighbours. They get only probes. When one responds, the node
+//! immediately probes all the others, since the whole network may have healed (`recovery.rs`).
 //!
-//! **Backup hubs** replace a hub while it does not answer. All nodes have the same list of nodes
-//! from `init`. A node whose own hub does not answer probes the nodes before itself in this list.
-//! The first one that answers is its backup hub (`backup_hub.rs`).
+//! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
+//! node whose own hub stops responding probes the nodes ahead of it in that list, and the first to
+//! respond becomes its backup hub (`backup_hub.rs`).
 //!
-//! **Watch.** While a neighbour of a hub may lack an item, some others watch over the hub. If it
-//! dies, they notice, and the item still reaches all nodes (`watch.rs`).
+//! **Watch.** While any of a hub's neighbours may be missing an item, a few others monitor the hub.
+//! If it dies, they notice, and the item still reaches every node (`watch.rs`).
 //!
-//! **Catching up.** After a restart a node sends its *digest* to its neighbours, a summary of the
-//! items that it holds. They send the missing items. The neighbours of a hub all hold the same
-//! items. So a hub without a journal first sends its digest to one of them, its *source*. The
-//! others get the digest when the hub has caught up with the source (`catch_up.rs`).
+//! **Catching up.** A restarted node sends its neighbours a *digest*, a summary of the items it
+//! holds, and they send what is missing. A hub's neighbours all hold the same items, so a hub
+//! without a journal first asks just one of them, its *source*. The others get its digest once it
+//! has caught up with the source (`catch_up.rs`).
 //!
-//! **Greetings.** One second after its start, a node sends its digest to each neighbour with which
-//! it has exchanged nothing. A link with traffic needs no greeting. But if the node has sent items
-//! to its own hub, and nothing has arrived from there, it pings the hub. So a node that was cut off
-//! from the start soon searches for a backup hub.
+//! **Greetings.** One second after starting, a node sends its digest to every neighbour it has
+//! exchanged nothing with. A link with traffic needs no greeting. However, a node that has sent
+//! items to its own hub and heard nothing back pings it, so a node that starts out partitioned soon
+//! looks for a backup hub.
 //!
-//! The [lesson](crate::lesson) shows all of this at work, and [the full
-//! node](crate::lesson::the_full_node) says which chapter has what.
+//! The [lesson](crate::lesson) shows all of this in action, and [the full
+//! node](crate::lesson::the_full_node) lists which chapter covers what.
 //!
-//! [What each mechanism is worth](crate::lesson::mechanisms) shows what is lost without it.
+//! [What each mechanism is worth](crate::lesson::mechanisms) measures the effect of disabling each.
 
 mod backup_hub;
 mod batches;

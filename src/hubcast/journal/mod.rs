@@ -1,8 +1,7 @@
-//! The journal: a file from which a node restores its state when it restarts.
+//! The journal: an append-only file from which a node restores its state on restart.
 //!
-//! Each line is a *record*: the CRC-32 of a JSON text, and that text. Records are only ever
-//! appended. In a *turn* the node handles all lines that have arrived. This journal has the records
-//! of two turns:
+//! Each line is a *record*: a CRC-32 followed by the JSON it covers. In a *turn*, the node handles
+//! all the lines that have arrived. This journal holds two turns:
 //!
 //! ```text
 //! 5bee9fbd {"journal":5,"node":"n3","workload":"broadcast"}    the header: format, node, workload
@@ -14,9 +13,8 @@
 //! 4ab2ba56 {"synced":177}
 //! ```
 //!
-//! **Compaction.** When the journal has become several times as long as a *snapshot* of the same
-//! state, the node replaces it. It writes the snapshot to a second file, which then takes the
-//! name of the first one:
+//! **Compaction.** Once the journal is several times larger than a *snapshot* of the same state,
+//! the node writes the snapshot to a second file and renames it over the journal:
 //!
 //! ```text
 //! 5bee9fbd {"journal":5,"node":"n3","workload":"broadcast"}
@@ -26,117 +24,112 @@
 //! 1be1b50c {"synced":131}
 //! ```
 //!
-//! If the disk has no room for the second file, the node removes it and logs a warning. It keeps
-//! the first file, which is complete, and tries again when that file has doubled in length.
+//! If the second file does not fit on the disk, the node deletes it and logs a warning. It keeps
+//! the original, which is complete, and retries once that has doubled in size.
 //!
-//! **Whole turns.** A record has a limited length, so that the node can read whatever it writes. The
-//! items of a long turn need several. All of them except the last one say that there are more:
-//! `{"items":[...],"more":true}`. If a crash has kept the last one from the disk, the node restores
-//! nothing of that turn.
+//! **Atomic turns.** Records are limited in length so that the node can read back whatever it
+//! writes. A long turn spans several records, all but the last marked as continued:
+//! `{"items":[...],"more":true}`. If the last one is lost in a crash, the whole turn is discarded.
 //!
-//! **Reading back.** Until a sync returns, the system writes the pages of a file in any order.
-//! So a crash may leave any of these pages, with zeros in place of the others. The file may also be
-//! shorter than what was written. The reader drops everything from the first damaged record
-//! on. This loses nothing: no message that depended on these records has left the node.
+//! **Recovery.** Until a sync returns, the OS may write a file's pages in any order. A crash can
+//! leave any subset of them, with zeros in place of the rest, and can also truncate the file. The
+//! reader discards everything from the first corrupt record onwards. This is safe, because no
+//! message that depended on those records has left the node.
 //!
-//! Damage to synced records is different, because no crash causes it. The node refuses to start
-//! with such a journal. Otherwise it would lack items that it has acknowledged, without any sign.
+//! Corruption of synced records is different, because a crash cannot cause it. The node refuses to
+//! start from such a journal, rather than silently lose items it has acknowledged.
 //!
-//! **Sync markers** tell the two cases apart. After each sync the node appends a marker with the
-//! number of bytes before it. If a marker follows the damage, the damaged record was synced.
+//! **Sync markers** tell the two cases apart. After each sync, the node appends a marker giving the
+//! number of bytes before it. If a marker follows a corrupt record, that record had been synced.
 //!
-//! - The marker itself is synced together with the next turn. So it costs only some 25 bytes and
-//!   one `write`: 5 of the 165 microseconds of a turn with one value.
-//! - A marker counts only at the position that it names. So old bytes in a wrong place prove
-//!   nothing, and the reader detects a line that is missing in the middle.
-//! - A snapshot has its marker at its end. The second file is synced as a whole before it gets
-//!   the name of the first.
+//! - The marker itself is synced with the next turn, so it costs only about 25 bytes and one
+//!   `write`: 5 of the 165 microseconds of a single-value turn.
+//! - A marker is valid only at the position it records. Stale, misplaced bytes therefore prove
+//!   nothing, and the reader detects a line missing from the middle.
+//! - A snapshot ends with its marker, and the whole file is synced before the rename.
 //!
-//! **What fsync guarantees.** `write` hands bytes to the system, which keeps them in memory and
-//! writes them to the disk later, in any order. They survive the end of the process (SIGKILL),
-//! but not a crash of the machine. They are on the disk when `fsync` returns, if the disk reports
-//! that correctly. `fdatasync` omits what reading does not need, such as the time of the last
-//! change. Two more rules are easily forgotten:
+//! **What fsync guarantees.** `write` hands bytes to the OS, which caches them and writes them to
+//! disk later, in any order. They survive the death of the process (SIGKILL), but not a machine
+//! crash. They are durable once `fsync` returns, provided the disk reports honestly. `fdatasync`
+//! skips metadata that reads do not need, such as the modification time. Two more rules are easy to
+//! forget:
 //!
-//! - A new or renamed file is safe only when its *folder* was synced, too.
-//! - After an `fsync` that failed, the system takes the data for stored, and the next `fsync`
-//!   succeeds without them (Rebello and others, "Can applications recover from fsync failures?",
-//!   2020). So the node does not try again. It ends.
+//! - A new or renamed file is durable only once its *directory* has been synced too.
+//! - After a failed `fsync`, the OS marks the data as clean, and the next `fsync` succeeds without
+//!   writing it (Rebello et al., "Can applications recover from fsync failures?", 2020). The node
+//!   therefore exits instead of retrying.
 //!
-//! **A restart** replaces the journal, too, before the node sends anything. After a failed sync the
-//! system still shows the records that are not on the disk. So the node does not trust the file. It
-//! stores all that it has read in a second file. If that fails, the node does not start, and the
-//! first file is unchanged.
+//! **A restart** also replaces the journal, before the node sends anything. After a failed sync,
+//! the OS still serves records that never reached the disk, so the node distrusts the file and
+//! rewrites everything it read to a second one. If that fails, the node does not start, and the
+//! original is left unchanged.
 //!
-//! **Group commit.** An fsync takes 0.1 to 3 ms on the disk that was measured. With one sync for
-//! each message, a node would handle some hundred to some thousand messages a second. So it reads
-//! all available lines, stores their new items in one record, syncs once, and then sends all
+//! **Group commit.** An fsync takes 0.1 to 3 ms on the disk measured, so syncing every message
+//! would limit a node to hundreds or thousands of messages per second. Instead it reads all
+//! available lines, stores their new items in one record, syncs once, and then sends all the
 //! replies ([`Journal::store`]):
 //!
-//! | broadcasts a second through a pipe, median of five | without | with a journal |
+//! | broadcasts per second through a pipe, median of five | no journal | with a journal |
 //! |---|---|---|
-//! | as many as the pipe holds | 2 500 000 | 1 290 000 |
-//! | one at a time, each after the reply to the last one | 47 000 | 6 800 |
+//! | as many as the pipe holds | 2,500,000 | 1,290,000 |
+//! | one at a time, waiting for each reply | 47,000 | 6,800 |
 //!
-//! The higher the load, the more messages share a sync. So a slow disk costs latency, not
+//! The higher the load, the more messages share a sync, so a slow disk costs latency rather than
 //! throughput ([how much](crate::lesson::measurements)).
 //!
-//! After a turn in which the node sends nothing, its records wait for the next output. If the node
-//! is killed before, it is as if the messages of that turn had never reached it. A hub that collects
-//! a batch thus syncs once for all of it. A run of `efficient` with journals has 1800 syncs instead
-//! of 4200.
+//! If a turn produces no output, its records are deferred until one does. Should the node be killed
+//! first, it is as if that turn's messages had never arrived. A hub collecting a batch thus syncs
+//! once for the whole batch, which cuts a run of `efficient` with journals from 4200 syncs to 1800.
 //!
-//! **Why the epoch is stored.** A node that restarts begins new streams. Its neighbours must not
-//! take them for the old ones, or their acks would cover items that have never arrived. So each
-//! incarnation has a higher epoch than all earlier ones ([`crate::link`]). A clock provides such
-//! numbers unless it is set back. A counter on disk provides them unless the disk is lost. The
-//! node uses the higher of the two.
+//! **Why the epoch is stored.** A restarted node begins new streams. If its neighbours mistook them
+//! for the old ones, their acks would cover items that never arrived, so each incarnation needs a
+//! higher epoch than all earlier ones ([`crate::link`]). A clock guarantees this unless it is set
+//! back, and an on-disk counter does unless the disk is lost. The node uses the higher of the two.
 //!
-//! **After a restart** the node holds the items of its journal, and sends a digest of them to its
-//! neighbours. They send the items that the journal lacks ([`gossip`](crate::gossip)).
+//! **After a restart** the node sends its neighbours a digest of the items in its journal, and they
+//! send what is missing ([`gossip`](crate::gossip)).
 //!
-//! **Copies.** A copy of journals can be restored if all nodes were stopped when it was made, and if the
-//! journals of all nodes are restored together. Each node needs its own journal, and each workload its
-//! own folder.
+//! **Backups** can be restored if they were taken with all nodes stopped, and all the journals are
+//! restored together. Each node needs its own journal, and each workload its own directory.
 //!
-//! - If one disk is dead, start its node without a journal. It gets the state from the other nodes.
-//!   With `kafka`, `lin-kv` and `txn-list-append`, a majority of the voters must have their journals.
-//! - With these three workloads, never restore an old copy of one journal while others are newer.
-//!   The node would lack entries that it has acknowledged to the others.
-//! - The other workloads merge. A node with an old copy, or with none, gets back all that another node
-//!   has stored. What only its own journal had is lost. Ids can
-//!   [repeat](crate::workload::unique_ids). Nodes may be added, removed and listed in another order.
+//! - If a disk dies, start its node without a journal, and it recovers the state from the others.
+//!   With `kafka`, `lin-kv` and `txn-list-append`, a majority of the voters must still have their
+//!   journals.
+//! - With these three workloads, never restore an old copy of one journal alongside newer ones.
+//!   That node would be missing entries it has acknowledged.
+//! - The other workloads merge. A node with an old copy, or none, recovers everything that another
+//!   node has stored. Anything held only in its own journal is lost, and IDs can
+//!   [repeat](crate::workload::unique_ids). Nodes may be added, removed and reordered.
 //!
-//! **A removed journal** ends its node. After each sync, the process checks that the journal and its
-//! lock are still the files at their paths.
+//! **Removing a journal** stops its node. After each sync, the process checks that the journal and
+//! lock paths still refer to its open files.
 //!
 //! **Limitations.**
 //!
-//! - A node stores the items of its neighbours before it acknowledges them. So each node
-//!   writes every value: 25 nodes write 25 copies.
-//! - If a disk loses whole lines at the end of the file, the reader cannot detect it.
-//! - After a crash the marker of the last turn may be missing. If that turn is damaged before
-//!   the next start, it looks like an incomplete write and is cut off. The same is true of a
-//!   journal that has no marker left.
-//! - Compaction happens between two turns, and the node answers nothing meanwhile. A million
-//!   values that are far apart take 13 MB.
-//! - A restart needs room for a second file, and the time to write it.
+//! - A node stores its neighbours' items before acknowledging them, so every node writes every
+//!   value: 25 nodes write 25 copies.
+//! - The reader cannot detect the loss of whole lines from the end of the file.
+//! - After a crash, the last turn's marker may be missing. If that turn is corrupted before the
+//!   next start, it looks like a torn write and is truncated. The same goes for a journal with no
+//!   markers left.
+//! - Compaction runs between turns and blocks the node. A million sparse values take 13 MB.
+//! - A restart needs space for a second file, and time to write it.
 //!
-//! **Formats.** The node reads the journals of all earlier versions, and continues them in its own
-//! format. A version does not read later formats. Up to format 4 the header does not name the
-//! workload, so the node reads such a journal if its records fit. The first restart adds the name.
+//! **Formats.** The node reads journals from all earlier versions and continues them in its own
+//! format. It cannot read later formats. Up to format 4, the header does not name the workload, so
+//! the node accepts such a journal if its records fit. The first restart adds the name.
 //!
-//! | format | version in the header | first commit | new in it |
+//! | format | header version | first commit | changes |
 //! |---|---|---|---|
 //! | 1 | 1 | a396e78 | |
 //! | 2 | 2 | 7b75e2b | sync markers |
-//! | 3 | 2 | c07f742 | the records of the replicated log. Lines may be longer than 16 MiB, and a leader's snapshot may end with entries that follow again |
-//! | 4 | 4 | b44a712 | long turns, states and logs in parts |
-//! | 5 | 5 | 83ae02b | the header names the workload, and the nodes with a vote |
+//! | 3 | 2 | c07f742 | replicated-log records. Lines may exceed 16 MiB, and a leader's snapshot may end with entries that are repeated after it |
+//! | 4 | 4 | b44a712 | long turns, states and logs are split into parts |
+//! | 5 | 5 | 83ae02b | the header names the workload and the voters |
 //!
-//! This module does no I/O. A [`Journal`] decides on the steps and their order, and a [`Disk`]
-//! carries them out. The disk of `main` uses files. The testbed's disk is in memory, and can crash
-//! between any two steps.
+//! This module does no I/O. A [`Journal`] decides on the operations and their order, and a [`Disk`]
+//! carries them out. The binary's disk uses real files. The testbed's is in memory and can crash
+//! between any two operations.
 
 mod crc32;
 #[cfg(test)]

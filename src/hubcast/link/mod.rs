@@ -1,17 +1,17 @@
 //! The protocol between two neighbours: a reliable stream of items in each direction.
 //!
-//! The network may lose, duplicate, delay and reorder messages. It may separate two nodes for any
-//! length of time. A node may restart with an empty memory. A link makes a reliable stream out of
-//! that, with as few messages as possible. Its models are TCP, SCTP and QUIC.
+//! The network may drop, duplicate, delay and reorder messages, and may partition two nodes
+//! indefinitely. A node may restart with no state. On top of this, a link provides a reliable
+//! stream using as few messages as possible. It is modelled on TCP, SCTP and QUIC.
 //!
-//! A link does not interpret the items and does not store those that arrive: it only counts them.
-//! The node merges them, and may receive some of them twice.
+//! A link neither interprets nor stores incoming items; it only counts them. The node merges them,
+//! and may receive some twice.
 //!
 //! # Streams
 //!
-//! Each item has an *offset*, its number in the stream. The sender keeps the item in a queue
-//! until the neighbour has acknowledged it. Four offsets divide the stream. The first two have
-//! their names from RFC 9293, 3.3.1:
+//! Each item has an *offset*, its position in the stream. The sender keeps it queued until the
+//! neighbour acknowledges it. Four offsets divide the stream, the first two named as in RFC 9293,
+//! 3.3.1:
 //!
 //! ```text
 //!         una            nxt        released       end
@@ -21,89 +21,89 @@
 //!          '--------------- the queue ---------------'
 //! ```
 //!
-//! A [`Segment`] carries consecutive items of the queue. New items, retransmissions and probes
-//! differ only in the offset at which the segment begins. The items that were sent together are a
-//! *flight*. For each flight the sender stores its end and the time when it was last sent. At
-//! most [`WINDOW`] items are in flight (*flow control*).
+//! A [`Segment`] carries consecutive items from the queue. New items, retransmissions and probes
+//! differ only in their starting offset. Items sent together form a *flight*, and the sender
+//! records where each flight ends and when it was last sent. At most [`WINDOW`] items are in flight
+//! (*flow control*).
 //!
-//! There is no handshake. The first segment is for any incarnation of the neighbour (`peer` 0).
-//! Each segment carries `una`: the receiver needs no item below this offset. So a receiver can
-//! join a stream at any point, and counts from `una` on.
+//! There is no handshake. The first segment addresses any incarnation of the neighbour (`peer` 0).
+//! Every segment carries `una`, below which the receiver needs no items, so a receiver can join a
+//! stream at any point and count from there.
 //!
 //! # Acks
 //!
-//! Acks are *cumulative*: every item below the offset `ack` has arrived. Each segment carries one
-//! (a *piggybacked* ack). An ack is sent alone only if no other segment was sent for the length
-//! of the *ack delay* (a *delayed ack*, RFC 1122, 4.2.3.2). If the round trip of the link is not
-//! measured yet, such an ack asks for an answer.
+//! Acks are *cumulative*: every item below the offset `ack` has arrived. One is *piggybacked* on
+//! every segment. A standalone ack goes out only if no other segment is sent within the *ack delay*
+//! (a *delayed ack*, RFC 1122, 4.2.3.2). If the link's round trip has not been measured yet, that
+//! ack requests a reply.
 //!
-//! Items may arrive out of order. The receiver counts them at once, and reports the *holes*
-//! before them in the field `missing`. So the sender retransmits the lost items and no others.
+//! Items may arrive out of order. The receiver counts them immediately and reports the *gaps*
+//! before them (*holes*, in the code) in the `missing` field, so the sender retransmits only what
+//! was lost.
 //!
 //! # Loss and retransmission
 //!
-//! A loss is detected in one of three ways, whichever is the quickest:
+//! Loss is detected by whichever of three signals comes first:
 //!
-//! - **A reported hole.** The receiver reports a hole that is older than the reordering on this
-//!   link (RFC 9002, 6.1.2). If the hole stays open, the next report follows after one round
-//!   trip, then after two, and so on up to [`BACKOFF_CAP`].
-//! - **An overdue ack.** A segment arrives more than a round trip after some items were sent, and
-//!   does not acknowledge them (RFC 9002, 6.1.2). Before the first round-trip sample the limit is
-//!   250 ms, and the items are sent again with a *ping*: a probe that must be answered within the
-//!   promised time.
-//! - **A timeout.** No answer arrives for the *retransmission timeout*: the longest round trip to
-//!   expect, as [measured](RoundTrip), and the ack delay (RFC 6298).
+//! - **A reported gap.** The receiver reports a gap once it is too old to be explained by
+//!   reordering on this link (RFC 9002, 6.1.2). If the gap persists, the report is repeated after
+//!   one round trip, then two, and so on up to [`BACKOFF_CAP`].
+//! - **An overdue ack.** A segment arrives more than a round trip after some items were sent, yet
+//!   does not acknowledge them (RFC 9002, 6.1.2). Before the first round-trip sample, the threshold
+//!   is 250 ms and the items are retransmitted with a *ping*: a probe that must be answered within
+//!   the latency target.
+//! - **A timeout.** Nothing comes back within the *retransmission timeout*: the longest expected
+//!   round trip, as [measured](RoundTrip), plus the ack delay (RFC 6298).
 //!
-//! After a timeout the link is *suspect*. It sends only *probes*, at growing intervals (*backoff*).
-//! A probe repeats the unacknowledged items, and asks for an immediate answer. The first answer,
-//! usually an ack of these items, makes the link healthy, and all waiting items are sent. If these
-//! are too many for one segment, both ends exchange digests instead (see
+//! After a timeout the link is *suspect* and sends only *probes*, at increasing intervals
+//! (*backoff*). A probe retransmits the unacknowledged items and requests an immediate reply. The
+//! first reply, usually an ack for those items, makes the link healthy again and releases all
+//! pending items. If they do not fit in one segment, the two ends exchange digests instead (see
 //! [Anti-entropy](#anti-entropy)).
 //!
-//! Detection takes time, and a retransmission may be lost as well. So after a loss the next
-//! deltas also repeat the items in flight, if that needs no additional message. Such a delta
-//! fills a hole before it is reported (*redundancy*, as RFC 2198 has it for audio).
+//! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
+//! repeat the items in flight, provided that costs no extra message. This fills a gap before it is
+//! reported (*redundancy*, as in RFC 2198 for audio).
 //!
 //! # Incarnations
 //!
-//! An incarnation is one run of a process. Its number, the *epoch*, is higher than those of all
-//! earlier runs. Each segment carries the epoch of its sender, and in `peer` the epoch of the
-//! receiver if the sender has it (compare SCTP's verification tag).
+//! An incarnation is one run of a process. Its number, the *epoch*, is higher than that of any
+//! earlier run. Every segment carries the sender's epoch and, in `peer`, the receiver's epoch if
+//! known (compare SCTP's verification tag).
 //!
-//! - **Offsets belong to the sender's epoch.** The stream continues when the receiver restarts.
-//!   Only `una` moves forward for the new incarnation.
+//! - **Offsets belong to the sender's epoch.** The stream continues when the receiver restarts;
+//!   only `una` advances for the new incarnation.
 //! - **Acks belong to the receiver's epoch.** An ack for an earlier incarnation is ignored.
-//! - **A higher epoch than before is a restart.** The link drops its queue, because the new
-//!   incarnation may hold any of the items or none, and requests a digest.
-//! - **A lower epoch is a stale segment.** The link ignores its content and sends one ack. If the
-//!   segment was only late, this ack does no harm.
+//! - **A higher epoch means a restart.** The new incarnation may hold any or none of the queued
+//!   items, so the link drops its queue and requests a digest.
+//! - **A lower epoch means a stale segment.** The link ignores its contents and sends one ack,
+//!   which is harmless if the segment was merely delayed.
 //!
-//! A stale segment may also come from a new incarnation whose clock was set back. The ack shows
-//! that node the higher epoch in `peer`. The node then [raises](epoch_above) its own epoch above
-//! it, and all its links start again as after a restart.
+//! A stale segment may also come from a new incarnation whose clock was set back. That node sees
+//! the higher epoch in the ack's `peer` field and [raises](epoch_above) its own above it. All its
+//! links then reset, as after a restart.
 //!
-//! SWIM refutes a suspicion in the same way (Das, Gupta and Motivala, 2002, 4.2). The refutation
-//! has a higher incarnation number, which only the node itself may choose.
+//! SWIM refutes a suspicion the same way (Das, Gupta and Motivala, 2002, 4.2): with a higher
+//! incarnation number, which only the node itself may choose.
 //!
 //! # Anti-entropy
 //!
-//! A node that joins, restarts or catches up sends a *sync request*. It consists of the node's
-//! *digest*, a summary of the items that it holds, and the flag `probe`.
+//! A node that is joining, restarting or catching up sends a *sync request*: the `probe` flag plus
+//! its *digest*, a summary of the items it holds.
 //!
-//! 1. The neighbour queues the items that the node lacks according to the digest. If neither end
-//!    has restarted, they are in its stream already.
-//! 2. The neighbour answers with its own digest and with `end`, the offset behind the last item
-//!    in its queue.
-//! 3. After a restart of either end, the node cannot tell which items the neighbour lacks. So it
-//!    queues no items for the neighbour before the neighbour's digest has arrived. Then it queues
-//!    those that the neighbour lacks.
-//! 4. The node is *synced* when all items below `end` have arrived. Until then a timer runs, and
-//!    the node repeats the request when the timer expires.
+//! 1. The neighbour queues the items missing from the digest. If neither end has restarted, they
+//!    are already in its stream.
+//! 2. The neighbour replies with its own digest and `end`, the offset just past the last item in
+//!    its queue.
+//! 3. If either end has restarted, the node cannot tell what the neighbour is missing. It queues
+//!    nothing until the neighbour's digest arrives, then queues the missing items.
+//! 4. The node is *synced* once all items below `end` have arrived. Until then it retries the
+//!    request on a timer.
 //!
-//! The [lesson](crate::lesson) shows all of this at work, from [late, lost
-//! or dead](crate::lesson::late_lost_or_dead) on.
+//! The [lesson](crate::lesson) shows all of this in action, starting with [late, lost or
+//! dead](crate::lesson::late_lost_or_dead).
 //!
-//! [What each mechanism is worth](crate::lesson::mechanisms) shows what is lost without it.
+//! [What each mechanism is worth](crate::lesson::mechanisms) measures the effect of disabling each.
 
 mod anti_entropy;
 mod incoming;

@@ -1,12 +1,12 @@
 //! The node as a state machine: lines and time go in, lines come out.
 //!
-//! A [`Node`] has no I/O, no clock, no threads and no randomness (*sans-IO*). The poll loop drives
-//! it with real lines and a real clock. The testbed and the tests use simulated ones. All of them
-//! see the same behaviour, because the same inputs give the same outputs, byte for byte.
+//! A [`Node`] has no I/O, clock, threads or randomness (*sans-IO*). The poll loop drives it with
+//! real input and a real clock, while the testbed and the tests simulate both. All see the same
+//! behaviour, because the same inputs produce the same outputs, byte for byte.
 //!
-//! The node handles `init` and checks the envelope of every message. The
-//! [workload](crate::workload) executes the requests of clients, and creates items. The
-//! [gossip](crate::gossip) handles the messages of neighbours, and sends the items to them.
+//! The node handles `init` and validates every message's envelope. The [workload](crate::workload)
+//! executes client requests and creates items. The [gossip](crate::gossip) layer handles messages
+//! from neighbours and sends them the items.
 
 mod any;
 mod init;

@@ -1,44 +1,44 @@
 //! Workloads: the services that the nodes provide together.
 //!
-//! A [`Workload`] is a small state machine. It answers the requests of clients from its own state
-//! and [spreads](Effects::spread) changes to that state as *items*. The tree and the links
-//! deliver each item to all other nodes, which [merge](Workload::merge) it. The workload itself
-//! has no access to neighbours or to messages between nodes.
+//! A [`Workload`] is a small state machine. It answers client requests from local state and
+//! [spreads](Effects::spread) state changes as *items*. The tree and the links deliver each item to
+//! all other nodes, which [merge](Workload::merge) it. The workload itself never sees neighbours or
+//! inter-node messages.
 //!
-//! | workload | challenges | its items |
+//! | workload | challenges | items |
 //! |---|---|---|
 //! | [`echo`] | 1 | none |
-//! | [`unique_ids`] | 2 | a time up to which ids are reserved, only for the journal |
+//! | [`unique_ids`] | 2 | the time up to which IDs are reserved (journal only) |
 //! | [`broadcast`] | 3a to 3e, and Maelstrom's `g-set` | integers |
-//! | [`counter`] | 4, and Maelstrom's `pn-counter` | the sums of one node |
-//! | [`log`] | 5a to 5c | messages with their offsets, and the packets of the voters |
-//! | [`txn`] | 6a to 6c | the writes of one transaction |
-//! | [`lin_kv`] | none; Maelstrom's `lin-kv` | the packets of the voters |
-//! | [`list_append`] | none; Maelstrom's `txn-list-append` | the packets of the voters |
+//! | [`counter`] | 4, and Maelstrom's `pn-counter` | one node's sums |
+//! | [`log`] | 5a to 5c | messages with their offsets, and voter packets |
+//! | [`txn`] | 6a to 6c | one transaction's writes |
+//! | [`lin_kv`] | none; Maelstrom's `lin-kv` | voter packets |
+//! | [`list_append`] | none; Maelstrom's `txn-list-append` | voter packets |
 //!
 //! # Merging
 //!
-//! Items arrive **at least once and in any order**, because links retransmit and the tree keeps
-//! no common order. So merging must be *commutative*, *associative* and *idempotent*. Then the
-//! states form a *join semilattice*, in which a merge is the join (Shapiro, Preguiça, Baquero
-//! and Zawirski, "Conflict-free replicated data types", 2011). All nodes that have merged the
-//! same items are in the same state, whatever their order. The tests check this for every
-//! workload.
+//! Items arrive **at least once and in any order**, because links retransmit and the tree imposes
+//! no global order. Merging must therefore be *commutative*, *associative* and *idempotent*. The
+//! states then form a *join semilattice* with merge as the join (Shapiro, Preguiça, Baquero and
+//! Zawirski, "Conflict-free replicated data types", 2011): nodes that have merged the same items,
+//! in any order, are in the same state. The tests check this for every workload.
 //!
 //! # One order
 //!
-//! Some state needs one common order, such as the offsets in a log. Merging cannot provide it. So
-//! a majority of the first five nodes decides, with a [replicated log](crate::consensus). Their
-//! messages are items for [a single node](Route::To).
+//! Some state, such as log offsets, needs a total order, which merging cannot provide. A majority
+//! of the first five nodes decides that order using a [replicated log](crate::consensus). Their
+//! messages travel as items addressed to [a single node](Route::To).
 //!
-//! Three workloads use this log. Each has its own deterministic state machine, which every voter
-//! runs. They are in the folder `ordered`, with what they share: how a command gets into the log,
-//! and when its client is answered.
+//! Three workloads use this log, each with its own deterministic state machine that every voter
+//! runs. They live in the `ordered` directory, along with the shared code that submits commands and
+//! decides when to answer the client.
 //!
-//! - [`log`] gives a message its offset. This decision never changes, so it can be merged, and
-//!   [spreads](Route::Down) to all nodes. Then every node answers a `poll` by itself.
-//! - [`lin_kv`] and [`list_append`] execute each request as one command, reads included. Only the
-//!   voters have their state. [`service`] sends a reply to the node whose client waits for it.
+//! - [`log`] assigns each message an offset. The assignment never changes, so it can be merged and
+//!   [spreads](Route::Down) to all nodes. Any node can then answer a `poll` locally.
+//! - [`lin_kv`] and [`list_append`] execute every request, including reads, as one command. Only
+//!   the voters hold their state. [`service`] routes each reply to the node whose client is
+//!   waiting.
 
 pub mod broadcast;
 pub mod counter;
