@@ -1,5 +1,5 @@
-//! The pages in `store/runs.js`: a line for each, which browsers load as a script. `store/index.html`
-//! and `serve` show the same lines.
+//! The reports in `store/runs.js`, one per line. It is valid JavaScript, because the reports of older
+//! versions load it as a script.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -6,7 +6,7 @@
 //! starts. Some file systems have no symlinks, and a copy of `store` may have directories in their
 //! place. The run then goes on without the link, or moves the directory aside, with a warning.
 //!
-//! `store/runs.js` lists hubcast's runs. The reports and `store/index.html` load it as a script:
+//! `store/runs.js` records which runs are hubcast's, for eviction and for the [list of runs](index):
 //!
 //! ```text
 //! hubcastRun("broadcast/20261218T051822.123Z");
@@ -14,6 +14,7 @@
 //! ```
 
 mod eviction;
+pub mod index;
 pub mod listing;
 
 use std::fs::{self, File, TryLockError};
@@ -26,43 +27,6 @@ use crate::args::caller;
 use crate::nodes::{Failure, with_path};
 use eviction::{Kind, MAX_RUNS};
 use listing::{Listed, RUN};
-
-/// The page that only lists the runs. It ends with [`LINKS`].
-const INDEX: &str = r#"<!DOCTYPE html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<title>hubcast: all runs</title>
-<style>body { font: 16px/1.4 system-ui, sans-serif; max-width: 45em; margin: 2em auto; padding: 0 1em }</style>
-"#;
-
-/// The list of all pages, at the end of each page. `DEPTH` is the number of folders between the run's
-/// folder and the page, and -2 for a page in `store` itself.
-const LINKS: &str = r#"<footer id="runs" hidden><p>Runs in this folder, the last first:</p></footer>
-<script>
-{
-  // The page may have been opened as store/latest/, which is one folder less. `serve` has files/.
-  const depth = DEPTH, parts = location.pathname.split('/');
-  const store = '../'.repeat(depth + (['store', 'files'].includes(parts.at(-3 - depth)) ? 1 : 2));
-  const runs = document.getElementById('runs');
-  window.hubcastRun = () => {};
-  window.hubcastPage = (page, verdict, program) => {
-    const [, name, , time, part] = page.match(/^([^/]*)\/((\d+T\d+)[^/]*)\/(.*?)\/?report/);
-    const iso = time.replace(/(....)(..)(..)T(..)(..)(..)/, '$1-$2-$3T$4:$5:$6Z');
-    const line = document.createElement('p'), link = document.createElement('a');
-    link.href = store + page;
-    link.textContent = [name, part, program, new Date(iso).toLocaleString(), verdict].filter(Boolean).join(' ');
-    line.append(link);
-    runs.firstElementChild.after(line);
-    runs.hidden = false;
-  };
-  const list = document.createElement('script');
-  list.src = store + 'runs.js';
-  document.body.append(list);
-}
-</script>
-"#;
 
 /// The folder of a run. No other run uses or deletes it before this value is dropped.
 #[derive(Debug)]
@@ -141,10 +105,7 @@ impl RunFolder {
             }
         };
         writeln!(list, "{RUN}{run}\");")?;
-        let index = [INDEX, &LINKS.replace("DEPTH", "-2")].concat();
-        if let Some(path) = index_path(store) {
-            fs::write(path, index)?;
-        }
+        index::write(store)?;
         let time = run.split('/').next_back().unwrap_or_default();
         let mut links = vec![(store.join(name).join("latest"), time)];
         // After a story or a session, `store/latest` is still the run that the user is investigating.
@@ -178,16 +139,23 @@ impl RunFolder {
         })
     }
 
-    /// The text of a page in the subfolder `part`, with the links to the other runs in `store`.
+    /// Adds a link to the list of runs to a page in the subdirectory `part`.
     pub fn add_links(&self, part: &str, page: String) -> String {
-        let depth = usize::from(!part.is_empty()).to_string();
-        match page.rsplit_once("</body>") {
-            Some((before, behind)) if self.list.is_some() => {
-                let links = LINKS.replace("DEPTH", &depth);
-                [before, &links, "</body>", behind].concat()
-            }
-            _ => page,
-        }
+        let index = self.list.as_ref().and_then(|_| index_path(self.store()));
+        let name = index.as_deref().and_then(Path::file_name);
+        let (Some(name), Some((before, after))) = (name, page.rsplit_once("</body>")) else {
+            return page;
+        };
+        format!(
+            "{before}<script data-index=\"{}\" data-depth=\"{}\">\n{}</script>\n</body>{after}",
+            name.display(),
+            usize::from(!part.is_empty()),
+            include_str!("link.js")
+        )
+    }
+
+    fn store(&self) -> &Path {
+        self.path.ancestors().nth(2).unwrap_or(Path::new(""))
     }
 
     /// Links the page `report.html` with those of the other runs in `store`. The page is in the
@@ -216,10 +184,9 @@ impl RunFolder {
             return Ok(());
         };
         let page = self.path.join(part).join("report.html");
-        let store = self.path.ancestors().nth(2).unwrap_or(Path::new(""));
-        let name = page.strip_prefix(store).unwrap_or(&page);
+        let name = page.strip_prefix(self.store()).unwrap_or(&page);
         writeln!(list, "{}", listing::line(&name.to_string_lossy(), listed))?;
-        Ok(())
+        Ok(index::write(self.store())?)
     }
 }
 

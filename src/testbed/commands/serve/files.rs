@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use super::http::{Body, Response, Status};
-use super::pages;
+use crate::store::index;
 
 /// The types by the end of a file's name. Results and logs are texts, so that a browser shows them.
 const TYPES: [(&str, &str); 12] = [
@@ -31,7 +31,7 @@ pub fn answer(store: &Path, path: &str) -> Response {
         return Response::error(Status::NotFound);
     };
     if found.is_dir() {
-        return Response::page(pages::folder(&found, path.trim_end_matches('/')));
+        return Response::page(list_directory(&found, path));
     }
     // Only a regular file has an end. This is known before it is opened, because to open another
     // one may wait.
@@ -49,6 +49,32 @@ pub fn answer(store: &Path, path: &str) -> Response {
         content_type: known.map_or("application/octet-stream", |(_, kind)| kind),
         body: Body::File(file, length),
     }
+}
+
+/// The page that lists a directory. `path` is the part of its URL after `/files/`.
+fn list_directory(directory: &Path, path: &str) -> String {
+    // Relative links work under a proxy's path prefix, with or without a trailing slash.
+    let root = "../".repeat(1 + path.matches('/').count());
+    let path = path.trim_matches('/');
+    let entries = index::names(directory).into_iter().map(|name| {
+        let slash = if directory.join(&name).is_dir() {
+            "/"
+        } else {
+            ""
+        };
+        let target = Path::new(path).join(&name);
+        let url = format!("{root}files/{}{slash}", target.display());
+        format!("<li>{}\n", index::link(&url, &(name + slash)))
+    });
+    let content = format!(
+        "<ul class=\"directory\">\n{}</ul>\n",
+        entries.collect::<String>()
+    );
+    index::page(
+        &format!("store/{path}"),
+        &index::link(&root, "All runs"),
+        &content,
+    )
 }
 
 /// The file or folder at this path. `None` if there is none, or if it is outside the store after all

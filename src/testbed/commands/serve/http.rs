@@ -274,13 +274,3 @@ fn decode(path: &str) -> Option<String> {
     }
     String::from_utf8(bytes).ok()
 }
-
-/// Writes the escapes into a path. Only characters stay that mean themselves everywhere.
-pub fn encode(path: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte);
-    let bytes = path.bytes().map(|byte| match plain(byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    });
-    bytes.collect()
-}

@@ -2,7 +2,7 @@
 //!
 //! | address | answer |
 //! |---|---|
-//! | `/` | the runs, the last one first |
+//! | `/` | the runs, newest first |
 //! | `/files/PATH` | the file or the folder at this path below `store/` |
 //!
 //! The server only reads. It answers requests for its own names alone, so a page of another site
@@ -11,7 +11,6 @@
 pub mod browser;
 mod files;
 pub mod http;
-mod pages;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
@@ -27,6 +26,7 @@ use super::print;
 use crate::args::Given;
 use crate::args::caller;
 use crate::nodes::Failure;
+use crate::store::index;
 use http::{Request, Response, Status};
 
 /// The maximum number of requests at the same time. A browser uses six.
@@ -154,7 +154,7 @@ impl Site {
         }
         match request.path.strip_prefix("/files/") {
             Some(path) => files::answer(&self.store, path),
-            None if request.path == "/" => Response::page(pages::runs(&self.store)),
+            None if request.path == "/" => Response::page(index::render(&self.store, "files/")),
             None => Response::error(Status::NotFound),
         }
     }

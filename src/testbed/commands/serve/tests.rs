@@ -42,7 +42,7 @@ fn the_first_page_lists_each_run_with_its_verdict_and_its_files() {
     for part in [
         "2026-12-23 17:22:50 UTC",
         ">FAIL<",
-        "href=\"/files/echo/20261223T172250.313Z/results.edn\"",
+        "href=\"files/echo/20261223T172250.313Z/results.edn\"",
     ] {
         assert!(page.contains(part), "{part}: {page}");
     }

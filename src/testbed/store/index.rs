@@ -1,0 +1,259 @@
+//! The list of runs. It is both `store/index.html` and the front page of `serve`.
+//!
+//! All links are relative, so they work from disk and under a proxy's path prefix. File names are the
+//! user's text, and are escaped.
+
+use std::cmp::Reverse;
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::Path;
+
+use hubcast::json::Json;
+
+use super::listing::{self, Listed};
+use crate::show::page::in_html;
+use crate::show::style::{STYLESHEET, header};
+use crate::workloads::plural;
+
+/// The maximum number of runs in the list.
+const MAX_RUNS: usize = 1000;
+
+/// The files of a run that the list links to, if they exist.
+const FILES: [(&str, &str); 5] = [
+    ("timeline.html", "timeline"),
+    ("messages.svg", "messages"),
+    ("results.edn", "results"),
+    ("history.txt", "history"),
+    ("node-logs", "logs"),
+];
+
+/// The columns with figures: heading, path in `results.json`, decimals and unit.
+const FIGURES: [(&str, &[&str], usize, &str); 4] = [
+    ("Operations", &["ops"], 0, ""),
+    ("Msgs/op", &["msgs_per_op"], 2, ""),
+    ("Median latency", &["stable_latency_ms", "p50"], 0, " ms"),
+    ("Max latency", &["stable_latency_ms", "p100"], 0, " ms"),
+];
+
+/// Rewrites `store/index.html`, so that it lists the runs that exist now.
+///
+/// # Errors
+///
+/// An error of the file system.
+pub(super) fn write(store: &Path) -> io::Result<()> {
+    let Some(path) = super::index_path(store) else {
+        return Ok(());
+    };
+    // Concurrent runs recognise the file by its title, so it is never emptied.
+    let mut options = File::options();
+    let mut file = options
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(path)?;
+    // Some file systems have no locks.
+    let _ = file.lock();
+    let page = render(store, "");
+    file.write_all(page.as_bytes())?;
+    file.set_len(page.len() as u64)
+}
+
+/// Returns a whole page. `subtitle` is plain text, `navigation` and `content` are HTML.
+pub fn page(subtitle: &str, navigation: &str, content: &str) -> String {
+    format!(
+        "<!DOCTYPE html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <link rel=\"icon\" href=\"data:,\">\n<title>hubcast: {}</title>\n\
+         <style>\n{STYLESHEET}{}</style>\n{}<main><section>\n{content}</section></main>\n",
+        in_html(subtitle),
+        include_str!("index.css"),
+        header("hubcast", subtitle, navigation),
+    )
+}
+
+/// Returns a link to a relative path.
+pub fn link(path: &str, text: &str) -> String {
+    let encode = |byte: u8| {
+        if byte.is_ascii_alphanumeric() || b"-_.~/".contains(&byte) {
+            char::from(byte).to_string()
+        } else {
+            format!("%{byte:02X}")
+        }
+    };
+    let url: String = path.bytes().map(encode).collect();
+    format!("<a href=\"{url}\">{}</a>", in_html(text))
+}
+
+/// The names in a directory, sorted. Names that are not UTF-8 are left out.
+pub fn names(directory: &Path) -> Vec<String> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
+    let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+    let mut names: Vec<String> = names.collect();
+    names.sort_unstable();
+    names
+}
+
+/// Returns the page that lists the runs, newest first. `base` is the relative URL of `store`: empty, or
+/// ending in a slash.
+pub fn render(store: &Path, base: &str) -> String {
+    let mut runs = Vec::new();
+    for name in names(store) {
+        add_runs(store, &name, 0, &mut runs);
+    }
+    // A run's directory is named after its start time.
+    let time = |run: &String| run.split('/').nth(1).unwrap_or_default().to_owned();
+    runs.sort_by_cached_key(|run| (Reverse(time(run)), run.clone()));
+    runs.truncate(MAX_RUNS);
+    let listed = listing::read(store);
+    let rows: String = (runs.iter())
+        .map(|run| row(store, base, run, listed.get(run)))
+        .collect();
+    let content = if rows.is_empty() {
+        format!(
+            "<p>There are no runs in {}/ yet. Try <code>hubcast test -w echo --bin PATH</code>.",
+            in_html(&store.display().to_string())
+        )
+    } else {
+        let figures = FIGURES.map(|(heading, ..)| format!("<th class=\"n\">{heading}"));
+        format!(
+            "<table class=\"runs\">\n<thead><tr><th>Command<th>Verdict{}<th>Started<th>Files\n\
+             <tbody>\n{rows}</table>\n\
+             <p class=\"soft small\">Newest first. Latency is the stable latency: the time until every \
+             read returns a value. {}",
+            figures.concat(),
+            link(&format!("./{base}"), "Browse all files")
+        )
+    };
+    page("all runs", "", &content)
+}
+
+/// Adds the runs at `path`: the directory itself or, for a series, its subdirectories.
+fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
+    let folder = store.join(path);
+    // `latest` is a link to a run that has its own row.
+    if folder.is_symlink() || !folder.is_dir() {
+        return;
+    }
+    if ["results.edn", "history.txt", "messages.jsonl"]
+        .iter()
+        .any(|file| folder.join(file).exists())
+    {
+        runs.push(path.to_owned());
+    } else if depth < 2 {
+        for name in names(&folder) {
+            add_runs(store, &format!("{path}/{name}"), depth + 1, runs);
+        }
+    }
+}
+
+/// The table row of a run. Only hubcast's own runs are `listed`, and have figures.
+fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
+    let folder = store.join(run);
+    let results = fs::read(folder.join("results.json")).unwrap_or_default();
+    let results = Json::parse(&results).unwrap_or(Json::Null);
+    let mut parts = run.split('/');
+    let [name, time, part] = [(); 3].map(|()| parts.next().unwrap_or_default());
+    let link = |file: &str, text: &str| link(&format!("{base}{run}/{file}"), text);
+    let report = Some("report.html").filter(|file| folder.join(file).exists());
+    let figures = FIGURES.map(|(heading, path, decimals, unit)| {
+        let figure = path.iter().try_fold(&results, |json, key| json.get(key));
+        match figure.and_then(|figure| figure.to_string().parse::<f64>().ok()) {
+            Some(figure) => {
+                format!("<td class=\"n\" data-label=\"{heading}\">{figure:.decimals$}{unit}")
+            }
+            None => "<td class=\"n none\">&ndash;".into(),
+        }
+    });
+    let files = FILES
+        .into_iter()
+        .filter(|(file, _)| folder.join(file).exists());
+    let files = files
+        .chain([("", "all")])
+        .map(|(file, text)| link(file, text));
+    format!(
+        "<tr><td class=\"run\">{}<div class=\"soft small\">{}</div><td class=\"verdict\">{}{}\
+         <td class=\"started\">{}<td class=\"files\">{}\n",
+        link(
+            report.unwrap_or_default(),
+            command(&results, name, part).trim_end()
+        ),
+        in_html(&describe_setup(&results, listed)),
+        verdict(&folder, name, listed),
+        figures.concat(),
+        in_html(&readable_time(time)),
+        files.collect::<Vec<_>>().join(" ")
+    )
+}
+
+/// The command that made a run. Without results, its directory's `name` and `part` have to do.
+fn command(results: &Json<'_>, name: &str, part: &str) -> String {
+    let text = |key| results.get(key).and_then(Json::as_str);
+    match (text("command"), text("workload").unwrap_or(name)) {
+        (None, _) => format!("{name} {part}"),
+        (Some(_), _) if name == "challenges" => format!("challenges --only {part}"),
+        (Some("workload"), workload) => format!("workload {workload} {part}"),
+        (Some(command), "broadcast") if command != "test" => format!("{command} {part}"),
+        (Some(command), workload) => format!("{command} -w {workload} {part}"),
+    }
+}
+
+/// The program, cluster size, seed and clock of a run, as far as they are known.
+fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
+    let nodes = results
+        .get("nodes")
+        .and_then(|nodes| nodes.to_string().parse::<usize>().ok());
+    let parts = [
+        (listed.map(|listed| listed.program.clone())).filter(|program| !program.is_empty()),
+        nodes.map(|nodes| plural(nodes, "node")),
+        results.get("seed").map(|seed| format!("seed {seed}")),
+        (results.get("virtual") == Some(&Json::Bool(true))).then(|| "virtual".into()),
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}
+
+/// The verdict of a run, as HTML.
+fn verdict(folder: &Path, name: &str, listed: Option<&Listed>) -> String {
+    let listed = listed.map(|listed| listed.verdict.as_str());
+    let (class, text) = match (listed, last_valid(folder).as_deref()) {
+        (Some(""), _) => ("soft", "story"),
+        (Some("PASS"), _) | (None, Some("true")) => ("badge", "PASS"),
+        (Some("INCONCLUSIVE"), _) => ("badge inconclusive", "INCONCLUSIVE"),
+        (Some(_), _) | (None, Some("false")) => ("badge bad", "FAIL"),
+        (None, Some(_)) => ("soft", "not decided"),
+        (None, None) if name == "play" => ("soft", "session"),
+        (None, None) => ("soft", "running or interrupted"),
+    };
+    format!("<span class=\"{class}\">{text}</span>")
+}
+
+/// The time in a folder's name: `20261223T172250.313Z` is 2026-12-23 17:22:50 UTC. Another name stays.
+fn readable_time(name: &str) -> String {
+    let is_time = name.is_ascii() && name.len() > 15 && name.as_bytes()[8] == b'T';
+    if !is_time {
+        return name.to_owned();
+    }
+    let part = |start: usize| &name[start..start + 2];
+    format!(
+        "{}-{}-{} {}:{}:{} UTC",
+        &name[..4],
+        part(4),
+        part(6),
+        part(9),
+        part(11),
+        part(13)
+    )
+}
+
+/// The verdict of a run: the last `:valid?` of its results. They may be long, and this is at their
+/// end.
+fn last_valid(folder: &Path) -> Option<String> {
+    let mut file = File::open(folder.join("results.edn")).ok()?;
+    let length = file.metadata().ok()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(100)))
+        .ok()?;
+    let mut end = Vec::new();
+    file.take(100).read_to_end(&mut end).ok()?;
+    let end = String::from_utf8_lossy(&end);
+    let (_, word) = end.rsplit_once(":valid? ")?;
+    Some(word.trim_end().trim_end_matches('}').to_owned())
+}
