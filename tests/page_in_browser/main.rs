@@ -10,6 +10,7 @@ mod mechanisms;
 mod page;
 mod picking;
 mod play;
+mod remote;
 mod replay;
 mod story;
 mod strange;
@@ -56,6 +57,22 @@ fn a_person_can_play_in_a_browser() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
+fn serve_works_through_a_tunnel_and_a_proxy() {
+    let (_lock, mut page) = start_browser();
+    remote::check_serve(&mut page);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_works_through_a_tunnel_and_a_proxy() {
+    let (_lock, mut page) = start_browser();
+    remote::check_play(&mut page);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_page_works_in_a_browser() {
     let (_lock, mut page) = start_browser();
     page.eval("console.error('a test')");
@@ -69,6 +86,11 @@ fn the_report_page_works_in_a_browser() {
     let what = "the page of the standard run is even smaller";
     page.check_range(what, size, 0.0..0.6, "MB");
     page.save_picture("efficient-light");
+    check_first_screen(&mut page, "efficient");
+    page.check(
+        "each headline figure names the limits of 3d and 3e",
+        "all('#figures .limit').filter(each => /3d: <.*3e: </.test(each.textContent)).length === 3",
+    );
     check_playing(&mut page);
     check_stepping(&mut page);
     check_links(&mut page);
@@ -88,7 +110,7 @@ fn the_report_page_works_in_a_browser() {
 fn the_report_shows_a_partition() {
     let (_lock, mut page) = start_browser();
     page.open("partition", "partition --virtual --seed 1");
-    check_folded_results(&mut page);
+    check_first_screen(&mut page, "partition");
     check_partition(&mut page);
     let (lanes, from) = (9, "hubcast.cuts[0][0] + 1750000");
     check_talk_mode(&mut page, "partition", lanes, from, "$('next')");
@@ -154,6 +176,7 @@ fn the_report_shows_real_processes_and_other_programs() {
     let run = "workload echo --node-count 5 --time-limit 1 --bin";
     page.open_failed("dead-node", &format!("{run} {node}"));
     check_dead_node(&mut page);
+    check_first_screen(&mut page, "dead-node");
 
     let run =
         "workload broadcast --virtual --latency 0 --node-count 5 --rate 20 --time-limit 5 --bin";
@@ -162,6 +185,7 @@ fn the_report_shows_real_processes_and_other_programs() {
 
     let run = "partition --virtual --node-count 5 --rate 10 --topology line --bin";
     page.open_failed("lost", &format!("{run} {flood}"));
+    check_first_screen(&mut page, "lost");
     check_lost_values(&mut page);
     check_narrow_window(&mut page, "lost");
     page.finish();

@@ -73,26 +73,26 @@ pub fn check_suspects(page: &mut Page) {
     page.check(
         "the hub's lane and its badge name the suspects",
         "hubcast.diagramMarks.some(mark => /^n0 suspects n\\d+/.test(mark.hint) && !(mark.note >= 0))
-           && hubcast.diagramMarks.some(mark => /^n0 marks n\\d+.* as suspect: no answer in time/.test(mark.hint))",
+           && hubcast.diagramMarks.some(mark => /^n0 marks n\\d+.* as suspect: no reply in time/.test(mark.hint))",
     );
     page.check(
         "the legends explain each mark, and the difference between a cut and a suspect",
         "['cut; the nodes are not notified', 'suspect, for the node beside the mark',
-          'hole report'].filter(text => !$('legend').textContent.includes(text)).concat(
+          'gap report'].filter(text => !$('legend').textContent.includes(text)).concat(
           ['suspect', 'healthy', 'backup hub', 'the node has suspects'].filter(text =>
           !$('laneslegend').textContent.includes(text)))",
     );
     page.check(
-        "the run has deltas, acks, retransmissions, hole reports and digests",
+        "the run has deltas, acks, retransmissions, gap reports and digests",
         "[...new Set(hubcast.messageKinds)].sort().join() === '0,1,2,4,5' || [...new Set(hubcast.messageKinds)]",
     );
     page.eval(
         "hubcast.seek(hubcast.notes.find(note => note.what === 'hole').t + 1000); drawn().then(() => {
            document.querySelector('#underway [data-more]')?.click();
-           all('#underway button').find(each => /hole report/.test(each.textContent)).click(); })",
+           all('#underway button').find(each => /gap report/.test(each.textContent)).click(); })",
     );
     page.check(
-        "a hole report contains its holes, and each of its fields is explained",
+        "a gap report contains its gaps, and each of its fields is explained",
         "const body = JSON.parse($('json').textContent).body;
          body.type === 'ack' && body.missing.every(([first, last]) => first <= last)
            ? ['src', 'dest', ...Object.keys(body)].filter(name => !all('.fields dt').some(term =>

@@ -1,19 +1,34 @@
 //! Checks of the replay: its controls, links, colours and windows.
 
-use crate::page::{NARROW, Page};
+use crate::page::{NARROW, Page, WIDE};
 
-pub fn check_folded_results(page: &mut Page) {
-    page.check(
-        "the page of a run begins with the replay, and its results are folded",
-        "$('replay').getBoundingClientRect().top < 120 && !$('figures').checkVisibility()
-           || $('replay').getBoundingClientRect().top",
+/// Checks what a laptop shows without scrolling.
+pub fn check_first_screen(page: &mut Page, name: &str) {
+    page.call(
+        "Emulation.setDeviceMetricsOverride",
+        &WIDE.replace("900", "800"),
     );
-    page.eval("document.querySelector('#results summary').click(); drawn()");
-    page.check(
-        "a click unfolds the results",
-        "['figures', 'counts', 'partitions', 'settings'].filter(id => !$(id).checkVisibility())",
+    page.eval(
+        "scrollTo({top: 0, behavior: 'instant'}); until(() => innerHeight === 800).then(drawn)",
     );
-    page.eval("document.querySelector('#results summary').click(); drawn()");
+    page.check(
+        "the first screen has the verdict, the figures and the whole graph",
+        "['badge', 'verdict', 'figures', 'tree'].filter(id => {
+           const {height, bottom} = $(id).getBoundingClientRect();
+           return height === 0 || bottom > 800;
+         })",
+    );
+    page.check(
+        "the graph is drawn at its size on the page",
+        "Math.abs($('tree').height - $('tree').clientHeight) <= 1",
+    );
+    page.check(
+        "the verdict is not repeated among the problems",
+        "!$('problems').textContent.toLowerCase().includes($('verdict').textContent.toLowerCase().slice(0, -1))",
+    );
+    page.save_screen(&format!("{name}-first-screen"));
+    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+    page.eval("until(() => innerHeight === 900).then(drawn)");
 }
 
 pub fn check_playing(page: &mut Page) {
@@ -54,7 +69,7 @@ pub fn check_stepping(page: &mut Page) {
     );
     page.click("back");
     page.check(
-        "the button Back returns to the step before",
+        "Previous event returns to the step before",
         "$('event').textContent === before || [before, $('event').textContent]",
     );
     page.press("ArrowRight");
@@ -106,7 +121,7 @@ pub fn check_partition(page: &mut Page) {
     page.check("the run has a partition", "hubcast.cuts.length > 0");
     page.eval(
         "const jumps = [...$('jump').options];
-         choose('jump', jumps.find(each => each.textContent.startsWith('cut 1')).value)",
+         choose('jump', jumps.find(each => each.textContent.startsWith('partition 1')).value)",
     );
     page.check(
         "the list of moments leads to the partition",

@@ -8,6 +8,12 @@ const SCREENS: [(u32, u32); 2] = [(1280, 800), (1920, 1080)];
 /// Checks the view for a talk on each screen: at the moment `from`, and after each of 140 steps.
 /// `step` is an expression for the button of a step.
 pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, step: &str) {
+    page.click("present");
+    page.click("leave");
+    page.check(
+        "Exit ends the presentation",
+        "$('present').checkVisibility()",
+    );
     page.eval("document.activeElement.blur()");
     page.press("t");
     page.eval(TALK);

@@ -9,7 +9,21 @@ const redraw = () => {
   update();
 };
 
-// Enters or leaves the view for a talk. There the diagram shows a shorter time.
+// Sizes the graph so that it ends on the first screen, and offers the findings that were cut off for it.
+const fitFirstScreen = () => {
+  if (!isTalk) {
+    $('morefindings').hidden = $('findings').scrollHeight <= $('findings').clientHeight + 1;
+    const treeTop = $('tree').getBoundingClientRect().top + scrollY;
+    document.body.style.setProperty('--tree-top', `${Math.round(treeTop)}px`);
+  }
+  redraw();
+};
+const showAllFindings = () => {
+  $('findings').classList.add('open');
+  $('morefindings').hidden = true;
+};
+
+// Enters or leaves presentation mode. There the diagram shows a shorter time.
 const setTalk = isOn => {
   isTalk = isOn;
   if (!hasColumns) shownTime = isOn ? 1e6 : Number($('span').value);
@@ -19,6 +33,11 @@ const setTalk = isOn => {
 };
 
 const setUpAppearance = () => {
+  $('present').onclick = () => setTalk(true);
+  $('leave').onclick = () => setTalk(false);
+  $('morefindings').onclick = showAllFindings;
+  $('findings').addEventListener('toggle', showAllFindings, {capture: true});
+  addEventListener('resize', fitFirstScreen);
   addEventListener('themechange', redraw);
   new ResizeObserver(redraw).observe(document.documentElement);
   // The diagram is not drawn while it is outside of the window.
@@ -27,5 +46,5 @@ const setUpAppearance = () => {
     if (isDiagramVisible) update();
   };
   new IntersectionObserver(handleVisibility, {rootMargin: '80px'}).observe(diagram);
-  redraw();
+  fitFirstScreen();
 };

@@ -67,7 +67,7 @@ const listMoments = () => {
   for (const {start, isDown, kind} of nodeFaults)
     moments.push([before(start, 1e5), `${isDown ? 'kill' : 'pause'}, ${kind}`]);
   cuts.forEach(({start, end, kind}, k) => {
-    moments.push([before(start, 1e5), `cut ${k + 1}, ${kind}`]);
+    moments.push([before(start, 1e5), `partition ${k + 1}, ${kind}`]);
     if (end < Infinity) moments.push([before(end, 1e5), `heal ${k + 1}`]);
   });
   return moments.sort((a, b) => a[0] - b[0]);

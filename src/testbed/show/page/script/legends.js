@@ -9,13 +9,13 @@ const showTreeLegend = () => {
         ['delta', 'delta'],
         ['ack', 'ack alone'],
         ['retransmission', 'retransmission'],
-        ...(hasKind(HOLE_REPORT) ? [['hole', 'hole report']] : []),
+        ...(hasKind(HOLE_REPORT) ? [['hole', 'gap report']] : []),
         ...(hasKind(DIGEST) ? [['digest', 'digest (sync)']] : []),
         ...(hasKind(OTHER) ? [['other', 'other']] : []),
       ];
   const marks = [...kinds, ['client', 'client request']];
   if (results.server_messages.dropped) marks.push(['drop', 'dropped']);
-  if (cuts.length) marks.push(['cut', 'cut; the nodes are not notified']);
+  if (cuts.length) marks.push(['cut', 'partition; the nodes are not notified']);
   if (suspectCounts.some(list => list.length > 1))
     marks.push(['suspect', 'suspect, for the node beside the mark']);
   if (backupLinks.size) marks.push(['backup hub', 'backup hub, with its links']);
@@ -85,7 +85,7 @@ const adaptTexts = () => {
     $('next').title = 'To the next message between nodes, or fault (right arrow)';
     $('before').title = 'To the previous message between nodes, or fault (left arrow)';
     const fill = reads.some(list => list.length)
-      ? ` A node fills with the share that its last read showed, of all ${ITEMS} that clients had sent before.`
+      ? ` A node fills up with what its last read returned, as a share of all ${ITEMS} that clients had sent before.`
       : '';
     $('replaynote').textContent =
       `Every message of the run, on the links that the nodes use.${fill}`;

@@ -19,7 +19,7 @@ const addRateChart = () => {
     delta: 'delta',
     ack: 'ack alone',
     retransmission: 'retransmission',
-    hole: 'hole report',
+    hole: 'gap report',
     digest: 'digest',
     other: 'other',
   };

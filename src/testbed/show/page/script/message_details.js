@@ -31,7 +31,7 @@ const messageDetails = i => {
 const describeFate = i => {
   const arrival = formatSeconds(arrivalTimes[i]);
   const to = nodeName(messages.dest[i]);
-  if (fates[i] === UNDER_WAY) return 'Still under way at the end.';
+  if (fates[i] === UNDER_WAY) return 'Still in flight at the end.';
   if (fates[i] !== RECEIVED)
     return `${to} does not receive it: ${describeDrop(i)} (at ${arrival}).`;
   const delay = hasWaited(i) ? `: it waited until ${to} was back` : '';
@@ -66,12 +66,12 @@ const explainFields = (i, from, to) => {
     need: `A version number. While it is odd, ${from} needs this backup link.`,
     next: `The next slot: the time until ${from}\u2019s next batch departs, in milliseconds. Items that arrive before are part of this batch.`,
     every: 'The time between two slots after that, in milliseconds.',
-    missing: `The holes in ${to}\u2019s stream, as pairs of first and last number. Later ${ITEMS} have arrived. ${to} retransmits only the missing ones.`,
-    probe: `${from} requests an answer at once. A suspect receives nothing but probes until it answers.`,
+    missing: `The gaps in ${to}\u2019s stream, as pairs of first and last number. Later ${ITEMS} have arrived. ${to} retransmits only the missing ones.`,
+    probe: `${from} requests an immediate reply. A suspect receives nothing but probes until it replies.`,
   };
   const receiver = isTreeLink
     ? 'The receiver, a neighbour in the tree.'
-    : 'The receiver. This is a backup link, because a hub does not answer.';
+    : 'The receiver. This is a backup link, because a hub is not responding.';
   const fields = Object.keys(body).map(name => {
     if (name === 'values') return [name, `[${messages.items[i].length}]`, explanations[name]];
     const value = name === 'missing' ? JSON.stringify(body[name]) : body[name];
@@ -82,13 +82,13 @@ const explainFields = (i, from, to) => {
 
 const explainDelta = (i, to) =>
   messages.kind[i] === RETRANSMISSION
-    ? `A retransmission: these ${ITEMS} were sent before. The ack is overdue, or ${to} reported a hole.`
+    ? `A retransmission: these ${ITEMS} were sent before. The ack is overdue, or ${to} reported a gap.`
     : `New ${ITEMS}: all since the last delta, except those that came from ${to}.`;
 
 const explainAck = (i, to) =>
   messages.kind[i] === HOLE_REPORT
-    ? `A message without ${ITEMS}, which reports a hole.`
-    : `A message without ${ITEMS}. It is sent if no other message goes to ${to} for the ack delay, or if an answer is due at once.`;
+    ? `A message without ${ITEMS}, which reports a gap.`
+    : `A message without ${ITEMS}. It is sent if no other message goes to ${to} for the ack delay, or if a reply is due at once.`;
 
 // Returns buttons that pick the items of a message.
 const itemButtons = items => {

@@ -19,7 +19,7 @@ const nodeDetails = node => {
     ? `They are derived from the messages, and the suspects are from ${name}\u2019s log.`
     : 'They are derived from the messages.';
   const meaning = hasNodeLogs
-    ? 'no answer came in time'
+    ? 'no reply came in time'
     : 'a probe was sent, and no new ack has arrived since';
   const explanation = paragraph(
     `unacked: the ${ITEMS} without an ack. acked and sent: offsets in the stream to the neighbour. received: the neighbour\u2019s stream has arrived below this offset. suspect: ${meaning}, so the neighbour receives nothing but probes.`,

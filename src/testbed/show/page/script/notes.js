@@ -36,7 +36,7 @@ const comparePromise = detail => {
 
 // Returns the sentence of a note, by the name of its log event.
 const NOTE_TEXTS = {
-  suspect: (note, node, peers) => `${node} marks ${peers} as suspect: no answer in time`,
+  suspect: (note, node, peers) => `${node} marks ${peers} as suspect: no reply in time`,
   healthy: describeHealthy,
   'stand-in': (note, node, peers) =>
     (Math.min(...note.peers) < note.node
@@ -48,7 +48,7 @@ const NOTE_TEXTS = {
   restored: (note, node) => `${node} reads its journal`,
   torn: (note, node) => `${node} cuts off the damaged end of its journal`,
   sync: (note, node, peers) => `${node} sends ${peers} its digest`,
-  hole: (note, node, peers) => `${node} reports a hole to ${peers}`,
+  hole: (note, node, peers) => `${node} reports a gap to ${peers}`,
   'from-the-past': (note, node, peers) =>
     `${node} ignores a segment of ${peers}\u2019s earlier incarnation`,
   ignored: (note, node) => `${node} does not execute a message`,

@@ -23,9 +23,9 @@ const showPicked = () => {
   shownCategory = category;
   const node = `a node to see its ${isForeign ? 'messages' : 'links'}`;
   const hint = hasItems
-    ? `Pick a message to read it, ${node}, or ${withArticle(ITEM)} to follow it.`
-    : `Pick a message to read it, or ${node}.`;
-  const nothing = [element('h3', {textContent: 'Nothing is picked'}), paragraph(hint)];
+    ? `Select a message to read it, ${node}, or ${withArticle(ITEM)} to follow it.`
+    : `Select a message to read it, or ${node}.`;
+  const nothing = [element('h3', {textContent: 'Nothing selected'}), paragraph(hint)];
   box.replaceChildren(...(PICKED_DETAILS[category]?.(state[category]) ?? nothing));
   const list = box.querySelector('.scroll');
   if (list) list.scrollTop = listTop;

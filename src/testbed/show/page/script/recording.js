@@ -8,7 +8,7 @@ const EVENTS = 'send recv drop request reply cut heal kill start pause resume'.s
 const [SEND, RECEIVE, DROP, REQUEST, REPLY, CUT, HEAL, KILL, START, PAUSE, RESUME] = EVENTS.keys();
 
 // The kinds of messages between nodes.
-const KIND_NAMES = ['delta', 'ack', 'retransmission', 'other message', 'hole report', 'digest'];
+const KIND_NAMES = ['delta', 'ack', 'retransmission', 'other message', 'gap report', 'digest'];
 const [DELTA, ACK, RETRANSMISSION, OTHER, HOLE_REPORT, DIGEST] = KIND_NAMES.keys();
 
 const table = names => Object.fromEntries(names.split(' ').map(name => [name, []]));

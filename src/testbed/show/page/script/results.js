@@ -1,15 +1,17 @@
 // The results of a run: verdict, problems, metrics, settings and faults.
 
+// The verdict without its label. In a failed run this is the first problem.
+const summary = data.verdict.replace(`${data.outcome}: `, '');
+
 const showResults = () => {
   $('subtitle').textContent = document.title.replace(data.program + ': ', '');
   $('badge').textContent = data.outcome;
   $('badge').classList.toggle('bad', data.outcome === 'FAIL');
   $('badge').classList.toggle('inconclusive', data.outcome === 'INCONCLUSIVE');
-  const verdict = data.verdict
-    .split('\n')
-    .at(-1)
-    .replace(`${data.outcome}: `, '');
-  $('verdict').textContent = capitalize(verdict) + '.';
+  const [headline, ...logLines] = summary.split('\n');
+  $('verdict').textContent = capitalizeUnlessName(headline) + (/[.:]$/.test(headline) ? '' : '.');
+  if (logLines.length)
+    $('problems').append(element('p', {className: 'note bad log'}, logLines.join('\n')));
   if (data.outcome === 'INCONCLUSIVE')
     $('problems').append(element('p', {className: 'note'}, `${capitalize(data.stalls)}.`));
   $('problems').append(...results.causes.map(causeNote), ...listProblems());
@@ -50,17 +52,18 @@ const listProblems = () => {
     return element('p', {className}, problem);
   };
   const isExplained = problem => results.causes.length && !data.other_problems.includes(problem);
-  const explained = results.problems.filter(isExplained);
-  const others = results.problems.filter(problem => !isExplained(problem)).map(problemNote);
+  const problems = results.problems.filter(problem => problem !== summary);
+  const explained = problems.filter(isExplained);
+  const others = problems.filter(problem => !isExplained(problem)).map(problemNote);
   const items = (data.wrong_items ?? []).filter(item => stories.has(item));
   const buttons = items.slice(0, MAX_BUTTONS).map(item => {
     const onclick = () => tellStory(item);
     return element('button', {type: 'button', textContent: item, onclick});
   });
   if (!explained.length && !buttons.length) return others;
-  const rest = explained.length ? `, and ${plural(explained.length, 'more problem')} of theirs` : '';
+  const rest = explained.length ? `, and ${plural(explained.length, 'more problem')}` : '';
   const name = isNumbered ? 'item' : ITEM;
-  const title = `The stories of ${plural(items.length, name)}${rest}`;
+  const title = `Traces of ${plural(items.length, name)}${rest}`;
   const folded = element(
     'details',
     {},
@@ -94,43 +97,44 @@ const mistakeNote = ([t, text, message, request, item]) => {
     $('replay').scrollIntoView();
   });
   const parts = [`${text} (at ${formatSeconds(t)}). `, button];
-  if (stories.has(item)) parts.push(' ', storyButton('Watch the whole story', item));
+  if (stories.has(item)) parts.push(' ', storyButton('Watch the whole trace', item));
   return element('p', {className: 'note'}, ...parts);
 };
 
-// Shows the metrics that the challenges limit. The last member is the index of the limit in
-// `data.limits`.
+// Shows the headline figures: those that the challenges limit, where the run measured them, and then
+// others until the row is full. The last member is the index of the limit in `data.limits`.
 const showMetrics = () => {
+  const {availability} = results;
   const metrics = [
-    ['Messages between nodes per operation', results.msgs_per_op, 2, '', 1],
-    ['Stable latency, median', quantiles?.p50, 0, 'ms', 2],
-    ['Stable latency, maximum', quantiles?.p100, 0, 'ms', 3],
+    ['messages per operation', results.msgs_per_op, 2, '', 1],
+    ['median stable latency', quantiles?.p50, 0, 'ms', 2],
+    ['maximum stable latency', quantiles?.p100, 0, 'ms', 3],
+    ['of operations succeeded', availability && Math.floor(availability * 1e3) / 10, 1, '%'],
+    ['operations', results.ops, 0, ''],
   ];
-  for (const [name, value, decimals, unit, limitIndex] of metrics) {
-    const hasValue = value !== null && value !== undefined;
-    const number = element('b', {}, hasValue ? formatNumber(value, decimals) : '\u2013');
-    if (unit) number.append(hasValue ? '\u00A0' : '', element('span', {}, unit));
-    const box = element('div', {className: 'figure'}, element('div', {className: 'soft small'}, name), number); // prettier-ignore
-    if (data.limits_apply && hasValue)
-      for (const limits of data.limits)
-        box.append(...limitBar(limits[0], value, limits[limitIndex], unit));
-    $('figures').append(box);
+  const measured = metrics.filter(([, value]) => typeof value === 'number');
+  for (const [name, value, decimals, unit, limitIndex] of measured.slice(0, 3)) {
+    const number = element('b', {}, formatNumber(value, decimals));
+    if (unit) number.append(unit === '%' ? '' : '\u00A0', element('span', {}, unit));
+    const label = element('span', {className: 'soft small'}, name);
+    const bar = data.limits_apply && limitIndex ? limitBar(value, limitIndex, unit) : [];
+    $('figures').append(element('div', {className: 'figure'}, number, label, ...bar));
   }
 };
 
-const limitBar = (challenge, value, limit, unit) => {
-  const part = value / limit;
+// Returns a bar that compares a figure with its strictest limit, and a line that names every limit.
+const limitBar = (value, limitIndex, unit) => {
+  const part = value / Math.min(...data.limits.map(limits => limits[limitIndex]));
   const bar = element('i', {className: part < 1 ? '' : 'over'});
   bar.style.width = Math.min(100, part * 100) + '%';
-  const headroom = part < 1 ? `${Math.round((1 - part) * 100)} % headroom` : 'not met';
+  const names = data.limits.map(limits => {
+    const limit = limits[limitIndex];
+    const text = `${limits[0]}: < ${formatNumber(limit)} ${unit}`.trim();
+    return element('span', {}, value < limit ? `${text} \u2713` : `${text}, not met`);
+  });
   return [
     element('div', {className: 'bar', ariaHidden: 'true'}, bar),
-    element(
-      'div',
-      {className: 'limit'},
-      element('span', {}, `${challenge}\u2019s limit: < ${formatNumber(limit)} ${unit}`),
-      element('span', {className: 'num'}, headroom),
-    ),
+    element('div', {className: 'limit'}, ...names),
   ];
 };
 
@@ -148,20 +152,20 @@ const showCounts = () => {
   );
   const share = broadcasts ? plural(broadcasts, 'broadcast') : kinds.join(', ');
   const facts = [
-    ['Operations', `${formatNumber(results.ops)}, of these ${share}`],
+    ['Operations', `${formatNumber(results.ops)}, including ${share}`],
     ['Messages between nodes', formatNumber(server.total)],
     ['Dropped', formatNumber(server.dropped)],
     ['Timeouts', formatNumber(results.timeouts)],
     [
       'Availability',
-      availability === null ? '\u2013' : `${Math.floor(availability * 1e4) / 100} %`,
+      availability === null ? '\u2013' : `${Math.floor(availability * 1e4) / 100}%`,
     ],
   ];
   if (!isForeign)
     facts.splice(
       2,
       0,
-      ['Deltas, acks alone', `${formatNumber(server.delta)}, ${formatNumber(server.ack)}`],
+      ['Deltas, standalone acks', `${formatNumber(server.delta)}, ${formatNumber(server.ack)}`],
       ['Retransmitted', formatNumber(server.retransmitted)],
     );
   if (server.duplicated) facts.push(['Duplicated', formatNumber(server.duplicated)]);
@@ -179,7 +183,7 @@ const showFaults = () => {
   const {faults, partitions} = results;
   const hasOnlyPartitions = faults.length === partitions.length;
   const hasSpread = faults.some(fault => fault.given);
-  const [startName, endName] = hasOnlyPartitions ? ['cut', 'heal'] : ['start', 'end'];
+  const [startName, endName] = hasOnlyPartitions ? ['start', 'heal'] : ['start', 'end'];
   const watchButton = (name, number, second) => {
     const button = textButton(`the ${name}`, () => {
       $('replay').scrollIntoView();

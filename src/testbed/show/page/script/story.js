@@ -92,7 +92,7 @@ const storyDetails = item => {
   });
   const spread = state.item === null ? [] : itemDetails(state.item).slice(1);
   return [
-    pickedHeading(capitalize(title), textButton('leave the story', clearPicks)),
+    pickedHeading(capitalize(title), textButton('close the trace', clearPicks)),
     element('p', {textContent: conclusion, className: 'conclusion'}),
     element('ol', {className: 'list'}, ...entries),
     ...spread,

@@ -12,7 +12,7 @@ const updateTexts = () => {
   $('tree').setAttribute('aria-label', describeTree(flights.length));
   diagram.setAttribute(
     'aria-label',
-    `Space-time diagram of ${hasColumns ? plural(plot.count, 'event') : formatSeconds(shownTime, 1)} around ${formatSeconds(state.t)}. The list "Under way" has its messages.`,
+    `Space-time diagram of ${hasColumns ? plural(plot.count, 'event') : formatSeconds(shownTime, 1)} around ${formatSeconds(state.t)}. The list "In flight" has its messages.`,
   );
 };
 
@@ -83,7 +83,7 @@ const listEntry = (sign, colour, button, time) => {
 
 const listFlights = indices => {
   const item = state.item === null ? '' : ` with ${itemName(state.item)}`;
-  $('underwayhead').textContent = `Under way: ${plural(indices.length, 'message')}${item}`;
+  $('underwayhead').textContent = `In flight: ${plural(indices.length, 'message')}${item}`;
   const entries = indices.map(k => () => {
     const [i] = flights[k];
     const rest = flightEnd(flights[k]) - state.t;
@@ -135,7 +135,7 @@ const listNotes = () => {
 const describeTree = flightCount => {
   const {t, suspectLinks, backupHubs, hub} = state;
   const cut = cutAt(t);
-  const parts = [`${plural(flightCount, 'message')} under way`];
+  const parts = [`${plural(flightCount, 'message')} in flight`];
   if (!isForeign || ADD_REQUEST) parts.unshift(`${plural(upperBound(firstTimes, t), ITEM)} so far`);
   if (cut) {
     const directions = plural(cut.pairs.size, 'direction') + (isForeign ? '' : ' of the tree');
