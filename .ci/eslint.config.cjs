@@ -1,0 +1,36 @@
+// ESLint's recommended rules for the scripts that tsconfig.json includes. Run it with .ci/check-js.
+const fs = require('node:fs');
+const path = require('node:path');
+const js = require('@eslint/js');
+const globals = require('globals');
+
+// The scripts of `play` share one global scope, so each may use what the others declare.
+const PLAY = 'src/testbed/commands/play/script';
+const playScripts = fs.existsSync(PLAY) ? fs.readdirSync(PLAY).map(name => path.join(PLAY, name)) : [];
+
+/** @param {string} file @returns {string[]} The names that a script declares at its top level. */
+const declaredIn = file => {
+  const {body} = require('espree').parse(fs.readFileSync(file, 'utf8'), {ecmaVersion: 'latest'});
+  /** @param {any} node @returns {string[]} */
+  const namesOf = node =>
+    node?.type === 'Identifier'
+      ? [node.name]
+      : (node?.declarations ?? node?.elements ?? node?.properties)?.flatMap(namesOf) ??
+        (node?.id || node?.value ? namesOf(node.id ?? node.value) : []);
+  return body.flatMap(namesOf);
+};
+
+module.exports = [
+  js.configs.recommended,
+  {languageOptions: {sourceType: 'script', globals: globals.browser}},
+  {files: ['.ci/*.cjs'], languageOptions: {sourceType: 'commonjs', globals: globals.node}},
+  ...playScripts.map(file => {
+    const shared = playScripts.filter(other => other !== file).flatMap(declaredIn);
+    return {
+      files: [file],
+      languageOptions: {globals: Object.fromEntries(shared.map(name => [name, 'writable']))},
+      // Another script may be the one that uses a top-level name.
+      rules: {'no-unused-vars': ['error', {vars: 'local'}]},
+    };
+  }),
+];
