@@ -77,7 +77,7 @@ pub fn check_suspects(page: &mut Page) {
     );
     page.check(
         "the legends explain each mark, and the difference between a cut and a suspect",
-        "['cut; the nodes are not notified', 'suspect, for the node beside the mark',
+        "['partition; the nodes are not notified', 'suspect, for the node beside the mark',
           'gap report'].filter(text => !$('legend').textContent.includes(text)).concat(
           ['suspect', 'healthy', 'backup hub', 'the node has suspects'].filter(text =>
           !$('laneslegend').textContent.includes(text)))",
