@@ -7,7 +7,7 @@ const showTreeLegend = () => {
     ? KIND_COLOURS.map((mark, kind) => [mark, typesLike(kind)]).filter(([, types]) => types)
     : [
         ['delta', 'delta'],
-        ['ack', 'ack alone'],
+        ['ack', 'standalone ack'],
         ['retransmission', 'retransmission'],
         ...(hasKind(HOLE_REPORT) ? [['hole', 'gap report']] : []),
         ...(hasKind(DIGEST) ? [['digest', 'digest (sync)']] : []),

@@ -17,7 +17,7 @@ requestTimes.forEach((t, i) => {
 const addRateChart = () => {
   const names = {
     delta: 'delta',
-    ack: 'ack alone',
+    ack: 'standalone ack',
     retransmission: 'retransmission',
     hole: 'gap report',
     digest: 'digest',
@@ -41,7 +41,7 @@ const addRateChart = () => {
   };
 
   addChart({
-    title: 'Messages a second',
+    title: 'Messages per second',
     about: [
       `The areas are the messages between nodes, by kind: ${total} in total${perOperation}.`,
       'The line is the clients\u2019 requests and their replies, which do not use the network.',
