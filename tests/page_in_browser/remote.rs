@@ -13,7 +13,7 @@ use crate::replay::check_narrow_window;
 const PREFIX: &str = "/proxy/lab";
 
 #[derive(Clone, Copy, Debug)]
-enum Relay {
+pub enum Relay {
     /// Copies bytes unchanged, like `ssh -L`.
     Tunnel,
     /// Strips [`PREFIX`] and rewrites `Host`, like nginx. It has nothing outside the prefix.
@@ -156,9 +156,9 @@ pub fn check_serve(page: &mut Page) {
     check_narrow_window(page, "runs");
 }
 
-pub fn check_play(page: &mut Page) {
+pub fn check_play(page: &mut Page, relays: &[Relay]) {
     let server = Server::start("play");
-    for relay in [Relay::Tunnel, Relay::Proxy] {
+    for relay in relays {
         let url = relay.start(&server);
         visit(page, &url);
         // The nodes appear once the page has posted its story, and the server has run it.
