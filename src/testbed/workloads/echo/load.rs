@@ -26,7 +26,7 @@ impl Load for Echo {
     }
 
     fn replay(&mut self, _client: usize, _kind: usize, fields: &Json<'_>) -> Option<Operation> {
-        Some(request(fields.get("echo")?.as_str()?.into()))
+        Some(request(fields.get("value")?.as_str()?.into()))
     }
 
     fn answer_fields(&self, _kind: usize) -> &'static [&'static str] {
