@@ -52,11 +52,9 @@ const MAX_TEXT: usize = 200;
 /// The names of the fields for the elements of a short list.
 const POSITIONS: [&str; 4] = ["[0]", "[1]", "[2]", "[3]"];
 
-/// Something that clients give to nodes: a number, and for a log also its key.
+/// A number that clients give to nodes.
 #[derive(Clone, Debug)]
 pub struct Item {
-    /// Empty if the items of the workload have no keys.
-    pub key: String,
     pub number: i64,
     /// When a client sent it, and to which node: the earliest first.
     pub given: Vec<(Mark, usize)>,
@@ -177,8 +175,8 @@ struct Search<'a> {
     run: &'a Recorded<'a>,
     items: &'a [Item],
     reads: &'a [Read],
-    /// The items, by their key and their number.
-    by_name: BTreeMap<&'a str, BTreeMap<i64, usize>>,
+    /// The index of each item.
+    by_number: BTreeMap<i64, usize>,
     /// Two numbers of no item: one below all of them, and one above.
     limits: [i64; 2],
     /// All fields. The first one is above all types of messages.
@@ -216,11 +214,8 @@ impl Carriers {
 
 impl<'a> Search<'a> {
     fn new(run: &'a Recorded<'a>, items: &'a [Item], reads: &'a [Read]) -> Search<'a> {
-        let mut by_name: BTreeMap<&str, BTreeMap<i64, usize>> = BTreeMap::new();
         let mut events = Vec::new();
         for (index, item) in items.iter().enumerate() {
-            let by_number = by_name.entry(&item.key).or_default();
-            by_number.insert(item.number, index);
             let given = item.given.iter();
             events.extend(given.map(|(at, node)| (at.index, Event::Given(index, *node))));
         }
@@ -229,7 +224,7 @@ impl<'a> Search<'a> {
             run,
             items,
             reads,
-            by_name,
+            by_number: numbers().zip(0..).collect(),
             limits: [
                 numbers().min().unwrap_or(0).saturating_sub(1),
                 numbers().max().unwrap_or(0).saturating_add(1),
@@ -267,29 +262,20 @@ impl<'a> Search<'a> {
             let field = self.child(kind, name);
             self.read_numbers(value, field, &mut numbers);
         }
-        // In a log, a number belongs to one of the keys in its message.
-        let mut keys = BTreeSet::new();
-        match self.by_name.contains_key("") {
-            true => keys.extend([""]),
-            false => read_keys(&body, &mut keys),
-        }
-        let keys = keys.iter().filter_map(|key| self.by_name.get(key));
-        let keys: Vec<&BTreeMap<i64, usize>> = keys.collect();
         let mut found = Vec::new();
         for (field, _) in &numbers {
             self.fields[*field].length = 0;
         }
         for (field, number) in numbers {
-            let before = found.len();
-            found.extend(keys.iter().filter_map(|by_number| {
-                let index = *by_number.get(&number)?;
-                let given = self.items[index].given.first()?.0;
-                (given.index < message.sent.index).then_some((field, index))
-            }));
+            let item = self.by_number.get(&number).copied().filter(|item| {
+                let given = self.items[*item].given.first();
+                given.is_some_and(|(at, _)| at.index < message.sent.index)
+            });
+            found.extend(item.map(|item| (field, item)));
             let own = &mut self.fields[field];
             own.numbers += 1;
             own.has_arrived |= message.arrived.is_some();
-            own.unknown += usize::from(found.len() == before);
+            own.unknown += usize::from(item.is_none());
             own.length += 1;
             own.longest = own.longest.max(own.length);
             let last = own.last.insert((message.src, message.dest), number);
@@ -297,8 +283,7 @@ impl<'a> Search<'a> {
                 own.steps[usize::from(last.checked_add(1) != Some(number))] += 1;
             }
             if own.different.len() < MANY {
-                own.different
-                    .extend(found[before..].iter().map(|(_, item)| *item));
+                own.different.extend(item);
             }
         }
         found
@@ -710,20 +695,4 @@ fn read_ranges(elements: &[Json<'_>]) -> Option<Vec<(i64, i64)>> {
     let are_ranges = ranges.iter().all(|(first, last)| first <= last)
         && ranges.windows(2).all(|pair| pair[0].1 < pair[1].0);
     (!ranges.is_empty() && are_ranges).then_some(ranges)
-}
-
-/// Adds the numbers in all texts of a message, and in the names of its members: the keys of logs.
-fn read_keys<'a>(json: &'a Json<'_>, keys: &mut BTreeSet<&'a str>) {
-    let numbers = |text: &'a str| text.split(|c: char| !c.is_ascii_digit());
-    match json {
-        Json::String(text) => keys.extend(numbers(text)),
-        Json::Array(elements) => elements.iter().for_each(|element| read_keys(element, keys)),
-        Json::Object(members) => {
-            for (name, value) in members {
-                keys.extend(numbers(name));
-                read_keys(value, keys);
-            }
-        }
-        Json::Null | Json::Bool(_) | Json::Int(_) | Json::Number(_) => {}
-    }
 }

@@ -14,6 +14,7 @@
 //! | [`ending`] | what the nodes of an explanation have in the end |
 //! | [`set`] | the explanations of `broadcast` and `g-set` |
 //! | [`witness`] | the conflicting operations of all other workloads |
+//! | [`operation`] | the operation that completes any other problem |
 //! | [`timeline`] | the messages around some operations, for any protocol |
 //! | [`unanswered`] | requests without an answer, and nodes that stop answering |
 //! | [`availability`] | operations that did not succeed, by reason |
@@ -26,6 +27,7 @@ pub mod ending;
 mod errors;
 mod fields;
 mod item_index;
+mod operation;
 pub mod replay;
 mod set;
 pub use set::bill::Bill;
@@ -94,6 +96,8 @@ pub struct Cause {
     pub title: String,
     pub mistake: &'static str,
     pub why: String,
+    /// Whether `why` is the violated rule in the checker's words, which the verdict then quotes.
+    pub is_rule: bool,
     /// The command that traces this item, quoted for the shell.
     pub command: String,
     /// The messages that show it.
@@ -193,11 +197,14 @@ pub fn tell_each<'a>(
             None if item == Some(availability::ITEM) => {
                 availability::explain(run).ok_or("every operation succeeded")?
             }
-            None => {
-                let all = all.as_ref()?;
-                let item = item.map(String::from).or_else(|| all.find_example());
-                all.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
-            }
+            None => match item.and_then(|item| operation::explain(run, item)) {
+                Some(explanation) => explanation,
+                None => {
+                    let all = all.as_ref()?;
+                    let item = item.map(String::from).or_else(|| all.find_example());
+                    all.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
+                }
+            },
         };
         // A timeline has its outages already.
         if !explanation.sentences.iter().any(timeline::is_fault) {
@@ -244,16 +251,31 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     first
 }
 
-/// The explanation of the operations that did not succeed, if `item` names it.
+/// The explanation of the operations that did not succeed, or of one that broke a rule, if `item`
+/// names it.
 pub fn tell_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
-    (item == availability::ITEM).then(|| availability::explain(run))?
+    match item {
+        availability::ITEM => availability::explain(run),
+        _ => operation::explain(run, item),
+    }
+}
+
+/// The evidence for a checker's problem that is not about an item.
+pub fn broken_rule(run: &Recorded<'_>, problem: &str, command: &str) -> Option<Cause> {
+    if run.is_truncated {
+        return None;
+    }
+    let explanation = operation::explain(run, &operation::find(run, problem)?)?;
+    Some(Cause {
+        why: format!("{problem}."),
+        is_rule: true,
+        ..Cause::new(explanation, command)
+    })
 }
 
 /// The operations that did not succeed, as the cause of a run that had too many of them.
-pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Vec<Cause> {
-    count_mistakes(availability::explain(run).into_iter(), command, |_| {
-        String::new()
-    })
+pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Cause> {
+    availability::explain(run).map(|explanation| Cause::new(explanation, command))
 }
 
 /// Finds the mistakes in these explanations, the most frequent first. `describe_others` says which items have
@@ -276,16 +298,11 @@ fn count_mistakes(
         .into_iter()
         .map(|(mistake, (explanation, items))| Cause {
             count: items.len(),
-            timeline: Some(explanation.timeline()),
             others: match items.len() {
                 2.. if mistake != UNKNOWN => describe_others(&items),
                 _ => String::new(),
             },
-            command: format!("{command} {}", quote(&explanation.item)),
-            item: explanation.item,
-            title: explanation.title,
-            mistake,
-            why: explanation.conclusion,
+            ..Cause::new(explanation, command)
         });
     let mut causes: Vec<Cause> = causes.collect();
     causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
@@ -308,9 +325,33 @@ fn describe_others(all: &[i64], items: &[String]) -> String {
     }
 }
 
+impl Cause {
+    fn new(explanation: Explanation, command: &str) -> Cause {
+        Cause {
+            count: 1,
+            others: String::new(),
+            timeline: Some(explanation.timeline()),
+            command: format!("{command} {}", quote(&explanation.item)),
+            item: explanation.item,
+            title: explanation.title,
+            mistake: explanation.mistake.unwrap_or(UNKNOWN),
+            why: explanation.conclusion,
+            is_rule: false,
+        }
+    }
+
+    /// The violated rule without a full stop, if this cause is a checker's witness.
+    pub fn rule(&self) -> Option<&str> {
+        self.is_rule.then(|| self.why.trim_end_matches('.'))
+    }
+}
+
 impl std::fmt::Display for Cause {
     /// What went wrong with how many items, and the one sentence that says why.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}{}: {}", self.title, self.others, self.why)
+        match self.rule() {
+            Some(rule) => write!(f, "{rule}{}.", self.others),
+            None => write!(f, "{}{}: {}", self.title, self.others, self.why),
+        }
     }
 }

@@ -18,6 +18,11 @@ use crate::workloads::{self, Draws, Load, Mark, OperationId, Verdict};
 /// The checker's verdict on a recorded run. Transactions must follow these models. A run without a
 /// workload has an empty verdict.
 pub fn replay(run: &Recorded<'_>, consistency: Consistency) -> Verdict {
+    replay_until(run, consistency, None)
+}
+
+/// Like [`replay`], but ignores everything after `limit`.
+pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<Mark>) -> Verdict {
     let Some(workload) = run.workload() else {
         return Verdict::default();
     };
@@ -30,6 +35,7 @@ pub fn replay(run: &Recorded<'_>, consistency: Consistency) -> Verdict {
         let ended = operation.ended.filter(|_| operation.node.is_some());
         events.extend(ended.map(|ended| (ended, true, index)));
     }
+    events.retain(|(at, ..)| limit.is_none_or(|limit| *at <= limit));
     events.sort_unstable();
     let mut open: BTreeMap<usize, workloads::Operation> = BTreeMap::new();
     for (at, is_end, index) in events {

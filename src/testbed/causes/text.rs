@@ -81,7 +81,11 @@ impl Explanation {
             let hidden = plural(hidden, "more event");
             text += &format!("{:>11}({hidden} at the other nodes)\n", "");
         }
-        text += &diagram::fill(&format!("{}: {}", self.title, self.conclusion));
+        text += &if self.conclusion.starts_with(&format!("{} ", self.title)) {
+            diagram::fill(&self.conclusion)
+        } else {
+            diagram::fill(&format!("{}: {}", self.title, self.conclusion))
+        };
         text.extend(self.facts.iter().map(|fact| diagram::fill(fact)));
         text
     }

@@ -109,12 +109,18 @@ fn explain(result: &mut RunResult, folder: &Path) {
         let command = format!("{command} {}", caller::quote(&folder.display().to_string()));
         let items = result.verdict.problems.items();
         result.causes = causes::causes(&run, &items, &command);
-        if result.lacks_successes() {
-            for mut cause in causes::unsuccessful_operations(&run, &command) {
-                // One example is enough.
-                cause.timeline.take_if(|_| !result.causes.is_empty());
-                result.causes.push(cause);
-            }
+        let lacks_successes = result.lacks_successes();
+        if result.causes.is_empty()
+            && let Some(problem) = result.leading_violation()
+        {
+            let cause = causes::broken_rule(&run, problem, &command);
+            result.causes.extend(cause);
+        }
+        if lacks_successes && let Some(mut cause) = causes::unsuccessful_operations(&run, &command)
+        {
+            // One example is enough.
+            cause.timeline.take_if(|_| !result.causes.is_empty());
+            result.causes.push(cause);
         }
     }
     if needs_bill {

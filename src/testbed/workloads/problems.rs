@@ -227,7 +227,21 @@ impl Problems {
             .collect()
     }
 
-    /// The anomalies in that [selection](Self::select), each with its kind.
+    /// The first problem that breaks one of these rules, without the number of similar ones.
+    pub fn first(&self, rules: &[Rule]) -> Option<&str> {
+        Some(&self.groups_of(rules).next()?.stored[0].text)
+    }
+
+    /// Whether this text is a stored problem, possibly with a [cause](Self::add_cause) after it.
+    pub fn contains(&self, text: &str) -> bool {
+        let mut stored = self.groups.iter().flat_map(|group| &group.stored);
+        stored.any(|problem| {
+            let rest = text.strip_prefix(&problem.text);
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with("; "))
+        })
+    }
+
+    /// The anomalies in the [selection](Self::select), each with its kind.
     pub fn anomalies(&self, rules: &[Rule]) -> Vec<(AnomalyKind, String)> {
         self.groups_of(rules)
             .filter_map(|group| Some((group.anomaly()?, group.summary())))

@@ -98,7 +98,6 @@ impl<'a> Values<'a> {
             let Some(node) = operation.node else { continue };
             if let Some(number) = operation.request.get("value").and_then(Json::as_int) {
                 let new = Item {
-                    key: String::new(),
                     number,
                     given: Vec::new(),
                 };

@@ -13,19 +13,23 @@ use hubcast::json::Json;
 use super::{Items, Witness};
 use crate::causes::replay::{find_operation, replay};
 use crate::causes::timeline::Exchanges;
-use crate::recording::reader::{Operation, Outcome, Party, Recorded};
+use crate::recording::reader::{Operation, Outcome, Party, Recorded, content};
 use crate::workloads::Contradiction;
 use crate::workloads::transactions::Consistency;
+use crate::workloads::words::duration;
 
 /// The maximum number of nodes whose sums are listed.
 const MAX_NODES: usize = 6;
+
+/// The maximum number of peers whose last message to a wrong reader is shown.
+const MAX_PEERS: usize = 2;
 
 pub struct Increments<'a> {
     run: &'a Recorded<'a>,
     /// The increments, in the order in which they began.
     adds: Vec<&'a Operation<'a>>,
-    /// The wrong final reads, by node.
-    wrong: BTreeMap<usize, Contradiction>,
+    /// The wrong final reads, each with its node, in the checker's order.
+    wrong: Vec<(usize, Contradiction)>,
     stray: OnceCell<Option<Vec<&'a Operation<'a>>>>,
 }
 
@@ -140,6 +144,34 @@ impl<'a> Increments<'a> {
         matching.or(suspects.first()).copied()
     }
 
+    /// Adds what the reader last heard from its peers before the wrong read, and how long it had
+    /// waited for that.
+    fn add_last_deliveries(&self, witness: &mut Witness<'a>, exchanges: &Exchanges<'a>) {
+        let Some(&read) = witness.focus.operations.last() else {
+            return;
+        };
+        let (messages, mut peers) = (&self.run.messages, BTreeSet::new());
+        let deliveries = messages.iter().enumerate().rev().filter(|(_, each)| {
+            each.link().is_some_and(|(_, dest)| Some(dest) == read.node)
+                && each.arrived.is_some_and(|at| at < read.begun)
+                && !peers.contains(&each.src)
+                && content(&each.body.load()).next().is_some()
+                && peers.insert(each.src)
+        });
+        for (index, message) in deliveries.take(MAX_PEERS) {
+            witness.focus.messages.push(index);
+            if let (Some(request), Some(arrived)) = (exchanges.request(index), message.arrived) {
+                witness.focus.messages.push(request);
+                witness.facts.push(format!(
+                    "{}'s last reply reached {} {} after the request.",
+                    self.run.name(message.src),
+                    self.run.name(message.dest),
+                    duration(arrived.time - messages[request].sent.time)
+                ));
+            }
+        }
+    }
+
     fn describe_sums(&self, node: usize) -> Vec<String> {
         let count = self.run.nodes.len();
         let nodes: BTreeSet<usize> = (0..count.min(MAX_NODES)).chain([node]).collect();
@@ -164,8 +196,10 @@ impl<'a> Increments<'a> {
 
 impl<'a> Items<'a> for Increments<'a> {
     fn wrong(&self) -> Vec<String> {
-        let nodes = self.wrong.keys();
-        nodes.map(|&node| self.run.nodes[node].clone()).collect()
+        let nodes = self.wrong.iter();
+        nodes
+            .map(|(node, _)| self.run.nodes[*node].clone())
+            .collect()
     }
 
     /// The slowest increment.
@@ -192,7 +226,7 @@ impl<'a> Items<'a> for Increments<'a> {
             ));
         };
         let title = format!("{item}'s last read");
-        let Some(found) = self.wrong.get(&node) else {
+        let Some((_, found)) = self.wrong.iter().find(|(other, _)| *other == node) else {
             let read = self.last_read(node);
             let read = read.ok_or_else(|| format!("no client read from {item}"))?;
             let summary = match sum(read) {
@@ -210,6 +244,7 @@ impl<'a> Items<'a> for Increments<'a> {
                 witness.focus.operations.extend(adds);
             }
             None => {
+                self.add_last_deliveries(&mut witness, exchanges);
                 let add = self.find_divergence(node);
                 witness.add_context(add);
                 witness

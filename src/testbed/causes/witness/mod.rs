@@ -154,7 +154,7 @@ impl Explainer for Witnesses<'_> {
                 } else {
                     ""
                 };
-                cause.others = format!(", and {at_least}{} more like it", cause.count);
+                cause.others = format!(" (and {at_least}{} more like this)", cause.count);
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
                 causes.push(Cause {
@@ -165,6 +165,7 @@ impl Explainer for Witnesses<'_> {
                     title: witness.title,
                     mistake,
                     why: format!("{}.", witness.summary),
+                    is_rule: true,
                     command: format!("{command} {}", quote(item)),
                 });
             }
@@ -174,7 +175,7 @@ impl Explainer for Witnesses<'_> {
 }
 
 /// How an operation ended, as the summary of a witness.
-fn outcome(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
+pub(super) fn outcome(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
     let node = operation.node.map_or("its node", |node| &run.nodes[node]);
     match operation.outcome {
         Outcome::Ok => format!("{node} acknowledged it"),
@@ -184,7 +185,7 @@ fn outcome(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
 }
 
 /// A key or an id as the user types it: a string has no quotes.
-fn unquoted(value: &Json<'_>) -> String {
+pub(super) fn unquoted(value: &Json<'_>) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), String::from)

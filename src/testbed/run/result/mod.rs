@@ -119,6 +119,14 @@ impl RunResult {
         violations(&self.options, &self.counts, &self.verdict, &others)
     }
 
+    /// The checker's first problem, if that is the first reason why the run is invalid.
+    pub fn leading_violation(&self) -> Option<&str> {
+        let rules = Rule::deciding(self.options.is_strict());
+        let problem = self.verdict.problems.first(rules)?;
+        let is_first = self.problems.first()?.starts_with(problem);
+        (is_first && self.validity == Validity::NotValid).then_some(problem)
+    }
+
     /// Whether the required share of operations succeeded. In `efficient` no node is cut off, so
     /// all operations should succeed. But that is the testbed's own rule, and applies only with
     /// `is_strict`. Maelstrom requires only the share in `--availability`.

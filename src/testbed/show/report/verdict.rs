@@ -3,10 +3,11 @@
 use hubcast::workload::Name;
 
 use super::{Layout, join_with_and, millis, percent};
+use crate::causes::Cause;
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, deciding, limits};
 use crate::terminal::Style;
-use crate::workloads::plural;
+use crate::workloads::{Rule, plural};
 use crate::world::nemesis::Tool;
 
 impl Outcome {
@@ -74,8 +75,11 @@ impl RunResult {
     fn explanations(&self, layout: Layout) -> String {
         let indented = |text: &str| layout.paragraph(2, 2, text);
         let mut paragraphs: Vec<String> = Vec::new();
+        let (headline, _) = self.reasons();
         for cause in &self.causes {
-            paragraphs.push(indented(&cause.to_string()));
+            if !cause.rule().is_some_and(|rule| headline.starts_with(rule)) {
+                paragraphs.push(indented(&cause.to_string()));
+            }
             let timeline = cause.timeline.as_ref();
             let timeline = timeline.map(|timeline| timeline.text(layout.width));
             paragraphs.extend(timeline.filter(|text| !text.is_empty()));
@@ -112,6 +116,9 @@ impl RunResult {
     /// omitted, unless there are no others.
     fn failures(&self) -> Vec<String> {
         let mut failures = self.unexplained_problems();
+        if self.validity == Validity::NotValid {
+            self.lead_with_witness(&mut failures);
+        }
         if failures.is_empty() && self.validity != Validity::Valid {
             failures.extend(self.problems.first().cloned());
         }
@@ -132,6 +139,22 @@ impl RunResult {
         }
         failures.extend(self.describe_excesses(Outcome::Fail));
         failures
+    }
+
+    /// Puts the rule whose witness is shown before the other broken rules. Only a failure that may
+    /// explain them all, such as rejected replies, stays ahead of it.
+    fn lead_with_witness(&self, failures: &mut Vec<String>) {
+        let witness = |cause: &Cause| Some((cause.rule()?.to_owned(), cause.others.clone()));
+        let Some((rule, others)) = self.causes.iter().find_map(witness) else {
+            return;
+        };
+        let broken = [&self.verdict.problems, &self.counts.problems]
+            .map(|problems| problems.select(Rule::STRICT))
+            .concat();
+        let same = failures.iter().position(|each| each.starts_with(&rule));
+        let text = same.map_or(rule + &others, |at| failures.remove(at));
+        let at = failures.iter().position(|each| broken.contains(each));
+        failures.insert(at.unwrap_or(failures.len()), text);
     }
 
     /// One sentence for each figure that is over its limit with this outcome.

@@ -30,6 +30,23 @@ const CASES: &[Case] = &[
         )],
     },
     Case {
+        behaviour: "returns an impossible sum, but only early in the run",
+        mistake: Sends(&["read_ok"], |reply| match reply.age < LATER {
+            true => reply.deliver_with("value", Json::Int(9999)),
+            false => reply.deliver(),
+        }),
+        runs: &[strict(
+            Fail,
+            "n1",
+            "workload g-counter --time-limit 2",
+            &[
+                "FAIL: a read at n1 returned 9999",
+                "n1 -> c*  read_ok value=9999",
+                "trace: * op",
+            ],
+        )],
+    },
+    Case {
         behaviour: "returns the same id again",
         mistake: Stateful(|| Box::new(RepeatsField::new("generate_ok", "id", Duration::ZERO))),
         runs: &[strict(
@@ -49,7 +66,11 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "workload unique-ids",
-            &[", which Maelstrom cannot compare with "],
+            &[
+                ", which Maelstrom cannot compare with ",
+                "-> c*  generate_ok id={",
+                "trace: * op2",
+            ],
         )],
     },
 ];

@@ -1,0 +1,64 @@
+//! The evidence for a problem whose checker names no operations, such as a violation of a stricter
+//! rule. Checking ever shorter parts of the history finds the operation that completes it.
+//!
+//! An item is an operation's position in the history, counted from 1: `op12`.
+
+use super::Explanation;
+use super::replay::replay_until;
+use super::timeline::{Exchanges, Focus, Timeline};
+use super::witness::{outcome, unquoted};
+use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::workloads::Mark;
+
+/// The prefix of an item.
+const PREFIX: &str = "op";
+
+/// The item of the operation after which the checker first reports `problem`. A problem that
+/// depends on the final requests cannot always be replayed, and gets the last operation. Returns
+/// `None` if even an empty history has the problem.
+pub fn find(run: &Recorded<'_>, problem: &str) -> Option<String> {
+    let has_problem = |limit| {
+        let verdict = replay_until(run, run.consistency.unwrap_or_default(), Some(limit));
+        verdict.problems.contains(problem)
+    };
+    if has_problem(Mark::default()) {
+        return None;
+    }
+    let mut ends: Vec<(Mark, usize)> = (run.operations.iter().zip(1..))
+        .filter_map(|(each, number)| Some((each.node.and(each.ended)?, number)))
+        .collect();
+    ends.sort_unstable();
+    let first = ends.partition_point(|(end, _)| !has_problem(*end));
+    let (_, number) = ends.get(first).or(ends.last())?;
+    Some(format!("{PREFIX}{number}"))
+}
+
+/// Shows an operation after the last successful ones on the same key: its node's last of the same
+/// type, another node's, and the last of another type. Returns `None` if there is no such item.
+pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
+    let number: usize = item.strip_prefix(PREFIX)?.parse().ok()?;
+    let last = run.operations.get(number.checked_sub(1)?)?;
+    let key = last.request.get("key");
+    let earlier = run.operations.iter().filter(|each| {
+        each.outcome == Outcome::Ok && each.ended < last.ended && each.request.get("key") == key
+    });
+    let role = |each: &Operation<'_>| (each.kind == last.kind).then_some(each.node == last.node);
+    let mut operations: Vec<_> = [None, Some(false), Some(true)]
+        .into_iter()
+        .filter_map(|wanted| earlier.clone().rfind(|each| role(each) == wanted))
+        .collect();
+    operations.push(last);
+    let nodes = operations.iter().filter_map(|each| each.node).collect();
+    let focus = Focus {
+        operations,
+        keys: key.map(unquoted).into_iter().collect(),
+        ..Focus::default()
+    };
+    let Timeline { rows, facts } = Timeline::around(&Exchanges::new(run), &focus);
+    let title = format!("operation {number} ({})", last.kind);
+    let conclusion = (Some("broke a rule"), format!("{}.", outcome(run, last)));
+    Some(Explanation {
+        facts,
+        ..Explanation::new([item, &title], rows, nodes, conclusion)
+    })
+}
