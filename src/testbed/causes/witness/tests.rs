@@ -160,7 +160,7 @@ fn a_cycle_names_its_transactions_and_the_weakest_violated_model() {
 fn a_wrong_echo_is_shown_with_the_request_before_it() {
     let mut sample = Sample::new(&["n0"]);
     for (at, text) in [(10, "a"), (20, "b")] {
-        let echo = format!(r#""op":"echo","echo":"{text}""#);
+        let echo = format!(r#""op":"echo","value":"{text}""#);
         sample.operate([at, at + 1], (0, "n0"), &echo, r#""echo":"a""#);
     }
     let explanation = sample.tell(None);
