@@ -5,7 +5,7 @@ const js = require('@eslint/js');
 const globals = require('globals');
 
 // The scripts of `play` share one global scope, so each may use what the others declare.
-const PLAY = 'src/testbed/commands/play/script';
+const PLAY = 'src/testbed/commands/play/page/script';
 const playScripts = fs.existsSync(PLAY) ? fs.readdirSync(PLAY).map(name => path.join(PLAY, name)) : [];
 
 /** @param {string} file @returns {string[]} The names that a script declares at its top level. */
