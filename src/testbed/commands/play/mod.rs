@@ -20,6 +20,7 @@
 
 mod live;
 mod memory;
+mod page;
 mod story;
 
 use std::io;
@@ -34,12 +35,11 @@ use hubcast::config::UsageError;
 use super::open_folder;
 use super::serve::browser;
 use super::serve::http::{self, Body, Request, Response, Status};
-use super::stories::{is_in_memory, items, read_story, story_options};
+use super::stories::{is_in_memory, read_story, story_options};
 use super::{job, print};
 use crate::args::Given;
 use crate::args::caller;
 use crate::causes;
-use crate::causes::diagram::Sentence;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
 use crate::recording::reader::Files;
@@ -47,8 +47,8 @@ use crate::show::page::string;
 use crate::story::{BadLine, Story};
 use live::Live;
 use memory::MemoryRun;
-
-const PAGE: &str = include_str!("page.html");
+use page::fill;
+pub use page::saved_page;
 
 /// The story of a new game.
 const BEGIN: &str = "nodes 5\n";
@@ -146,50 +146,6 @@ pub fn main(options: &Play) -> Result<(), Failure> {
             Ok(())
         }
     }
-}
-
-/// The maximum length of a recording on a page of its own. Unit: bytes.
-const MAX_SAVED: u64 = 4_000_000;
-
-/// The page of a story that has been run, with its recording: it needs no server. `command` runs the story
-/// again, and `note` is what the page says first.
-pub fn saved_page(
-    parsed: &Story,
-    command: &str,
-    note: &str,
-    files: Files,
-    sentences: Vec<Sentence>,
-) -> String {
-    let run = files.parse();
-    let ((items, more), tell) = (items(parsed, &run), causes::tell_each(&run));
-    let whys = items.iter().filter_map(|item| {
-        let explanation = tell(Some(item)).ok()?;
-        Some(format!(
-            "{}:{}",
-            string(item),
-            string(&answer_why(&explanation))
-        ))
-    });
-    let whys = whys.collect::<Vec<_>>().join(",");
-    let mut note = note.to_owned();
-    if files.messages.size() > MAX_SAVED {
-        note += "The story is too long to show in full; this is its beginning.";
-    }
-    if more > 0 {
-        note += &format!(" Only {} of its items are explained here.", items.len());
-    }
-    drop(tell);
-    let run = MemoryRun { files, sentences }.json(MAX_SAVED);
-    let (note, story, command) = (string(&note), string(&parsed.text), string(command));
-    fill(&format!(
-        "{{\"isLive\":false,\"story\":{story},\"command\":{command},\"note\":{note},\"whys\":{{{whys}}},\
-         \"run\":{run}}}"
-    ))
-}
-
-/// The page with its data, which is JSON. In JSON, a `<` occurs only in strings, where it can be an escape.
-fn fill(data: &str) -> String {
-    PAGE.replace("/*DATA*/", &data.replace('<', "\\u003c"))
 }
 
 /// What the server needs for its answers.
