@@ -76,7 +76,87 @@ fn lose_message(page: &mut Page, from: usize, to: usize) {
     ));
 }
 
-/// The games in memory, with hubcast's nodes.
+/// Checks that the page has no horizontal overflow on a phone, and that its buttons can be tapped.
+fn check_narrow(page: &mut Page, name: &str) {
+    page.call("Emulation.setDeviceMetricsOverride", NARROW);
+    page.check(
+        &format!("{name}: nothing overflows at 390 px"),
+        "resized(390).then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
+    );
+    page.check(
+        &format!("{name}: each node's buttons are on screen and at least 24 px high"),
+        "all('.tool').map(each => [each.id, each.getBoundingClientRect()])
+           .filter(([, box]) => box.height < 24 || box.left < 0 || box.right > 390).map(([id, box]) => [id, box.height])",
+    );
+    page.save_picture(name);
+    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+}
+
+/// Reloads the page, and checks that the story and the value 11 on n1 are still there.
+fn check_reload(page: &mut Page, name: &str) {
+    let before = page.eval("window.isStale = true; $('story').value");
+    page.call("Page.reload", "{}");
+    page.eval("until(() => !window.isStale && $('node-0'))");
+    page.check(
+        &format!("{name}: a reload keeps the story"),
+        &format!("$('story').value === {before} || $('story').value"),
+    );
+    page.check(
+        &format!("{name}: a reload keeps the run"),
+        "until(() => valuesAt(1, t).values.includes(11))",
+    );
+}
+
+/// Opens the story with this title from the menu, and pauses at a moment, which is an expression.
+fn open_example(page: &mut Page, title: &str, moment: &str) {
+    page.eval(&format!(
+        "choose('examples', all('#examples option').find(each => each.text === '{title}').value);
+         changes.then(() => goTo({moment})).then(drawn)"
+    ));
+}
+
+/// Checks that the page shows the moment on screen, and what hubcast's nodes are doing then.
+fn check_protocol(page: &mut Page) {
+    page.eval(
+        "submit('nodes 5\\n0 cut n4\\n0 broadcast n1 11').then(() => goTo(1085)).then(drawn)",
+    );
+    page.eval("$('values').querySelector('[data-why]').click(); drawn()");
+    page.check(
+        "play: 'why?' knows nothing of the future",
+        "const text = $('answer').textContent, times = text.match(/\\d+\\.\\d+(?=\\ss)/g);
+         /sent it to n4.*the link was cut/.test(text) && times.every(time => time <= 1.085) || text",
+    );
+    check_reload(page, "play");
+    page.check("play: a reload keeps the time on screen", "t === 1085 || t");
+
+    open_example(page, "A batch", "150");
+    page.check(
+        "play: the hub is marked, and values wait for its batch and for an ack",
+        "const texts = ['node-0', 'status-0', 'status-1'].map(id => $(id).textContent);
+         /hub/.test(texts[0]) && /next batch: 11 12 13/.test(texts[1]) && /awaits ack: 11/.test(texts[2]) || texts",
+    );
+    page.eval("showEvent(run.sentences.findIndex(each => each.message)); drawn()");
+    page.click("inspect");
+    page.check(
+        "play: the headline is a sentence, and a click shows the wire format",
+        "const texts = [$('say').textContent, $('wire').textContent];
+         texts[0] === 'n1 sends the value 11 to n0' && JSON.parse(texts[1]).body.values[0] === 11 || texts",
+    );
+    open_example(page, "The hub dies", "5500");
+    page.check(
+        "play: the backup hub is marked",
+        "all('.role').map(each => each.textContent).join() === 'hub,backup hub,,,'",
+    );
+    open_example(page, "The leader dies", "3000");
+    page.check(
+        "play: the new leader is marked, with its term and commit point",
+        "const texts = ['node-1', 'status-1'].map(id => $(id).textContent);
+         /leader/.test(texts[0]) && texts[1] === 'term 1, commit 4' || texts",
+    );
+    check_narrow(page, "play-log-narrow");
+}
+
+/// Sessions with hubcast's built-in nodes.
 pub fn check_play(page: &mut Page) {
     page.call("Emulation.setDeviceMetricsOverride", WIDE);
     let game = open_game(page, "");
@@ -147,7 +227,7 @@ pub fn check_play(page: &mut Page) {
         "play: 'why?' names the kill by which a node lost a value",
         "act(() => 'kill n2').then(() => act(() => 'start n2')).then(() => {
            goTo(run.outages.at(-1).t + 1); return drawn(); }).then(() => { $('values').querySelector('[data-why]').click();
-           return until(() => $('error').textContent.includes('.') && $('error').textContent); }).then(text => /killed/.test(text) || text)",
+           return until(() => $('answer').textContent.includes('.') && $('answer').textContent); }).then(text => /killed/.test(text) || text)",
     );
     page.eval("submit('Nodes\\t3\\nLatency  50\\n0 Broadcast N1 11')");
     page.check(
@@ -157,13 +237,8 @@ pub fn check_play(page: &mut Page) {
     page.set_media("dark", "no-preference");
     page.save_screen("play-dark");
     page.set_media("light", "no-preference");
-    page.call("Emulation.setDeviceMetricsOverride", NARROW);
-    page.check(
-        "play: the page fits a telephone",
-        "resized(390).then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
-    );
-    page.save_picture("play-narrow");
-    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+    check_narrow(page, "play-narrow");
+    check_protocol(page);
     page.check_console();
     drop(game);
 }
@@ -187,9 +262,19 @@ pub fn check_play_with_own_node(page: &mut Page) {
     page.eval("$('values').querySelector('[data-why]').click()");
     page.check(
         "play: 'why?' says so",
-        "until(() => $('error').textContent.includes('.') && $('error').textContent).then(text => /^n2 sent it to n0 at 0\\.\\d+ s, but the network dropped/.test(text) || text)",
+        "until(() => $('answer').textContent.includes('.') && $('answer').textContent).then(text => /^n2 sent it to n0 at 0\\.\\d+ s, but the network dropped/.test(text) || text)",
     );
     page.save_screen("play-own-node");
+    page.check(
+        "play: stderr is hidden at first",
+        "!/has [0-9]+ values/.test($('log').textContent) || $('log').textContent",
+    );
+    page.click("stderr");
+    page.check(
+        "play: the toggle shows stderr, without the lines that only repeat a message",
+        "const text = $('log').textContent; /n1: has 1 values/.test(text) && !/Received/.test(text) || text",
+    );
+    check_reload(page, "play with processes");
     check_saved_story(
         page,
         "forgetful",
@@ -241,12 +326,12 @@ pub fn check_play_with_own_counter(page: &mut Page) {
     page.click("read-1");
     page.check(
         "play: a click reads the sum",
-        "until(() => /n1 answers: 1/.test($('log').textContent))",
+        "until(() => /n1 replies: 1/.test($('log').textContent))",
     );
     page.eval("$('values').querySelector('[data-why]').click()");
     page.check(
         "play: 'why?' says what a node with a wrong sum lacks",
-        "until(() => $('error').textContent.includes('.') && $('error').textContent).then(text => /^n0's .*read returned 0/.test(text) || text)",
+        "until(() => $('answer').textContent.includes('.') && $('answer').textContent).then(text => /^n0's .*read returned 0/.test(text) || text)",
     );
     check_saved_story(
         page,
@@ -262,12 +347,60 @@ pub fn check_play_with_own_counter(page: &mut Page) {
     drop(game);
     page.check(
         "play: the saved page shows the game without a server, and says why",
-        "goTo(run.end); drawn().then(() => $('values').querySelector('[data-why=n0]').click())
-           .then(() => /^n0's .*read returned 0/.test($('error').textContent) || $('error').textContent)",
+        "goTo(run.end); drawn().then(() => $('values').querySelector('[data-why=n0]').click()).then(drawn)
+           .then(() => /^n0's .*read returned 0/.test($('answer').textContent) || $('answer').textContent)",
     );
     page.save_screen("play-saved");
     page.check_console();
+    check_play_with_service(page);
 }
+
+/// A session with a counter that uses `seq-kv`, retransmits quickly, and never answers a read.
+fn check_play_with_service(page: &mut Page) {
+    let node = format!("{FOLDER}/hasty.py");
+    fs::write(&node, HASTY).expect("a file");
+    let made = Command::new("chmod").args(["+x", &node]).status();
+    assert!(made.expect("a status").success());
+    let game = open_game(page, &format!("--bin {node} -w g-counter"));
+    page.click("node-1");
+    page.check(
+        "play: messages to and from seq-kv are counted",
+        "until(() => /seq-kv sends .* to n1/.test($('log').textContent))
+           .then(() => $('clock').textContent.endsWith(', 4 messages') || $('clock').textContent)",
+    );
+    page.check(
+        "play: a retransmission within the slow round trip is explained",
+        "$('slow').checkVisibility() && /n1 retransmitted.*round trip takes 2000 ms/.test($('slow').textContent)",
+    );
+    page.check(
+        "play: unanswered reads are reported",
+        "until(() => $('silent').textContent).then(text => /n4 have not answered any read/.test(text) || text)",
+    );
+    check_narrow(page, "play-service-narrow");
+    page.check_console();
+    drop(game);
+}
+
+const HASTY: &str = r#"#!/usr/bin/env python3
+import json, sys
+
+def send(dest, **body):
+    print(json.dumps({"src": me, "dest": dest, "body": body}), flush=True)
+
+for line in sys.stdin:
+    message = json.loads(line)
+    body = message["body"]
+    if body["type"] == "init":
+        me = body["node_id"]
+        send(message["src"], type="init_ok", in_reply_to=body["msg_id"])
+    elif body["type"] == "add":
+        add = message
+        send("n0", type="more", delta=1)
+        send("n0", type="more", delta=1)
+        send("seq-kv", type="write", key="sum", value=1, msg_id=1)
+    elif body["type"] == "write_ok":
+        send(add["src"], type="add_ok", in_reply_to=add["body"]["msg_id"])
+"#;
 
 /// A counter that sends each addition once to all others.
 const COUNTER: &str = r#"#!/usr/bin/env python3
@@ -296,7 +429,8 @@ for line in sys.stdin:
     send(message["src"], type=body["type"] + "_ok", in_reply_to=body["msg_id"], **answer)
 "#;
 
-/// A node that sends each value once to all others, and dies of 13.
+/// A node that sends each value once to all others, and crashes on 13. Like many Go nodes, it logs every
+/// message, and takes a `msg_id` of 0 for none.
 const NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 
@@ -309,6 +443,7 @@ for line in sys.stdin:
     message = json.loads(line)
     body = message["body"]
     kind = body["type"]
+    print("2026/01/02 03:04:05 Received", line.strip(), file=sys.stderr, flush=True)
     answer = {}
     if kind == "init":
         me, nodes = body["node_id"], body["node_ids"]
@@ -318,10 +453,12 @@ for line in sys.stdin:
         if body["message"] == 13 and kind == "broadcast":
             raise ValueError(13)
         values.append(body["message"])
+        print("has", len(values), "values", file=sys.stderr, flush=True)
         if kind == "pass":
             continue
         for node in nodes:
             if node != me:
                 send(node, type="pass", message=body["message"])
-    send(message["src"], type=kind + "_ok", in_reply_to=body["msg_id"], **answer)
+    if body.get("msg_id"):
+        send(message["src"], type=kind + "_ok", in_reply_to=body["msg_id"], **answer)
 "#;

@@ -148,7 +148,7 @@ fn run_with(
         && failure.node.is_some()
     {
         // The page shows the story until a node has ended it.
-        write_page(story, command, &failure.text, &folder, Vec::new())?;
+        write_page(story, program, command, &failure.text, &folder, Vec::new())?;
         for (at, action) in &story.actions {
             if let Action::Say(text) = action {
                 super::print(&describe_caption(*at, text));
@@ -156,7 +156,7 @@ fn run_with(
         }
     }
     let findings = transcript::findings(&ended?);
-    write_page(story, command, "", &folder, Vec::new())?;
+    write_page(story, program, command, "", &folder, Vec::new())?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let run = files.parse();
     let (mut text, mut explanations) = (String::new(), Vec::new());
@@ -198,13 +198,15 @@ fn run_with(
 /// Writes the page of a story, whose recording is in the folder.
 fn write_page(
     story: &Story,
+    program: Option<&Program>,
     command: &str,
     note: &str,
     folder: &RunFolder,
     sentences: Vec<Sentence>,
 ) -> Result<(), Failure> {
     let files = Files::read(&folder.path).map_err(Failure::new)?;
-    let page = folder.add_links("", saved_page(story, command, note, files, sentences));
+    let page = saved_page(story, program, command, note, files, sentences);
+    let page = folder.add_links("", page);
     Ok(fs::write(folder.path.join("report.html"), page)?)
 }
 
@@ -341,7 +343,7 @@ fn main(story: &Story, command: &str) -> Result<(String, bool), Failure> {
     fs::write(folder.path.join("story.svg"), picture)?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
-    write_page(story, command, "", &folder, transcript.sentences)?;
+    write_page(story, None, command, "", &folder, transcript.sentences)?;
     folder.list_page("", &Listed::default())?;
     let page = folder.path.join("report.html");
     let text = format!("{}{verdict}report: {}\n", transcript.text, page.display());

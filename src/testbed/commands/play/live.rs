@@ -46,8 +46,6 @@ struct Shared {
     failure: String,
     /// The story of the next run.
     next: Option<String>,
-    /// The story of the present run, as long as nobody has ordered anything.
-    untouched: Option<String>,
 }
 
 /// The server's part.
@@ -64,11 +62,10 @@ pub struct Game {
     shared: Arc<Mutex<Shared>>,
 }
 
-pub fn create(folder: &Path, story: &str) -> (Live, Game) {
+pub fn create(folder: &Path) -> (Live, Game) {
     let (sender, orders) = mpsc::channel();
     let shared = Arc::new(Mutex::new(Shared {
         is_running: true,
-        untouched: Some(story.to_owned()),
         ..Shared::default()
     }));
     let live = Live {
@@ -127,18 +124,12 @@ impl Live {
         Files::read(&self.folder).map_or(Vec::new(), |files| story::read_sent(&files.parse()))
     }
 
-    /// Whether the nodes run this story, and nobody has ordered anything.
-    pub fn is_untouched(&self, story: &str) -> bool {
-        locked(&self.shared).untouched.as_deref() == Some(story)
-    }
-
     fn order(&self, order: Order) -> Result<Duration, String> {
         {
-            let mut shared = locked(&self.shared);
+            let shared = locked(&self.shared);
             if !shared.is_running && shared.next.is_none() {
                 return Err("the nodes are not running".into());
             }
-            shared.untouched = None;
         }
         let (sender, answer) = mpsc::channel();
         let _ = locked(&self.orders).send((order, sender));
@@ -230,7 +221,6 @@ impl Game {
                 let mut shared = locked(&self.shared);
                 if let Some(next) = shared.next.take() {
                     shared.is_running = true;
-                    shared.untouched = Some(next.clone());
                     break next;
                 }
                 drop(shared);

@@ -83,9 +83,15 @@ impl MemoryRun {
     }
 }
 
-/// A sentence for the page: its time, its node and its words.
+/// A line of the transcript as JSON. `message` counts the messages between nodes from 0.
 fn sentence(sentence: &Sentence) -> String {
-    let node = sentence.node().map_or(-1, |node| node as i64);
-    let words = string(&sentence.words);
-    format!("[{},{node},{words}]", sentence.at.as_micros())
+    format!(
+        r#"{{"at":{},"mark":"{}","message":{},"words":{}}}"#,
+        sentence.at.as_micros(),
+        sentence.mark(),
+        sentence
+            .message
+            .map_or("null".into(), |index| index.to_string()),
+        string(&sentence.words),
+    )
 }

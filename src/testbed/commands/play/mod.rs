@@ -1,23 +1,24 @@
-//! `play`: a page on which a person acts in a cluster of a few nodes, and sees what happens.
+//! `play`: the playground, where the user sends requests to a small cluster and injects faults.
 //!
-//! All that the person does is a line of a [story](crate::story). With nodes in memory, the page
-//! sends the whole story with each step, and gets the recording of its run. So the server has no state,
-//! and each moment of the run can be shown again, and changed. With processes, the run goes on while the
-//! person acts ([`live`]).
+//! Each action becomes a line of a [story](crate::story). With built-in nodes, the page sends the whole
+//! story with each step and gets the recording of its run, so any moment can be revisited and changed.
+//! With processes, the run continues while the user acts ([`live`]). The server keeps the latest story,
+//! so that it survives a reload.
 //!
-//! | address | answer |
+//! | request | response |
 //! |---|---|
-//! | `GET /` | the page |
-//! | `POST /story` | runs the story that is sent |
+//! | `GET /` | the [page] |
+//! | `POST /story` | runs the story in the body |
 //! | `POST /step` | adds a step to a story, and carries it out |
-//! | `POST /page` | the page with the recording of the story that is sent, for a browser alone |
-//! | `GET /why/12` | what happened to the value 12 |
-//! | `GET /lines/700/1200000` | with processes: the recording from byte 700 on, the logs after 1.2 s |
+//! | `POST /page` | a standalone page with the story's recording |
+//! | `GET /why/12` | what became of the value 12 by the end of the recording |
+//! | `GET /lines/700/1200000` | with processes: the recording from byte 700, and the logs after 1.2 s |
 //!
 //! The first line of a `/step` has its time in microseconds, or `now`, and the step, such as `cut n3`.
-//! `lose 17` is the loss of the message with this `id` in the recording. The story follows. The answer
-//! has the new story, and with nodes in memory also the recording of its run.
+//! `lose 17` drops the message with that `id` in the recording. The story follows. The response has the
+//! new story, both as text and parsed, and with built-in nodes the recording of its run.
 
+mod examples;
 mod live;
 mod memory;
 mod page;
@@ -47,7 +48,6 @@ use crate::show::page::string;
 use crate::story::{BadLine, Story};
 use live::Live;
 use memory::MemoryRun;
-use page::fill;
 pub use page::saved_page;
 
 /// The story of a new game.
@@ -102,9 +102,8 @@ pub fn main(options: &Play) -> Result<(), Failure> {
             setting + begin
         }
     };
-    parse_story(&story)
-        .and_then(|parsed| story_options(&parsed, options.bin.as_ref(), Path::new("")))
-        .map_err(Failure::usage)?;
+    let parsed = parse_story(&story).map_err(Failure::usage)?;
+    story_options(&parsed, options.bin.as_ref(), Path::new("")).map_err(Failure::usage)?;
     if has_processes {
         job::find_program(options.bin.as_deref())?;
     }
@@ -117,11 +116,12 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         false => None,
     };
     let (live, game) = (folder.as_ref())
-        .map(|folder| live::create(&folder.path, &story))
+        .map(|folder| live::create(&folder.path))
         .unzip();
     let site = Arc::new(Site {
         program: options.bin.clone(),
-        story: story.clone(),
+        initial: parsed.clone(),
+        current: Mutex::new(parsed),
         last_run: Mutex::default(),
         live,
     });
@@ -151,7 +151,10 @@ pub fn main(options: &Play) -> Result<(), Failure> {
 /// What the server needs for its answers.
 struct Site {
     program: Option<Program>,
-    story: String,
+    /// The story that the session began with.
+    initial: Story,
+    /// The story after the latest change.
+    current: Mutex<Story>,
     /// The last run with nodes in memory.
     last_run: Mutex<Option<Files>>,
     live: Option<Live>,
@@ -198,14 +201,22 @@ impl Site {
     }
 
     fn page(&self) -> String {
-        let (is_live, story) = (self.live.is_some(), string(&self.story));
-        let command = string(&self.command());
-        let live = self.live.as_ref();
-        let is_running = live.is_some_and(|live| live.is_untouched(&self.story));
-        let data = format!(
-            "{{\"command\":{command},\"isLive\":{is_live},\"isRunning\":{is_running},\"story\":{story}}}"
+        let program = self.program.as_ref();
+        let fields = format!(
+            r#""isLive":{},"initial":{},"examples":{}"#,
+            self.live.is_some(),
+            string(&self.initial.text),
+            examples::as_json(program, self.initial.workload),
         );
-        fill(&data)
+        page::fill(&locked(&self.current), program, &self.command(), &fields)
+    }
+
+    /// Makes a story the current one, and returns it as members of a JSON object.
+    fn keep(&self, story: &str) -> Result<String, String> {
+        let parsed = parse_story(story)?;
+        let (text, json) = (string(story), page::story_as_json(&parsed));
+        *locked(&self.current) = parsed;
+        Ok(format!(r#""story":{text},"parsed":{json}"#))
     }
 
     /// The command that runs the saved story.
@@ -227,7 +238,8 @@ impl Site {
             },
             None => self.run(story)?,
         };
-        let page = saved_page(&parsed, &self.command(), "", run.files, run.sentences);
+        let (program, command) = (self.program.as_ref(), self.command());
+        let page = saved_page(&parsed, program, &command, "", run.files, run.sentences);
         Ok(format!(
             "{{\"page\":{}}}",
             hubcast::json::Json::String(page.into())
@@ -239,8 +251,7 @@ impl Site {
         let (first, story) = sent.split_once('\n').unwrap_or((sent, ""));
         let (time, step) = first.split_once(' ').ok_or("a step needs a time")?;
         if let (Some(live), "now") = (&self.live, time) {
-            let story = string(&live.step(step, story)?);
-            return Ok(format!("{{\"story\":{story}}}"));
+            return Ok(format!("{{{}}}", self.keep(&live.step(step, story)?)?));
         }
         let time = time
             .parse()
@@ -274,8 +285,7 @@ impl Site {
                 json
             }),
         }?;
-        let story = string(story);
-        Ok(format!("{{\"story\":{story},\"run\":{recorded}}}"))
+        Ok(format!("{{{},\"run\":{recorded}}}", self.keep(story)?))
     }
 }
 

@@ -1,13 +1,17 @@
 //! Assembles the playground as a single file from its markup, style, scripts and data.
 
+use hubcast::time::Instant;
+
 use super::answer_why;
 use super::memory::MemoryRun;
 use crate::causes;
 use crate::causes::diagram::Sentence;
 use crate::commands::stories::items;
+use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Files;
 use crate::show::page::string;
-use crate::story::Story;
+use crate::show::style::{STYLESHEET, header};
+use crate::story::{Action, Story};
 
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
@@ -18,6 +22,7 @@ const SCRIPTS: &[&str] = &[
     include_str!("script/recording.js"),
     include_str!("script/wording.js"),
     include_str!("script/clients.js"),
+    include_str!("script/protocol.js"),
     include_str!("script/actions.js"),
     include_str!("script/graph.js"),
     include_str!("script/table.js"),
@@ -30,13 +35,18 @@ const SCRIPTS: &[&str] = &[
     include_str!("script/start.js"),
 ];
 
-/// The maximum length of a recording on a page of its own. Unit: bytes.
+/// The header's button that hides everything but the headline, the graph and the timeline.
+const PRESENT: &str =
+    r#"<button id="present" title="Show only the cluster, for a talk (T)">Present</button>"#;
+
+/// The most of a recording that a saved page includes. Unit: bytes.
 const MAX_SAVED: u64 = 4_000_000;
 
-/// The page of a story that has been run, with its recording: it needs no server. `command` runs the story
-/// again, and `note` is what the page says first.
+/// Returns a page that shows a story's recording without a server. `program` ran the story (`None` for
+/// hubcast), `command` runs it again, and `note` is shown when the page opens.
 pub fn saved_page(
     parsed: &Story,
+    program: Option<&Program>,
     command: &str,
     note: &str,
     files: Files,
@@ -62,17 +72,61 @@ pub fn saved_page(
     }
     drop(tell);
     let run = MemoryRun { files, sentences }.json(MAX_SAVED);
-    let (note, story, command) = (string(&note), string(&parsed.text), string(command));
-    fill(&format!(
-        "{{\"isLive\":false,\"story\":{story},\"command\":{command},\"note\":{note},\"whys\":{{{whys}}},\
-         \"run\":{run}}}"
-    ))
+    let note = string(&note);
+    let fields = format!(r#""isLive":false,"note":{note},"whys":{{{whys}}},"run":{run}"#);
+    fill(parsed, program, command, &fields)
 }
 
-/// The page with its data, which is JSON. In JSON, a `<` occurs only in strings, where it can be an escape.
-pub fn fill(data: &str) -> String {
+/// Returns the page for a story. `fields` are the remaining members of `PageData` in `basics.js`, as
+/// JSON.
+pub fn fill(story: &Story, program: Option<&Program>, command: &str, fields: &str) -> String {
+    let kind = match program.map_or(Kind::Hubcast, |program| program.kind) {
+        Kind::Hubcast => "hubcast",
+        Kind::Star => "star",
+        Kind::Flood | Kind::External => "other",
+    };
+    let (story, command) = (story_as_json(story), string(command));
+    let data = format!(r#"{{"story":{story},"program":"{kind}","command":{command},{fields}}}"#);
+    // In JSON, `<` occurs only in strings, where it can be escaped. The data goes in last, so that
+    // nothing in it is taken for a placeholder.
     TEMPLATE
-        .replace("<!--STYLE-->", STYLE)
-        .replace("<!--SCRIPT-->", &SCRIPTS.concat())
-        .replace("/*DATA*/", &data.replace('<', "\\u003c"))
+        .replace("<!--STYLE-->", &[STYLESHEET, STYLE].concat())
+        .replace("<!--HEADER-->", &header("hubcast", "playground", PRESENT))
+        .replace("<!--SCRIPT-->", &SCRIPTS.join("\n"))
+        .replace("<!--DATA-->", &data.replace('<', "\\u003c"))
+}
+
+/// Returns what the page needs to know about a story: `Story` in `basics.js`.
+pub fn story_as_json(story: &Story) -> String {
+    let (mut steps, mut captions) = (Vec::new(), Vec::new());
+    let mut highest = story.values().fold(10, i64::max);
+    for (at, action) in &story.actions {
+        steps.push(string(match action {
+            Action::Lose(..) => "lose",
+            Action::Kill(_) => "kill",
+            Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => "cut",
+            _ => "other",
+        }));
+        match action {
+            Action::Say(text) => {
+                let at = (*at - Instant::ZERO).as_millis();
+                captions.push(format!("[{at},{}]", string(text)));
+            }
+            Action::Txn(_, parts) => {
+                let written = parts.iter().filter_map(|(_, value)| *value);
+                highest = written.fold(highest, i64::max);
+            }
+            _ => {}
+        }
+    }
+    format!(
+        r#"{{"text":{},"nodes":{},"workload":"{}","latency":{},"nextValue":{},"steps":[{}],"captions":[{}]}}"#,
+        string(&story.text),
+        story.nodes,
+        story.workload.name(),
+        story.latency.as_millis(),
+        highest.saturating_add(1),
+        steps.join(","),
+        captions.join(","),
+    )
 }

@@ -1,80 +1,71 @@
-// ---- What the person does ----
+// What the user does. Each action becomes a line of the story.
 
-const past = [];
-const showError = text => {
-  $('error').textContent = text ?? '';
-  $('error').classList.remove('answer');
-};
-const isStepLine = line => /^\s*\d/.test(line);
-const hasSteps = () => $('story').value.split('\n').some(isStepLine);
+/** @type {string[]} The story's earlier versions, for Undo. The last one is current. */
+let versions = [story.text];
+/** @type {Map<string, number>} How far each message had travelled when it was dropped, from 0 to 1. */
+const dropPoints = new Map();
+/** @type {(message: Message) => string} Identifies a message across reruns of the story. */
+const dropKey = ({from, to, sent}) => `${from},${to},${Math.floor(sent)}`;
 
-// Each change waits for the one before, because it needs the story with it.
-let changes = Promise.resolve();
+/** Each change waits for the previous one, because it builds on the resulting story. */
+let changes = Promise.resolve(true);
+/** @type {(path: string, body: () => string) => Promise<boolean>} */
 const change = (path, body) => (changes = changes.then(async () => {
-  const {error, story, run: recorded} = await post(path, body()).catch(() => ({error: 'The server has ended.'}));
+  const {error, parsed, run: recording} = await post(path, body());
   showError(error);
   if (error) return false;
-  $('story').value = story;
-  if (recorded) showRun(recorded);
-  if (past.at(-1) !== story) past.push(story);
-  // The processes of a new run begin at once.
-  if (recorded === null) [isFollowing, shownEvent] = [true, null];
+  story = parsed;
+  editor.value = story.text;
+  if (versions.at(-1) !== story.text) versions.push(story.text);
+  closeDetails();
+  if (recording) loadRun(recording);
+  // Processes cannot be rewound, so the server has restarted them.
+  if (recording === null) [isFollowing, shownEvent] = [true, null];
   return true;
 }));
 
-// Runs a story from its beginning. The present moment stays.
-const submit = text => change('/story', () => text);
-const showRun = ({lines, sentences}) => {
-  run = newRun();
-  run.isTold = sentences.length > 0;
-  // Only a run in the engine has a beginning of its own.
-  if (!lines.some(line => line.event === 'begin')) run.zero = 0;
-  run.sentences.push(...sentences.map(([at, node, words]) => [at / 1000, node, words]));
-  addLines(run, lines);
-  if (!run.isTold) addSaid(run);
-  sortEvents(run);
-  run.end = Math.max(run.end, ...run.sentences.map(([at]) => at));
-  shownEvent = null;
-  layOut();
+/** @type {(text: string) => Promise<boolean>} Reruns a story, and stays at the time on screen. */
+const submit = text => change('story', () => text);
+/** @type {(text: string) => Promise<void>} Plays a story from its beginning. */
+const openStory = async text => {
+  if (await submit(text) && !DATA.isLive) [t, isPlaying, stepEnd] = [0, true, null];
 };
 
-// Does something now. What the story had after this moment is gone: it did not happen.
+/** @type {(step: () => string) => Promise<void>} Adds a step at the time on screen, and discards all later ones. */
 const act = async step => {
   if (DATA.run) {
-    showError(`This page shows what has happened. To go on with the story: ${DATA.command.replace(/ trace (?!-)/, ' play --story ').replace(' trace', ' play')}`);
+    showError(`This page is a recording. To continue the story, run: ${DATA.command.replace(/ trace (?!-)/, ' play --story ').replace(' trace', ' play')}`);
     return;
   }
-  const wasFollowing = isFollowing;
-  const at = t;
-  const isDone = await change('/step', () => `${wasFollowing ? 'now' : Math.round(at * 1000)} ${step()}\n${$('story').value}`);
+  const [wasFollowing, at] = [isFollowing, t];
+  const isDone = await change('step', () => `${wasFollowing ? 'now' : Math.round(at * 1000)} ${step()}\n${editor.value}`);
   if (isDone && !wasFollowing) t = Math.max(t, Math.ceil(at - 0.0001) + 0.001);
 };
 
-// What a click on a node does in each workload.
-const nextValue = () => {
-  const given = [...plainStory().matchAll(/(?:broadcast n\d+|send n\d+|w \d+) (-?\d+)/g)].map(match => Number(match[1]));
-  return Math.max(10, ...given) + 1;
+/** @type {() => [string, (node: number) => string]} What clicking a node does, in words and as a step. */
+const clickAction = () => {
+  if (isCounter()) return ['add 1 to the counter', node => `add n${node} 1`];
+  if (isTxn()) return ['write to key 1', node => `txn n${node} r 1 w 1 ${story.nextValue}`];
+  if (run.workload === 'kafka') return ['append a message to the log', node => `send n${node} ${story.nextValue}`];
+  return ['give it a value', node => `broadcast n${node} ${story.nextValue}`];
 };
-const GIFTS = {
-  broadcast: ['give n# a value', node => `broadcast n${node} ${nextValue()}`],
-  kafka: ['send n# a message', node => `send n${node} ${nextValue()}`],
-  'g-counter': ['add 1 at n#', node => `add n${node} 1`],
-  'pn-counter': ['add 1 at n#', node => `add n${node} 1`],
-  'txn-rw-register': ['write to the key 1 at n#', node => `txn n${node} r 1 w 1 ${nextValue()}`],
-};
-const giftOf = () => GIFTS[run.workload] ?? GIFTS.broadcast;
-const giveValue = node => act(() => giftOf()[1](node));
-const readFrom = node => act(() => (run.workload.startsWith('txn') ? `txn n${node} r 1` : `read n${node}`));
+/** @type {(node: number) => unknown} */
+const giveValue = node => act(() => clickAction()[1](node));
+/** @type {(node: number) => unknown} */
+const readFrom = node => act(() => (isTxn() ? `txn n${node} r 1` : `read n${node}`));
+/** @type {(node: number) => unknown} */
 const toggleNode = node => act(() => `${isDownAt(node, t) ? 'start' : 'kill'} n${node}`);
-const toggleLink = (a, b) => act(() => {
-  const isCut = cutsAt(t).some(pair => [`${a},${b}`, `${b},${a}`].includes(pair));
-  return isCut ? `heal n${a} n${b}` : `cut n${a} n${b} both`;
-});
-const toggleLinks = node => act(() => {
-  const isCut = cutsAt(t).some(pair => pair.split(',').includes(String(node)));
-  return `${isCut ? 'heal' : 'cut'} n${node}`;
-});
-const lose = ({id, from, to, sent}) => {
-  lossPlaces.set(`${from},${to},${Math.floor(sent)}`, (t - sent) / run.latency);
-  return act(() => `lose ${id}`);
+/** @type {(a: number, b: number) => unknown} */
+const toggleLink = (a, b) => act(() => (isCutAt(a, b, t) ? `heal n${a} n${b}` : `cut n${a} n${b} both`));
+/** @type {(node: number) => unknown} */
+const toggleLinks = node => act(() => `${hasCutLink(node, t) ? 'heal' : 'cut'} n${node}`);
+
+/** @type {(message: Message) => boolean} */
+const canDrop = message => !DATA.run && !isDropped(message) && Math.max(message.from, message.to) < SERVICE;
+/** @type {(message: Message) => unknown} */
+const drop = message => {
+  dropPoints.set(dropKey(message), Math.min(0.9, (t - message.sent) / run.latency));
+  return act(() => `lose ${message.id}`);
 };
+/** @type {(message: Message) => unknown} A click drops a moving message, and inspects a paused one. */
+const pressMessage = message => ((isPlaying || isFollowing) && canDrop(message) ? drop(message) : inspect(message));

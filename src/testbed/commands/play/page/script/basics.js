@@ -1,31 +1,102 @@
-'use strict';
-const DATA = /*DATA*/;
-const $ = id => document.getElementById(id);
-// Makes an element a button, also for the keyboard and for screen readers.
+// The server's data, the state of playback, and helpers for building elements.
+// All times are in milliseconds since the story began.
+
+/**
+ * @typedef {object} Story A story as the server parsed it.
+ * @property {string} text
+ * @property {number} nodes
+ * @property {string} workload
+ * @property {number} latency
+ * @property {number} nextValue A value that the story has not used.
+ * @property {string[]} steps The kinds of its steps: `lose`, `kill`, `cut` or `other`.
+ * @property {[number, string][]} captions The time and text of each `say`.
+ *
+ * @typedef {object} Recording
+ * @property {any[]} lines The events of `messages.jsonl`.
+ * @property {{at: number, mark: string, message: number | null, words: string}[]} sentences
+ *   The transcript, with times in microseconds. Only built-in hubcast nodes have one.
+ *
+ * @typedef {object} PageData
+ * @property {Story} story
+ * @property {'hubcast' | 'star' | 'other'} program
+ * @property {string} command The command that replays the story.
+ * @property {boolean} isLive Whether the nodes are processes on the real clock.
+ * @property {string} [initial] The story that "New" returns to.
+ * @property {[string, string][]} [examples] The title and text of each story in the menu.
+ * @property {Recording} [run] Only in a saved page, like `note` and `whys`.
+ * @property {string} [note]
+ * @property {Record<string, string>} [whys]
+ */
+
+/** @type {(id: string) => HTMLElement} */
+const $ = id => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @type {PageData} */
+const DATA = JSON.parse($('data').textContent ?? '');
+const editor = /** @type {HTMLTextAreaElement} */ ($('story'));
+const slider = /** @type {HTMLInputElement} */ ($('time'));
+const speedMenu = /** @type {HTMLSelectElement} */ ($('speed'));
+const stderrToggle = /** @type {HTMLInputElement} */ ($('stderr'));
+const isHubcast = DATA.program === 'hubcast';
+
+let story = DATA.story;
+/** @type {Run} */
+let run;
+/** The time on screen. */
+let t = 0;
+let isPlaying = true;
+/** Whether the page shows the processes as they are now, rather than an earlier moment. */
+let isFollowing = DATA.isLive;
+/** Whether a process died, which ends its run. */
+let hasEnded = false;
+/**
+ * The index in `run.sentences` of the event that the user stepped to. Several can share a time.
+ * @type {number | null}
+ */
+let shownEvent = null;
+
+/** @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node | string)[]) => SVGElement} */
+const draw = (tag, attributes = {}, ...children) => {
+  const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
+  element.append(...children);
+  return element;
+};
+
+/**
+ * Makes a shape a button, for the keyboard and screen readers too.
+ * @type {(element: SVGElement, name: string, action: (() => unknown) | null) => SVGElement}
+ */
 const makeButton = (element, name, action) => {
-  for (const [attribute, value] of Object.entries({role: 'button', tabindex: 0, 'aria-label': name})) element.setAttribute(attribute, value);
+  element.setAttribute('role', 'button');
+  element.setAttribute('tabindex', '0');
+  element.setAttribute('aria-label', name);
   element.append(draw('title', {}, name));
   element.onclick = action;
   return element;
 };
-const draw = (tag, attributes = {}, ...children) => {
-  const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
-  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
-  element.append(...children);
-  return element;
-};
-const post = async (path, body) => {
-  const response = await fetch(path, {method: 'POST', body});
-  return response.json();
+
+/**
+ * Leaves unchanged text alone, so that the user can select it.
+ * @type {(element: Element, text: string) => void}
+ */
+const setText = (element, text) => {
+  if (element.textContent !== text) element.textContent = text;
 };
 
-// All times are in milliseconds since the story began.
-let t = 0;
-let isPlaying = true;
-// Whether the page shows the processes as they are now, and not an earlier moment.
-let isFollowing = DATA.isLive;
-// The event that a step has shown: its index in `run.sentences`. Several have the same time.
-let shownEvent = null;
-let run;
-// Where a lost message ends: its way from 0 to 1, by sender, receiver and time.
-const lossPlaces = new Map();
+/** @type {(path: string, options?: RequestInit) => Promise<any>} */
+const ask = (path, options) =>
+  fetch(path, options).then(response => response.json()).catch(() => ({error: 'The server has stopped.'}));
+/** @type {(path: string, body: string) => Promise<any>} */
+const post = (path, body) => ask(path, {method: 'POST', body});
+
+/**
+ * Shows an error, or clears it. A node's output keeps its line breaks and gets a monospace font.
+ * @type {(text?: string, isOutput?: boolean) => void}
+ */
+const showError = (text = '', isOutput = false) => {
+  const isNew = text && text !== $('error').textContent;
+  setText($('error'), text);
+  $('error').classList.toggle('log', isOutput);
+  if (isNew) $('error').scrollIntoView({block: 'nearest'});
+};

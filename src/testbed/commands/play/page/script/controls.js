@@ -1,60 +1,102 @@
-// ---- Controls ----
+// Connects the buttons and the keyboard.
 
-$('play').onclick = () => {
-  shownEvent = null;
-  if (isFinished()) {
-    [t, isPlaying] = [0, true];
-    return;
-  }
-  if (isFollowing) [isFollowing, isPlaying] = [false, true];
-  [isPlaying, stepEnd] = [!isPlaying, null];
-};
-$('step').onclick = stepOn;
-$('back').onclick = stepBack;
-$('first').onclick = () => goTo(0);
-$('time').oninput = () => goTo(Number($('time').value));
-const changeSpeed = step => { $('speed').selectedIndex = Math.max(0, Math.min(4, $('speed').selectedIndex + step)); };
-// Goes to the next partition, or to its end.
-const goToNext = changes => { const next = changes.find(each => each.t > t); if (next) goTo(next.t); };
-const setTalk = isOn => document.body.classList.toggle('talk', isOn);
-$('talk').onclick = () => setTalk();
-$('time').onchange = () => $('time').blur();
-$('story').onchange = () => DATA.isLive || submit($('story').value);
-// Of a story with a mistake, the mistake goes first.
-$('undo').onclick = () => {
-  if (past.length > 1 && $('story').value === past.at(-1)) past.pop();
-  submit(past.at(-1));
-};
-$('again').onclick = () => { t = 0; isPlaying = true; submit(DATA.isLive ? $('story').value : DATA.story); };
+/** @type {(text: string, name: string, type?: string) => void} */
 const download = (text, name, type) => {
   const link = document.createElement('a');
   link.href = URL.createObjectURL(new Blob([text], {type}));
   link.download = name;
   link.click();
 };
-$('save').onclick = () => download($('story').value, 'my.story');
-$('savepage').onclick = async () => {
-  const {page, error} = await post('/page', $('story').value).catch(() => ({error: 'The server has ended.'}));
-  showError(error);
-  if (page) download(page, 'my-story.html', 'text/html');
+
+/** @type {(isOn?: boolean) => unknown} */
+const setPresenting = isOn => document.body.classList.toggle('present', isOn);
+/** @type {(step: number) => void} */
+const changeSpeed = step => {
+  speedMenu.selectedIndex = Math.max(0, Math.min(speedMenu.length - 1, speedMenu.selectedIndex + step));
 };
-$('messages').onpointerdown = event => {
-  const id = Number(event.target.closest('.message')?.dataset.id);
-  const message = run.byId.get(id);
-  if (message) lose(message);
+/** @type {(isCut: boolean) => void} Goes to the start or the end of the next partition. */
+const goToPartition = isCut => {
+  const next = run.cuts.find(each => each.t > t && each.pairs.length > 0 === isCut);
+  if (next) goTo(next.t);
 };
-document.onkeydown = event => {
-  if (event.target.matches('textarea, select, input') || event.ctrlKey || event.metaKey || event.altKey) return;
-  const button = event.target.closest('[role=button]');
-  const isPress = event.key === 'Enter' || event.key === ' ';
-  if (isPress && event.target.matches('button')) return;
-  const message = run.byId.get(Number(button?.dataset.id));
-  const press = message ? () => lose(message) : button?.onclick;
-  const node = /^\d$/.test(event.key) && event.key < run.nodes ? () => giveValue(Number(event.key)) : null;
-  const said = event.shiftKey && {ArrowRight: () => stepSaid(1), ArrowLeft: () => stepSaid(-1)}[event.key];
-  // Page keys are those of a remote control for talks.
-  const keys = {' ': $('play').onclick, ArrowRight: stepOn, ArrowLeft: stepBack, PageDown: stepOn, PageUp: stepBack, t: () => setTalk(), Escape: () => setTalk(false),
-    '[': () => changeSpeed(-1), ']': () => changeSpeed(1), p: () => goToNext(run.cuts.filter(each => each.pairs.length)), h: () => goToNext(run.cuts.filter(each => !each.pairs.length))};
-  const action = (isPress && press) || node || said || keys[event.key.length > 1 ? event.key : event.key.toLowerCase()];
-  if (action) { event.preventDefault(); action(); }
+
+/** @type {(event: Event) => Message | undefined} */
+const messageAt = ({target}) => run.byId.get(Number(/** @type {Element} */ (target).closest('.message')?.getAttribute('data-id') ?? NaN));
+
+/** @type {Record<string, () => unknown>} Presentation remotes send the page keys. */
+const KEYS = {
+  ' ': togglePlaying, ArrowRight: stepForward, ArrowLeft: stepBack, PageDown: stepForward, PageUp: stepBack,
+  t: () => setPresenting(), Escape: () => setPresenting(false), '[': () => changeSpeed(-1), ']': () => changeSpeed(1),
+  p: () => goToPartition(true), h: () => goToPartition(false),
+};
+
+/** @type {(event: KeyboardEvent) => (() => unknown) | undefined} */
+const findKeyAction = event => {
+  const [{key}, target] = [event, /** @type {Element} */ (event.target)];
+  if (target.matches('textarea, select, input') || event.ctrlKey || event.metaKey || event.altKey) return undefined;
+  if (key === 'Enter' || key === ' ') {
+    const [message, button] = [messageAt(event), target.closest('[role=button]')];
+    if (target.matches('button, summary, a')) return undefined;
+    if (message) return () => pressMessage(message);
+    if (button) return () => button.dispatchEvent(new MouseEvent('click'));
+  }
+  if (/^\d$/.test(key) && Number(key) < run.nodes) return () => giveValue(Number(key));
+  if (event.shiftKey && (key === 'ArrowRight' || key === 'ArrowLeft')) return () => stepToCaption(key === 'ArrowRight');
+  return KEYS[key.length > 1 ? key : key.toLowerCase()];
+};
+
+const setUpPlayback = () => {
+  $('play').onclick = togglePlaying;
+  $('step').onclick = stepForward;
+  $('back').onclick = stepBack;
+  $('first').onclick = () => goTo(0);
+  $('present').onclick = () => setPresenting();
+  $('close').onclick = closeDetails;
+  $('lanes').onclick = seekInTimeline;
+  new ResizeObserver(() => $('log').scrollTo(0, $('log').scrollHeight)).observe($('log'));
+  slider.oninput = () => goTo(Number(slider.value));
+  slider.onchange = () => slider.blur();
+  $('values').onclick = ({target}) => {
+    const item = /** @type {HTMLElement} */ (target).dataset.why;
+    if (item) showWhy(item);
+  };
+  $('messages').onpointerdown = event => {
+    const message = messageAt(event);
+    if (message) pressMessage(message);
+  };
+  document.onkeydown = event => {
+    const action = findKeyAction(event);
+    if (!action) return;
+    event.preventDefault();
+    action();
+  };
+  $('save').onclick = () => {
+    download(editor.value, 'my.story');
+    $('downloaded').hidden = false;
+  };
+};
+
+const setUpEditing = () => {
+  editor.onchange = () => DATA.isLive || submit(editor.value);
+  $('undo').onclick = () => {
+    // An edit that the server rejected is undone first.
+    if (versions.length > 1 && editor.value === versions.at(-1)) versions.pop();
+    submit(versions.at(-1) ?? story.text);
+  };
+  $('new').onclick = () => openStory(DATA.initial ?? '');
+  $('again').onclick = () => openStory(editor.value);
+  $('fast').onclick = () => openStory(editor.value.replace(/^(\s*latency\s+)\d+/im, (_, setting) => `${setting}100`));
+  $('savepage').onclick = async () => {
+    const {page, error} = await post('page', editor.value);
+    showError(error);
+    if (page) download(page, 'my-story.html', 'text/html');
+  };
+  const menu = /** @type {HTMLSelectElement} */ ($('examples'));
+  menu.append(...(DATA.examples ?? []).map(([title, text]) => new Option(title, text)));
+  menu.hidden = menu.length === 1;
+  menu.onchange = () => {
+    openStory(menu.value);
+    menu.selectedIndex = 0;
+    menu.blur();
+  };
 };

@@ -1,31 +1,77 @@
-let [logRun, logCount, lastSentence] = [null, -1, ''];
-const drawLog = () => {
-  const count = shownEvent === null ? run.sentences.filter(([at]) => at <= t).length : shownEvent + 1;
-  const isRunning = isPlaying || isFollowing;
-  // While the story goes on, the author's last sentence stays.
-  const said = isRunning ? run.sentences.slice(0, count).findLast(([, node]) => node < 0) : null;
-  lastSentence = (said ?? run.sentences[count - 1])?.[2] ?? '';
-  if (logRun === run && logCount === count) return;
-  [logRun, logCount] = [run, count];
-  const first = Math.max(0, count - 60);
-  const items = run.sentences.slice(first, count).map(([at, , words], index) => {
-    const [item, time] = [document.createElement('li'), document.createElement('time')];
-    time.textContent = (at / 1000).toFixed(3);
+// The headline, the list of events, and the notes about the user's nodes.
+
+const MAX_EVENTS = 60;
+/** How long the nodes may take to answer their first poll. */
+const POLL_PATIENCE = 3000;
+
+/** The index in `run.sentences` of the last event that has happened. */
+const currentEvent = () => shownEvent ?? run.sentences.findLastIndex(each => each.at <= t);
+
+/** @type {unknown[]} What the list was last drawn from. */
+let listed = [];
+const drawEvents = () => {
+  const sentences = run.sentences.slice(0, currentEvent() + 1);
+  const logs = stderrToggle.checked ? run.logs.filter(each => each.at <= t) : [];
+  setText($('logcount'), `Show stderr (${plural(run.logs.length, 'line')})`);
+  const state = [run, sentences.length, logs.length];
+  if (state.every((each, index) => each === listed[index])) return;
+  listed = state;
+  const shown = [...sentences.slice(-MAX_EVENTS), ...logs.slice(-MAX_EVENTS)];
+  sortByTime(shown);
+  $('log').replaceChildren(...shown.map(sentence => {
+    const [item, time, words] = ['li', 'time', 'span'].map(tag => document.createElement(tag));
+    [time.textContent, words.textContent] = [(sentence.at / 1000).toFixed(3), sentence.words];
     item.append(time, words);
-    item.onclick = () => showEvent(first + index);
+    item.className = logs.includes(sentence) ? 'stderr' : sentence === sentences.at(-1) ? 'now' : '';
+    item.onclick = () => {
+      showEvent(run.sentences.indexOf(sentence));
+      if (sentence.message) inspect(sentence.message);
+    };
     return item;
-  });
-  items.at(-1)?.classList.add('now');
-  $('log').replaceChildren(...items);
-  $('log').scrollTop = 1e9;
+  }));
+  $('log').scrollTop = $('log').scrollHeight;
 };
 
-// What a new player may not have found yet.
+/** What to try next, by the kind of step that it adds. */
 const HINTS = [
-  ['lose', 'Click a message while it flies: it is lost.'],
-  ['kill', 'Click \u23fb beside a node to kill it, and again to start it.'],
-  ['cut', 'Click a line to cut it, and again to heal it.'],
+  ['lose', 'Send another value, and click a message in flight to drop it.'],
+  ['kill', 'Try killing a node.'],
+  ['cut', 'Click a link to cut it, and again to heal it.'],
 ];
-const nextHint = () => HINTS.find(([step]) => !new RegExp(`^\\d+ ${step} `, 'm').test(plainStory()))?.[1] ?? 'What do you do next?';
-// Whether nothing more will come by itself.
-const isFinished = () => t >= run.end && hasSteps() && !isFollowing && (!DATA.isLive || hasEnded);
+
+/** @type {() => {words: string, message?: Message}} */
+const findHeadline = () => {
+  if (hasEnded) return {words: 'The run has ended. Fix your program, then click Rerun.'};
+  if (!story.steps.length) return {words: `Click a node to ${clickAction()[0]}.`};
+  if (t >= run.end && !isFollowing && !DATA.run && shownEvent === null) {
+    // The recording stops after a while even if the nodes keep trying.
+    const isBusy = run.messages.some(each => each.sent > run.end - 4000 && (each.fate === 'partition' || each.fate === ''));
+    if (DATA.isLive) return {words: 'Paused. Your nodes are still running.'};
+    if (isBusy) return {words: 'The recording stops here. Heal the partition or restart the dead node to continue.'};
+    return {words: `All is quiet. ${HINTS.find(([step]) => !story.steps.includes(step))?.[1] ?? 'What next?'}`};
+  }
+  const sentences = run.sentences.slice(0, currentEvent() + 1);
+  // While the story plays, its last caption stays.
+  const caption = isPlaying || isFollowing ? sentences.findLast(each => each.isCaption) : undefined;
+  return caption ?? sentences.at(-1) ?? {words: ''};
+};
+
+const drawHeadline = () => {
+  const {words, message} = findHeadline();
+  // A screen reader cannot keep up while the story plays.
+  $('say').ariaLive = isPlaying || isFollowing ? 'off' : 'polite';
+  setText($('say'), words);
+  $('inspect').style.visibility = message ? 'visible' : 'hidden';
+  $('inspect').onclick = () => message && inspect(message);
+};
+
+const drawNotes = () => {
+  const isPolled = DATA.isLive && !isTxn() && t > POLL_PATIENCE;
+  const silent = allNodes().filter(node => isPolled && !run.responsive.has(node) && !isDownAt(node, t));
+  setText($('silent'), silent.length ? `${listOf(silent.map(nameOf))} ${silent.length > 1 ? 'have' : 'has'} not answered any read, so the page cannot show what is stored there.` : '');
+  const {premature} = run;
+  $('slow').hidden = !premature || premature.sent > t || run.latency <= 100;
+  if (premature?.original)
+    setText($('slowtext'), `${nameOf(premature.from)} retransmitted after ${Math.round(premature.sent - premature.original.sent)} ms.`
+      + ` That need not be a bug: this story slows the network down so that you can watch, and a round trip takes ${2 * run.latency} ms.`);
+};

@@ -1,32 +1,49 @@
-// ---- Processes: the page asks for what is new ----
+// Follows nodes that run as processes, by polling the server for new events.
 
-let [liveOffset, liveRun, liveBytes, logTime, hasEnded] = [0, 0, 0, 0, false];
-const liveNow = () => performance.now() + liveOffset - run.zero - 80;
+/** The server's clock minus the page's. */
+let clockOffset = 0;
+/** How far the page has read: the run's number, a byte of its recording, and a time in its logs. */
+let cursor = {run: 0, bytes: 0, logTime: 0};
+
+/** The current time of the story, slightly delayed so that its events have arrived. */
+const liveNow = () => performance.now() + clockOffset - run.zero - 80;
+
+/**
+ * Whether a line of stderr only repeats a message, as Maelstrom's libraries do for each one.
+ * @type {(text: string) => boolean}
+ */
+const isEcho = text => /^[\d\s/:.,TZ[\]-]*(n\d+:? )?((received|recv|got|sent|send|sending)( message)?:? *)?\{.*["']type["'] *:/i.test(text);
+
+/** @type {(answer: any) => void} */
+const addNews = ({now, lines, next, logs, failure}) => {
+  const offset = now / 1000 - performance.now();
+  if (Math.abs(offset - clockOffset) > 50) clockOffset = offset;
+  addLines(lines);
+  if (lines.length) sortByTime(run.sentences);
+  cursor.bytes = next;
+  for (const [at, node, text] of logs) {
+    cursor.logTime = Math.max(cursor.logTime, at);
+    if (!isEcho(text)) run.logs.push({at: Math.max(0, at / 1000 - run.zero), words: `n${node}: ${text}`});
+  }
+  if (logs.length) sortByTime(run.logs);
+  if (!failure || hasEnded) return;
+  // A node died and took the run with it. The next step starts a new run.
+  showError(failure, true);
+  [hasEnded, isFollowing, isPlaying, t] = [true, false, false, run.end];
+  const dead = failure.match(/^n(\d+) died/)?.[1];
+  if (dead) run.outages.push({t: run.end, node: Number(dead), isDown: true});
+};
+
 const poll = async () => {
-  try {
-    const answer = await (await fetch(`/lines/${liveBytes}/${logTime}`)).json();
-    if (answer.run !== liveRun) {
-      [liveRun, liveBytes, run, hasEnded] = [answer.run, 0, newRun(), false];
-      logTime = 0;
-      showError('');
-      layOut();
-    } else {
-      if (Math.abs(answer.now / 1000 - performance.now() - liveOffset) > 50) liveOffset = answer.now / 1000 - performance.now();
-      addLines(run, answer.lines);
-      liveBytes = answer.next;
-      for (const [at, node, text] of answer.logs) {
-        logTime = Math.max(logTime, at);
-        run.sentences.push([Math.max(0, at / 1000 - run.zero), node, `n${node} writes: ${text}`]);
-      }
-      if (answer.logs.length) sortEvents(run);
-      if (answer.failure && !hasEnded) {
-        // A node has died, and its run with it. The next step begins a new run.
-        showError(answer.failure);
-        [hasEnded, isFollowing, isPlaying, t] = [true, false, false, run.end];
-        const dead = answer.failure.match(/^n(\d+) died/)?.[1];
-        if (dead) run.outages.push({t: run.end, node: Number(dead), isDown: true});
-      }
-    }
-  } catch { showError('The server has ended.'); }
-  setTimeout(poll, 50);
+  const answer = await ask(`lines/${cursor.bytes}/${cursor.logTime}`);
+  if (answer.error) showError(answer.error);
+  else if (answer.run === cursor.run) addNews(answer);
+  else {
+    // The new run belongs to the story of the last change.
+    await changes;
+    [cursor, hasEnded] = [{run: answer.run, bytes: 0, logTime: 0}, false];
+    resetRun();
+    showError();
+  }
+  setTimeout(poll, answer.error ? 1000 : 50);
 };

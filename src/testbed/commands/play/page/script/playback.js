@@ -1,67 +1,86 @@
+// Moves the time on screen, and redraws the page.
+
+let lastFrame = performance.now();
+/** @type {number | null} Where the animation of a single step ends. */
+let stepEnd = null;
+
+/** Whether nothing more will happen unless the user acts. */
+const isFinished = () => t >= run.end && story.steps.length > 0 && !isFollowing && (!DATA.isLive || hasEnded);
+
+/** @type {unknown[]} What the page was last drawn from. */
+let drawnState = [];
 const drawAll = () => {
-  drawService();
+  const state = [t, run, run.end, run.logs.length, story, shownEvent, isPlaying, isFollowing, hasEnded, stderrToggle.checked, $('lanes').clientWidth];
+  if (state.every((each, index) => each === drawnState[index])) return;
+  drawnState = state;
+  layOut();
   drawMessages();
   drawNodes();
   drawTable();
-  drawLog();
-  drawLanes();
-  // Nobody can listen to all events while the story goes on.
-  const live = isPlaying || isFollowing ? 'off' : 'polite';
-  if ($('say').ariaLive !== live) $('say').ariaLive = live;
-  const isAtEnd = t >= run.end;
-  const isQuiet = isAtEnd && !isFollowing && !DATA.run && shownEvent === null;
-  const isNew = !hasSteps();
-  $('say').textContent = hasEnded ? 'The run has ended. Mend your program, and run the story again.' : isNew ? `Click a node to ${giftOf()[0].replace('n#', 'it').replace('at it', 'there')}.` : isQuiet ? `All is quiet. ${nextHint()}` : lastSentence;
-  const count = run.messages.filter(each => each.sent <= t && Math.max(each.from, each.to) < SERVICE).length;
-  $('clock').textContent = `${(t / 1000).toFixed(3)} s, ${count} message${count === 1 ? '' : 's'}`;
-  $('play').textContent = isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : 'Play';
-  $('time').max = Math.max(run.end, 1);
-  if (document.activeElement !== $('time')) $('time').value = t;
+  drawEvents();
+  drawTimeline();
+  drawHeadline();
+  drawNotes();
+  setText($('clock'), `${seconds(t)}, ${plural(run.messages.filter(each => each.sent <= t).length, 'message')}`);
+  setText($('play'), isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : 'Play');
+  slider.max = String(Math.max(run.end, 1));
+  if (document.activeElement !== slider) slider.value = String(t);
 };
 
-// ---- Time ----
+/** @type {(elapsed: number) => void} Advances the time on screen after this much real time. */
+const advance = elapsed => {
+  let speed = Number(speedMenu.value);
+  const next = run.sentences.find(each => each.at > t + 1e-6)?.at ?? run.end;
+  const previous = run.sentences.findLast(each => each.at <= t)?.at ?? 0;
+  const isInFlight = run.messages.some(each => each.sent <= t && each.end > t && t < each.sent + run.latency * 1.4);
+  // A silence takes at most a second.
+  if (!isInFlight) speed = Math.max(speed, (next - previous) / 1000);
+  if (stepEnd !== null) speed = Math.max(speed, (stepEnd - t) / 150, 0.002);
+  t = Math.min(t + elapsed * speed, stepEnd ?? run.end, Math.max(run.end, t));
+  if (stepEnd !== null && t >= stepEnd) stepEnd = null;
+  if (DATA.isLive && isPlaying && !hasEnded && t >= run.end) isFollowing = true;
+};
 
-let [lastFrame, stepEnd] = [performance.now(), null];
-const frame = now => {
-  const passed = Math.min(100, now - lastFrame);
+/** @type {(now: number) => void} */
+const animate = now => {
+  const elapsed = Math.max(0, Math.min(100, now - lastFrame));
   lastFrame = now;
   if (isFollowing) t = Math.max(0, liveNow());
-  else if (!hasSteps()) t = 0;
-  else if (stepEnd !== null || isPlaying) {
-    let speed = Number($('speed').value);
-    const next = run.sentences.find(([at]) => at > t + 1e-6)?.[0] ?? run.end;
-    const before = run.sentences.findLast(([at]) => at <= t)?.[0] ?? 0;
-    const isFlying = run.messages.some(each => each.sent <= t && each.end > t && t < each.sent + run.latency * 1.4);
-    // Nobody waits for silence longer than a second.
-    if (!isFlying) speed = Math.max(speed, (next - before) / 1000);
-    if (stepEnd !== null) speed = Math.max(speed, (stepEnd - t) / 150, 0.002);
-    t = Math.min(t + passed * speed, stepEnd ?? run.end, Math.max(run.end, t));
-    if (stepEnd !== null && t >= stepEnd) stepEnd = null;
-    if (DATA.isLive && isPlaying && !hasEnded && t >= run.end) isFollowing = true;
-  }
+  else if (!story.steps.length) t = 0;
+  else if (stepEnd !== null || isPlaying) advance(elapsed);
   drawAll();
-  requestAnimationFrame(frame);
+  requestAnimationFrame(animate);
 };
-// Goes to a moment, and stays there.
-const goTo = at => { [t, isPlaying, isFollowing, stepEnd, shownEvent] = [at, false, false, null, null]; };
-// Shows an event: later ones of the same time have not happened yet.
+
+/** @type {(at: number) => void} Goes to a moment and pauses. */
+const goTo = at => {
+  [t, isPlaying, isFollowing, stepEnd, shownEvent] = [at, false, false, null, null];
+  closeDetails();
+};
+
+/** @type {(index: number) => void} Goes to an event. Later ones at the same time have not happened yet. */
 const showEvent = index => {
   if (!run.sentences[index]) return;
-  goTo(run.sentences[index][0]);
+  goTo(run.sentences[index].at);
   shownEvent = index;
 };
-const presentEvent = () => shownEvent ?? run.sentences.findLastIndex(([at]) => at <= t);
-const stepOn = () => {
-  const index = presentEvent() + 1;
-  if (index >= run.sentences.length) return;
-  const [from, to] = [t, run.sentences[index][0]];
-  showEvent(index);
-  if (to > from) [t, stepEnd] = [from, to];
+
+const stepForward = () => {
+  const from = t;
+  showEvent(currentEvent() + 1);
+  if (t > from) [t, stepEnd] = [from, t];
 };
-const stepBack = () => showEvent(Math.max(0, presentEvent() - 1));
-// Goes from one of the author's sentences to the next one.
-const stepSaid = step => {
-  const [now, said] = [presentEvent(), run.sentences.map(([, node], index) => (node < 0 ? index : -1)).filter(index => index >= 0)];
-  const index = step > 0 ? said.find(index => index > now) ?? run.sentences.length - 1 : said.findLast(index => index < now) ?? 0;
-  showEvent(index);
+const stepBack = () => showEvent(Math.max(0, currentEvent() - 1));
+
+/** @type {(isForward: boolean) => void} */
+const stepToCaption = isForward => {
+  const now = currentEvent();
+  const captions = run.sentences.flatMap((each, index) => (each.isCaption ? [index] : []));
+  showEvent(isForward ? captions.find(index => index > now) ?? run.sentences.length - 1 : captions.findLast(index => index < now) ?? 0);
+};
+
+const togglePlaying = () => {
+  [shownEvent, stepEnd] = [null, null];
+  if (isFinished()) [t, isPlaying] = [0, true];
+  else [isPlaying, isFollowing] = [!isPlaying && !isFollowing, false];
 };

@@ -1,105 +1,215 @@
-// ---- The recording ----
+// Builds the model of a run from the events of its recording.
 
-// The place of a service, such as seq-kv, is behind the nodes.
+/**
+ * @typedef {object} Message A message between nodes, or between a node and a service.
+ * @property {number} id
+ * @property {number} from
+ * @property {number} to
+ * @property {any} body
+ * @property {(string | number)[]} payload
+ * @property {string} label
+ * @property {string} phrase
+ * @property {number} sent
+ * @property {number} end When it arrived or was dropped; `Infinity` until then.
+ * @property {string} fate Empty, `arrived`, or why it was dropped: `loss`, `partition` or `down`.
+ * @property {Message} [original] The last message on this link with the same content.
+ *
+ * @typedef {object} Sentence
+ * @property {number} at
+ * @property {string} words
+ * @property {boolean} [isCaption] Whether it is a `say` of the story.
+ * @property {Message} [message]
+ *
+ * @typedef {{t: number, values: any[]}} Snapshot
+ */
+
+/** The index of a service such as seq-kv, which is above that of any node. */
 const SERVICE = 99;
+/** @type {(name: string) => number} */
 const indexOf = name => (/^n\d+$/.test(name) ? Number(name.slice(1)) : /^\w+-(kv|tso)$/.test(name) ? SERVICE : -1);
-// The story without its comments, capital letters and tabs.
-const plainStory = () => $('story').value.replace(/#.*/g, '').replace(/[^\S\n]+/g, ' ').replace(/^ /gm, '').toLowerCase();
-const setting = (name, normal) => Number(plainStory().match(new RegExp(`^${name} (\\d+)`, 'm'))?.[1] ?? normal);
-// The workload of the story, by its setting or its first request.
-const WORKLOADS = {send: 'kafka', add: 'g-counter', txn: 'txn-rw-register'};
-const workload = () => {
-  const story = plainStory();
-  return story.match(/^workload (\S+)/m)?.[1] ?? WORKLOADS[story.match(/^\d+ (send|add|txn) /m)?.[1]] ?? 'broadcast';
-};
-const newRun = () => {
-  const nodes = setting('nodes', 5);
-  return {
-    nodes, workload: workload(), latency: Math.max(1, setting('latency', 100)), zero: Infinity, end: 0, isOver: false, isTold: false,
-    isInferred: false, finalReads: new Map(),
-    messages: [], byId: new Map(), values: Array.from({length: nodes}, () => [{t: -1, values: []}]),
-    requests: [], waiting: new Map(), fed: [], service: '', asked: new Set(), cuts: [{t: -1, pairs: []}], outages: [], sentences: [], used: new Map(),
-  };
-};
-// The author's sentences in the story.
-const addSaid = run => {
-  for (const [, at, words] of $('story').value.matchAll(/^\s*(\d+)\s+say\s+((?:[^#\n]|#(?=\S))+)/gim)) run.sentences.push([Number(at), -1, words.trim()]);
-};
-const sortEvents = run => run.sentences.sort(([a], [b]) => a - b);
+/** @type {(node: number) => string} */
+const nameOf = node => (node === SERVICE ? run.service : `n${node}`);
+
+class Run {
+  nodes = story.nodes;
+  workload = story.workload;
+  latency = Math.max(1, story.latency);
+  /** When the story began on the recording's clock. */
+  zero = Infinity;
+  /** The time of the last event. */
+  end = 0;
+  /** Whether the story is over. What follows are the final reads. */
+  isOver = false;
+  hasTranscript = false;
+  /** Whether nobody polls the nodes, so that their values are inferred from their messages. */
+  isInferred = false;
+  /** The name of the service that the nodes use, if any. */
+  service = '';
+  /** @type {Message[]} */
+  messages = [];
+  /** @type {Map<number, Message>} */
+  byId = new Map();
+  /** @type {Map<string, Message>} The last message with each link and content. */
+  byContent = new Map();
+  /** @type {Message | undefined} The first retransmission that came before a reply could. */
+  premature;
+  /** @type {Snapshot[][]} What each node had, and since when. */
+  values = Array.from({length: story.nodes}, () => [{t: -1, values: []}]);
+  /** @type {Map<number, any[]>} */
+  finalReads = new Map();
+  /** @type {Set<number>} The nodes that have answered a poll. */
+  responsive = new Set();
+  /** @type {ClientRequest[]} */
+  requests = [];
+  /** @type {Map<string, ClientRequest>} Unanswered requests, by client and `msg_id`. */
+  waiting = new Map();
+  /** @type {Set<string>} Unanswered requests to the service, by node and `msg_id`. */
+  asked = new Set();
+  /** @type {number[]} When each node last received something. */
+  lastInput = [];
+  /** @type {{t: number, pairs: string[]}[]} */
+  cuts = [{t: -1, pairs: []}];
+  /** @type {{t: number, node: number, isDown: boolean}[]} */
+  outages = [];
+  /** @type {Sentence[]} */
+  sentences = [];
+  /** @type {Sentence[]} What the nodes wrote to stderr. */
+  logs = [];
+  /** @type {Map<string, number>} When each link first carried a message. */
+  used = new Map();
+}
+
 const isCounter = () => run.workload.endsWith('counter');
-const addLines = (run, lines) => {
+const isTxn = () => run.workload.startsWith('txn');
+const allNodes = () => [...Array(run.nodes).keys()];
+/** @type {(node: number, time: number) => Snapshot} */
+const valuesAt = (node, time) => run.values[node].findLast(each => each.t <= time) ?? run.values[node][0];
+/** @type {(node: number, time: number) => boolean} */
+const isDownAt = (node, time) => run.outages.findLast(each => each.node === node && each.t <= time)?.isDown ?? false;
+/** @type {(node: number, time: number) => number} When the node was last killed; -1 if never. */
+const lastKill = (node, time) => run.outages.findLast(each => each.node === node && each.isDown && each.t <= time)?.t ?? -1;
+/** @type {(time: number) => string[]} */
+const cutsAt = time => run.cuts.findLast(each => each.t <= time)?.pairs ?? [];
+/** @type {(a: number, b: number, time: number) => boolean} */
+const isCutAt = (a, b, time) => cutsAt(time).some(pair => pair === `${a},${b}` || pair === `${b},${a}`);
+/** @type {(node: number, time: number) => boolean} */
+const hasCutLink = (node, time) => cutsAt(time).some(pair => pair.split(',').includes(String(node)));
+/** @type {(message: Message) => boolean} */
+const isDropped = ({fate}) => fate !== '' && fate !== 'arrived';
+/** @type {(message: Message, time: number) => boolean} Whether it waits for a node that is down. */
+const isQueuedAt = ({to, sent, end}, time) => sent + run.latency <= time && end > time && isDownAt(to, time);
+/** @type {(message: Message) => boolean} Whether a user's node resent it in less than a round trip. */
+const isPremature = ({original, sent}) => !isHubcast && original !== undefined && sent - original.sent < 2 * run.latency;
+
+/** @type {(list: Sentence[]) => unknown} */
+const sortByTime = list => list.sort((a, b) => a.at - b.at);
+/** @type {(at: number, words: string, message?: Message) => unknown} Describes an event, unless the transcript does. */
+const tell = (at, words, message) => run.hasTranscript || run.sentences.push({at, words, message});
+
+/** @type {(at: number, id: number, from: number, to: number, body: any) => void} */
+const addMessage = (at, id, from, to, body) => {
+  const payload = payloadOf(body);
+  const [label, phrase] = describeBody(body, payload);
+  /** @type {Message} */
+  const message = {id, from, to, body, payload, label, phrase, sent: at, end: Infinity, fate: ''};
+  if (payload.length && Math.max(from, to) < SERVICE && body.in_reply_to === undefined) {
+    const content = `${from} ${to} ${body.type} ${phrase}`;
+    message.original = run.byContent.get(content);
+    run.byContent.set(content, message);
+    if (isPremature(message)) run.premature ??= message;
+  }
+  run.messages.push(message);
+  run.byId.set(id, message);
+  const link = `link-${Math.min(from, to)}-${Math.max(from, to)}`;
+  if (!run.used.has(link)) run.used.set(link, at);
+  tell(at, describeSending(message), message);
+};
+
+/** @type {(at: number, event: any) => boolean} Returns whether the message is part of the story. */
+const addSend = (at, {id, message: {src, dest, body}}) => {
+  const [from, to] = [indexOf(src), indexOf(dest)];
+  if (from === SERVICE || to === SERVICE) {
+    // A node may also call a service because the page polls it, which is not part of the story.
+    const isReply = from === SERVICE && run.asked.delete(`${dest} ${body.in_reply_to}`);
+    if (!isReply && ![...run.waiting.values()].some(each => each.node === from)) return false;
+    if (!isReply) run.asked.add(`${src} ${body.msg_id}`);
+    run.service = from === SERVICE ? src : dest;
+  }
+  if (from >= 0 && to >= 0) addMessage(at, id, from, to, body);
+  else if (run.isOver) return false;
+  else if (src.startsWith('c')) addRequest(at, Number(src.slice(1)), to, body);
+  else if (dest.startsWith('c')) addReply(at, Number(dest.slice(1)), from, body);
+  else return false;
+  return true;
+};
+
+/** @type {(at: number, event: any) => void} */
+const addSnapshot = (at, {node, values}) => {
+  run.responsive.add(node);
+  // The final polls may return a log in several parts.
+  if (run.isInferred && run.isOver) run.finalReads.set(node, (values = [...(run.finalReads.get(node) ?? []), ...values]));
+  // A poll sees a change up to 200 ms after the message that caused it.
+  run.values[node].push({t: at - run.lastInput[node] < 250 ? run.lastInput[node] : at, values});
+};
+
+/** @type {(lines: any[]) => void} */
+const addLines = lines => {
   for (const event of lines) {
     if (event.event === 'unpolled') run.isInferred = true;
     if (event.event === 'begin') run.zero = event.t / 1000;
     const at = Math.round(event.t - run.zero * 1000) / 1000;
-    // Before that, a warm cluster gets its first values.
+    // A warm cluster gets its first values before the story begins.
     if (!(at >= 0) && event.event !== 'values') continue;
     const known = run.byId.get(event.id);
     switch (event.event) {
-      case 'send': {
-        const {src, dest, body} = event.message;
-        const [from, to] = [indexOf(src), indexOf(dest)];
-        if (from === SERVICE || to === SERVICE) {
-          // A node may also ask a service because the page reads from it. That is no part of the story.
-          const isAnswer = from === SERVICE && run.asked.delete(`${dest} ${body.in_reply_to}`);
-          if (!isAnswer && ![...run.waiting.values()].some(each => each.node === from)) continue;
-          if (!isAnswer) run.asked.add(`${src} ${body.msg_id}`);
-          const [label, hasValues] = labelOf(run, body);
-          run.service = from === SERVICE ? src : dest;
-          const message = {id: event.id, from, to, body, label, hasValues, sent: at, end: Infinity, fate: ''};
-          run.messages.push(message);
-          run.byId.set(event.id, message);
-          tell(run, at, Math.min(from, to), isAnswer ? `${src} answers ${dest}: ${label}` : `${src} asks ${dest}: ${hasValues ? body.type + ' ' : ''}${label}`);
-        } else if (from >= 0 && to >= 0) {
-          const [label, hasValues] = labelOf(run, body);
-          const message = {id: event.id, from, to, body, label, hasValues, sent: at, end: Infinity, fate: ''};
-          run.messages.push(message);
-          run.byId.set(event.id, message);
-          const pair = Math.min(from, to) * SERVICE + Math.max(from, to);
-          if (!run.used.has(pair)) run.used.set(pair, at);
-          tell(run, at, from, `n${from} sends n${to}: ${hasValues && body.type !== label ? body.type + ' ' : ''}${label}`);
-        } else if (run.isOver) continue;
-        else if (/^c/.test(src)) addRequest(run, at, Number(src.slice(1)), to, body);
-        else if (/^c/.test(dest)) addReply(run, at, Number(dest.slice(1)), from, body);
-        else continue;
+      case 'send':
+        if (!addSend(at, event)) continue;
         break;
-      }
       case 'recv':
         if (!known) continue;
-        [known.end, known.fate, run.fed[known.to]] = [at, 'arrived', at];
-        inferValues(run, at, known.to, known.body);
-        if (Math.max(known.from, known.to) < SERVICE) tell(run, at, known.to, `n${known.to} receives ${known.label} from n${known.from}`);
+        [known.end, known.fate, run.lastInput[known.to]] = [at, 'arrived', at];
+        inferValues(at, known.to, known.body);
+        if (Math.max(known.from, known.to) < SERVICE) tell(at, describeArrival(known), known);
         break;
       case 'drop':
         if (!known) continue;
         [known.end, known.fate] = [at, event.why];
-        tell(run, at, known.to, `the message ${known.label} from n${known.from} to n${known.to} is lost${event.why === 'loss' ? '' : event.why === 'down' ? `: n${known.to} is down` : ': the link is cut'}`);
+        tell(at, describeDrop(known), known);
         break;
-      case 'values': {
-        let {node, values} = event;
-        // The final polls may return a log in several parts.
-        if (run.isInferred && run.isOver) run.finalReads.set(node, (values = [...(run.finalReads.get(node) ?? []), ...values]));
-        // A poll sees a change up to 200 ms after the message that caused it.
-        run.values[node].push({t: at - run.fed[node] < 250 ? run.fed[node] : at, values});
-        break;
-      }
+      case 'values': addSnapshot(at, event); break;
       case 'cut': run.cuts.push({t: at, pairs: event.src_dest.map(String)}); break;
       case 'heal': run.cuts.push({t: at, pairs: []}); break;
       case 'kill': case 'start':
         for (const node of event.nodes) {
           run.outages.push({t: at, node, isDown: event.event === 'kill'});
           if (event.event === 'kill') run.values[node].push({t: at, values: []});
-          tell(run, at, node, event.event === 'kill' ? `n${node} is killed` : `n${node} starts again, with an empty memory`);
+          tell(at, event.event === 'kill' ? `n${node} is killed and loses its memory` : `n${node} restarts`);
         }
         break;
-      // What follows is for the verdict.
       case 'end': run.isOver = true; continue;
       default: continue;
     }
     run.end = Math.max(run.end, at);
   }
 };
-const lastBefore = (list, time) => list.findLast(each => each.t <= time);
-const valuesAt = (node, time, own = run) => lastBefore(own.values[node], time);
-const isDownAt = (node, time) => run.outages.findLast(each => each.node === node && each.t <= time)?.isDown ?? false;
-const cutsAt = time => lastBefore(run.cuts, time).pairs;
+
+/** @type {(hasTranscript?: boolean) => void} Starts an empty run of the current story. */
+const resetRun = (hasTranscript = false) => {
+  run = new Run();
+  run.hasTranscript = hasTranscript;
+  if (!hasTranscript) run.sentences = story.captions.map(([at, words]) => ({at, words, isCaption: true}));
+  shownEvent = null;
+};
+
+/** @type {(recording: Recording) => void} Replaces the run with a complete recording. */
+const loadRun = ({lines, sentences}) => {
+  resetRun(sentences.length > 0);
+  if (!lines.some(line => line.event === 'begin')) run.zero = 0;
+  addLines(lines);
+  for (const {at, mark, message: index, words} of sentences) {
+    const message = index === null ? undefined : run.messages[index];
+    run.sentences.push({at: at / 1000, message, isCaption: mark === ' ', words: message ? rewordTranscript(message, mark, words) : words});
+  }
+  sortByTime(run.sentences);
+  run.end = Math.max(run.end, run.sentences.at(-1)?.at ?? 0);
+};

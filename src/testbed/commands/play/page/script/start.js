@@ -1,24 +1,43 @@
-$('story').value = DATA.story;
-$('command').textContent = DATA.command;
-run = newRun();
-layOut();
-const start = () => requestAnimationFrame(frame);
-// A link can name a moment, such as #t=9.5.
-const readLink = () => { if (/^#t=[\d.]+$/.test(location.hash)) goTo(1000 * location.hash.slice(3)); };
-if (DATA.run) {
-  for (const id of ['undo', 'savepage', 'again']) $(id).hidden = true;
-  $('story').readOnly = true;
-  showRun(DATA.run);
-  showError(DATA.note);
-  isPlaying = false;
-  showEvent(0);
-  window.onhashchange = readLink;
-  readLink();
-  start();
-} else if (DATA.isLive) {
-  $('undo').hidden = true;
-  $('again').textContent = 'Run it again';
-  $('speed').value = 1;
-  // The nodes may have the game of an earlier page.
-  Promise.resolve(DATA.isRunning || submit(DATA.story)).then(poll).then(start);
-} else submit(DATA.story).then(start);
+// Starts the page in one of its modes: a saved recording, processes, or built-in nodes.
+
+/** A link can name a moment in seconds, such as #t=9.5. */
+const followLink = () => {
+  if (/^#t=[\d.]+$/.test(location.hash)) goTo(1000 * Number(location.hash.slice(3)));
+};
+
+/** The server keeps the story across a reload, and the tab keeps the time and the undo history. */
+const resumeSession = () => {
+  try {
+    const saved = JSON.parse(sessionStorage.getItem('hubcast-play') ?? 'null');
+    window.onpagehide = () => sessionStorage.setItem('hubcast-play', JSON.stringify({versions, t, isPlaying}));
+    if (saved?.versions.at(-1) !== story.text) return;
+    versions = saved.versions;
+    if (!DATA.isLive) ({t, isPlaying} = saved);
+  } catch {
+    // Without storage, the story plays from its beginning.
+  }
+};
+
+const start = async () => {
+  editor.value = story.text;
+  $('command').textContent = DATA.command;
+  document.body.dataset.mode = DATA.run ? 'saved' : DATA.isLive ? 'live' : 'memory';
+  resetRun();
+  setUpPlayback();
+  if (DATA.run) {
+    editor.readOnly = true;
+    loadRun(DATA.run);
+    showError(DATA.note);
+    isPlaying = false;
+    showEvent(0);
+    window.onhashchange = followLink;
+    followLink();
+  } else {
+    setUpEditing();
+    resumeSession();
+    if (DATA.isLive) speedMenu.value = '1';
+    await (DATA.isLive ? poll() : submit(story.text));
+  }
+  animate(performance.now());
+};
+start();

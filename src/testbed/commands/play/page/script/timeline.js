@@ -1,28 +1,57 @@
-// The messages around this moment, one lane for each node.
+// The timeline: the messages around the time on screen, with one lane for each node.
+
 const MAX_LINES = 300;
-const drawLanes = () => {
+/** The width of the lanes' names. Unit: pixels. */
+const GUTTER = 34;
+
+/** The timeline's first moment, its duration, and the width that this takes. */
+const timeWindow = () => {
   const span = 14 * run.latency;
-  const [start, y] = [Math.max(0, t - span * 0.75), node => 13 + 22 * Math.min(node, run.nodes)];
-  const x = at => 40 + ((lanesWidth - 46) * (at - start)) / span;
-  const nodes = [...Array(run.nodes).keys()];
-  const parts = nodes.map(node => `<line class="lane${isDownAt(node, t) ? ' down' : ''}" x1="34" x2="${lanesWidth - 4}" y1="${y(node)}" y2="${y(node)}"/>`);
-  const visible = run.messages.filter(each => each.sent <= Math.min(t, start + span) && Math.min(each.end, each.sent + run.latency) >= start).slice(-MAX_LINES);
-  for (const {from, to, sent, end, fate, hasValues} of visible) {
-    const [isLost, isLong] = [fate && fate !== 'arrived' && end <= t, Math.min(t, end, sent + run.latency)];
-    const way = isLost ? 0.5 : Math.min(1, (isLong - sent) / Math.max(1, Math.min(end, sent + run.latency) - sent));
-    const [x1, y1] = [x(sent), y(from)];
-    const [x2, y2] = [isLost ? x1 + (x(sent + run.latency) - x1) / 2 : x(isLong), y1 + (y(to) - y1) * way];
-    parts.push(`<path class="${isLost ? 'lost' : hasValues ? 'value' : ''}" d="M${x1} ${y1}L${x2} ${y2}${isLost ? 'm-4 -4l8 8m0 -8l-8 8' : ''}"/>`);
+  return {start: Math.max(0, t - span * 0.75), span, width: Math.max(100, $('lanes').clientWidth - GUTTER - 12)};
+};
+
+const drawTimeline = () => {
+  const {start, span, width} = timeWindow();
+  const lanes = run.service ? [...allNodes(), SERVICE] : allNodes();
+  const gap = Math.min(18, 170 / lanes.length);
+  const [bottom, right] = [lanes.length * gap + 4, GUTTER + width + 12];
+  /** @type {(at: number) => number} */
+  const x = at => GUTTER + 6 + (width * (at - start)) / span;
+  /** @type {(node: number) => number} */
+  const y = node => 2 + gap * (Math.min(node, run.nodes) + 0.5);
+  const parts = lanes.map(node => `<path class="lane${isDownAt(node, t) ? ' down' : ''}" d="M${GUTTER} ${y(node)}H${right}"/>`);
+
+  const visible = run.messages.filter(each => each.sent <= t && each.sent + run.latency >= start).slice(-MAX_LINES);
+  for (const message of visible) {
+    const {from, to, sent, end, fate} = message;
+    const duration = Math.max(1, fate === 'arrived' ? Math.min(end - sent, run.latency) : run.latency);
+    const share = Math.min(1, (t - sent) / duration);
+    const tip = `${x(sent + duration * share)} ${y(from) + (y(to) - y(from)) * share}`;
+    const isLost = isDropped(message) && end <= t;
+    parts.push(`<path class="${isLost ? 'lost dashed' : colourOf(message)}" d="M${x(sent)} ${y(from)}L${tip}"/>`);
+    // The cross is on the lane of the node that missed the message.
+    if (isLost && share === 1) parts.push(`<path class="lost cross" d="M${tip}m-4 -4l8 8m0 -8l-8 8"/>`);
   }
-  for (const {t: at, node} of run.requests) if (at >= start && at <= t) parts.push(`<circle r="5" cx="${x(at)}" cy="${y(node)}"/>`);
-  parts.push(`<line class="now" x1="${x(t)}" x2="${x(t)}" y1="2" y2="${run.nodes * 22 + 2}"/>`);
-  // The names cover the messages that began before.
-  if (run.service) parts.unshift(`<line class="lane" x1="34" x2="${lanesWidth - 4}" y1="${y(SERVICE)}" y2="${y(SERVICE)}"/>`);
-  parts.push(`<rect width="34" height="${run.nodes * 22 + 26}"/>`, ...nodes.map(node => `<text x="4" y="${y(node)}">n${node}</text>`));
-  if (run.service) parts.push(`<text x="4" y="${y(SERVICE)}">${run.service.slice(-2)}</text>`);
+  for (const {t: at, node} of run.requests) if (at >= start && at <= t) parts.push(`<circle r="4.5" cx="${x(at)}" cy="${y(node)}"/>`);
+  parts.push(`<path class="now" d="M${x(t)} 0V${bottom}"/>`);
+
+  // The names cover the messages that were sent before the window.
+  parts.push(`<rect width="${GUTTER}" height="${bottom}"/>`);
+  for (const node of lanes.filter((_, index) => index % Math.ceil(12 / gap) === 0))
+    parts.push(`<text y="${y(node)}">${node === SERVICE ? run.service.replace(/.*-/, '') : `n${node}`}</text>`);
+
+  const least = (span * 70) / width;
+  const power = 10 ** Math.floor(Math.log10(least));
+  const step = power * ([1, 2, 5].find(factor => factor * power >= least) ?? 10);
+  for (let at = Math.ceil(start / step) * step; x(at) < right - 18; at += step)
+    parts.unshift(`<path class="lane" d="M${x(at)} 0V${bottom + 3}"/><text class="tick" x="${x(at)}" y="${bottom + 12}">${Number((at / 1000).toFixed(3))} s</text>`);
+  $('lanes').style.height = `${bottom + 22}px`;
   $('lanes').innerHTML = parts.join('');
-  $('lanes').onclick = event => {
-    const box = $('lanes').getScreenCTM();
-    goTo(Math.max(0, Math.min(run.end, start + (((event.clientX - box.e) / box.a - 40) * span) / (lanesWidth - 46))));
-  };
+};
+
+/** @type {(event: MouseEvent) => void} */
+const seekInTimeline = event => {
+  const {start, span, width} = timeWindow();
+  const offset = event.clientX - $('lanes').getBoundingClientRect().left - GUTTER - 6;
+  goTo(Math.max(0, Math.min(run.end, start + (offset * span) / width)));
 };

@@ -1,17 +1,109 @@
-// A node that was killed has lost what it had, also if others send it again later.
-const describeLoss = item => {
-  const [value, has] = [Number(item.split('/').pop()), each => each.values.includes(value)];
-  const lost = run.values.findIndex((known, node) => !isDownAt(node, t) && !has(valuesAt(node, t)) && known.some(each => each.t <= t && has(each)));
-  const kill = run.outages.findLast(each => each.node === lost && each.isDown && each.t <= t);
-  return kill ? ` n${lost} lost it when it was killed at ${(kill.t / 1000).toFixed(3)} s.` : '';
+// Answers "why?" for the time on screen, and shows a message's wire format.
+
+/** @type {(messages: Message[], node: number, what: string) => string} What became of the attempts to reach a node. */
+const describeAttempts = (messages, node, what) => {
+  const last = messages.at(-1);
+  if (!last) return `No node has sent ${what} to n${node} yet.`;
+  const senders = [...new Set(messages.map(each => nameOf(each.from)))];
+  const count = messages.length === 1 ? 'once, at' : `${messages.length} times so far, most recently at`;
+  const dropped = messages.filter(each => isDropped(each) && each.end <= t).length;
+  let fate = isDownAt(node, t) ? `is queued until n${node} restarts` : 'is still in flight';
+  if (last.end <= t) fate = isDropped(last) ? `did not arrive: ${describeDropReason(last)}` : `arrived at ${seconds(last.end)}`;
+  const earlier = dropped - Number(isDropped(last) && last.end <= t);
+  return `${listOf(senders)} sent ${what} to n${node} ${count} ${seconds(last.sent)}. That message ${fate}.`
+    + (earlier ? ` ${plural(earlier, 'earlier one')} ${earlier === 1 ? 'was' : 'were'} dropped.` : '');
 };
-$('values').onclick = async event => {
-  const item = event.target.dataset.why;
-  if (!item) return;
-  const showAnswer = text => { showError(text); $('error').classList.add('answer'); };
-  // Processes may take seconds for their answers.
-  if (DATA.isLive) showAnswer('Clients read from all nodes\u2026');
-  const {text, error} = DATA.run ? {text: DATA.whys[item], error: 'The run ended before there was an answer.'} : await (await fetch(`/why/${item}`)).json();
-  if (text) showAnswer(text + (text.includes('was killed') ? '' : describeLoss(item)));
-  else showError(error);
+
+/** @type {(value: number) => number[]} The running nodes that do not have a value. */
+const findMissing = value => allNodes().filter(node => !isDownAt(node, t) && !valuesAt(node, t).values.includes(value));
+
+/** @type {(value: number) => string} */
+const explainValue = value => {
+  const missing = findMissing(value);
+  if (!missing.length) {
+    const running = allNodes().filter(node => !isDownAt(node, t));
+    const times = running.map(node => firstHad(node, value) ?? 0);
+    const last = Math.max(...times);
+    return running.length ? `Every running node has ${value}. It reached n${running[times.indexOf(last)]} last, at ${seconds(last)}.` : 'All nodes are down.';
+  }
+  const [reasons, unsent] = /** @type {string[][]} */ ([[], []]);
+  for (const node of missing) {
+    const killed = lastKill(node, t);
+    const wasLost = (firstHad(node, value) ?? Infinity) <= killed;
+    const attempts = run.messages.filter(each => each.to === node && each.sent <= t && each.payload.includes(value) && (!wasLost || each.end > killed));
+    if (wasLost) reasons.push(`n${node} lost it when it was killed at ${seconds(killed)}.`);
+    if (attempts.length) reasons.push(describeAttempts(attempts, node, 'it'));
+    else if (!wasLost) unsent.push(`n${node}`);
+  }
+  reasons.splice(4);
+  if (unsent.length) reasons.push(`No message to ${listOf(unsent)} has listed it yet.`);
+  const holders = findNodeStates().flatMap(({batch}, node) => (batch.includes(value) ? [`n${node} is holding it for its next batch.`] : []));
+  return [`${value} is missing from ${listOf(missing.map(nameOf))}.`, ...reasons, ...holders].join(' ');
+};
+
+/** @type {(node: number) => string} */
+const explainSum = node => {
+  const since = run.requests.findLast(each => each.kind === 'add' && each.confirmed <= t)?.t ?? 0;
+  const attempts = run.messages.filter(each => each.to === node && each.sent >= since && each.sent <= t && each.payload.length);
+  const killed = lastKill(node, t) < 0 ? '' : ` It was killed at ${seconds(lastKill(node, t))}.`;
+  return `n${node} has ${valuesAt(node, t).values[0] ?? 0} instead of ${expectedSum()}.${killed}`
+    + ` The last increment was at ${seconds(since)}. ${describeAttempts(attempts, node, 'an update')}`;
+};
+
+/** @type {(request: ClientRequest) => string} */
+const explainTxn = ({node, t: at, txn, confirmed}) => `A client sent it to n${node} at ${seconds(at)}. `
+  + (confirmed <= t ? `n${node} replied at ${seconds(confirmed)}: ${describeTxn(txn, true)}.` : `n${node} has not replied yet.`);
+
+/**
+ * The server explains how a run turned out. That answers the question only if the page shows the
+ * end of the run and nothing is pending; otherwise the page describes the events so far.
+ * @type {(item: string) => Promise<string>}
+ */
+const explain = async item => {
+  const number = Number(item.replace(/^(n|T|0\/)/, ''));
+  const soFar = isTxn() ? explainTxn(run.requests[number]) : isCounter() ? explainSum(number) : explainValue(number);
+  const missing = isTxn() ? [] : isCounter() ? [number] : findMissing(number);
+  /** @type {(node: number) => boolean} */
+  const isPending = node => isHubcast || hasCutLink(node, t) || run.messages.some(each => each.to === node && each.payload.length && each.end > t);
+  if ((t < run.end && !isFollowing) || missing.some(isPending)) return soFar;
+  if (DATA.whys) return DATA.whys[item] ?? soFar;
+  const {text} = await ask(`why/${item}`);
+  return text ?? soFar;
+};
+
+/** Counts what the details have shown, so that a slow answer cannot replace a newer one. */
+let detailsShown = 0;
+const closeDetails = () => {
+  detailsShown++;
+  $('details').hidden = true;
+};
+
+/** @type {(title: string, text: string, message?: Message) => void} */
+const showDetails = (title, text, message) => {
+  detailsShown++;
+  setText($('subject'), title);
+  setText($('answer'), text);
+  setText($('wire'), message ? JSON.stringify({src: nameOf(message.from), dest: nameOf(message.to), body: message.body}, null, 1).replace(/\n */g, ' ') : '');
+  $('drop').hidden = !message || !canDrop(message) || message.sent > t || message.end <= t;
+  setText($('drop'), DATA.isLive ? 'Drop it and replay from the start' : 'Drop this message');
+  $('drop').onclick = () => message && drop(message);
+  $('details').hidden = false;
+  $('details').scrollIntoView({block: 'nearest'});
+};
+
+/** @type {(message: Message) => void} */
+const inspect = message => showDetails(`Message sent at ${seconds(message.sent)}`, describeSending(message), message);
+
+/** @type {(item: string) => Promise<void>} */
+const showWhy = async item => {
+  const title = `${item.replace('0/', '')} at ${seconds(t)}`;
+  const answer = explain(item);
+  showDetails(title, 'Reading from the nodes\u2026');
+  const shown = detailsShown;
+  const text = await answer;
+  if (shown !== detailsShown) return;
+  // The server's evidence follows its conclusion after a blank line.
+  const [conclusion, ...evidence] = text.split('\n\n');
+  showDetails(title, conclusion);
+  setText($('wire'), evidence.join('\n\n'));
 };

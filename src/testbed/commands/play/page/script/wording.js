@@ -1,16 +1,93 @@
-// The values that a message has, or its type. hubcast's own messages have parts of a sum, writes of
-// transactions and entries of a log.
-const labelOf = ({workload}, body) => {
-  if (body.type === 'cas') return [`${JSON.stringify(body.from)} \u2192 ${JSON.stringify(body.to)}`, true];
+// Turns messages into short labels and plain sentences.
+
+/** @type {(at: number) => string} */
+const seconds = at => `${(at / 1000).toFixed(3)}\u00a0s`;
+/** @type {(count: number, noun: string) => string} */
+const plural = (count, noun) => `${count} ${noun}${count === 1 ? '' : 's'}`;
+/** @type {(items: unknown[]) => string} */
+const listOf = items => new Intl.ListFormat('en-GB').format(items.map(String));
+/** @type {(items: unknown[]) => string} */
+const abbreviate = items => (items.length > 4 ? `${items.slice(0, 3).join(' ')} +${items.length - 3}` : items.join(' '));
+
+/**
+ * What a message of any protocol carries: values, counter totals, writes or log entries.
+ * @type {(body: any) => (string | number)[]}
+ */
+const payloadOf = body => {
+  if (body.type === 'cas') return [`${JSON.stringify(body.from)} \u2192 ${JSON.stringify(body.to)}`];
+  if (run.workload === 'kafka') {
+    const found = [...JSON.stringify(body).matchAll(/"msg":(-?\d+)/g)].map(match => Number(match[1]));
+    if (found.length || isHubcast) return [...new Set(found)];
+  }
   const known = ['values', 'message', 'messages', 'msg', 'value', 'delta', 'items'].map(name => body[name]).find(each => each !== undefined);
   let list = [known ?? []].flat();
-  if (body.type === 'delta' && workload.endsWith('counter')) list = list.map(([node, , plus, minus]) => `n${node}: ${plus - minus}`);
-  else if (body.type === 'delta' && workload.startsWith('txn')) list = list.flatMap(each => each[3] ?? []).map(([key, value]) => `${key}=${value}`);
-  else if (workload === 'kafka') list = [...new Set([...JSON.stringify(body).matchAll(/"msg":(\d+)/g)].map(each => each[1]))];
+  if (isHubcast && isCounter()) list = list.map(([node, , plus, minus]) => `n${node}=${plus - minus}`);
+  else if (isHubcast && isTxn()) list = list.flatMap(each => each[3] ?? []).map(([key, value]) => `${key}=${value}`);
   list = list.flat(2).filter(each => typeof each !== 'object');
-  // The whole state of a learner's node, such as its own sum of each node.
+  // A node may send its whole state in one field, such as a total for each node.
   const fields = Object.entries(body).filter(([name]) => !['type', 'msg_id', 'in_reply_to'].includes(name));
-  if (!list.length && fields.length === 1 && typeof fields[0][1] === 'object') list = JSON.stringify(fields[0][1]).replace(/["{}[\]]/g, '').split(',').filter(Boolean);
-  if (!list.length) return [body.missing ? 'hole!' : body.type === 'delta' && workload === 'broadcast' ? 'ack' : body.type, false];
-  return [list.length > 4 ? `${list.slice(0, 3).join(' ')} +${list.length - 3}` : list.join(' '), true];
+  if (list.length || fields.length !== 1 || typeof fields[0][1] !== 'object') return list;
+  return JSON.stringify(fields[0][1]).replace(/["{}[\]]/g, '').split(',').filter(Boolean);
+};
+
+/**
+ * The label and description of one item of hubcast's replicated log protocol.
+ * @type {(item: any) => [string, string]}
+ */
+const describeLogItem = item => {
+  /** @type {(entries: any[]) => string} */
+  const values = entries => listOf(entries.map(entry => entry.msg ?? '(a node joining)'));
+  if (item.hello !== undefined) return ['hello', 'a greeting'];
+  if (item.entry) return ['offset', `the offset assigned to ${item.msg}`];
+  if (item.append?.entries.length) return ['append', `the log ${item.append.entries.length > 1 ? 'entries' : 'entry'} ${values(item.append.entries)}`];
+  if (item.append) return ['commit', `commit point ${item.commit}`];
+  if (item.vote) return ['vote', `a vote in term ${item.term}`];
+  if (item.propose || item.commands?.length) return ['command', `an append request for ${values(item.commands ?? [item.propose])}`];
+  if (item.ack !== undefined) return ['ack', `an ack for ${plural(item.ack, 'log slot')}`];
+  return item.term === undefined ? ['offset', 'a committed offset'] : ['vote?', `a vote request for term ${item.term}`];
+};
+
+/**
+ * The label of a message's pill, and the noun phrase for it in a sentence.
+ * @type {(body: any, payload: (string | number)[]) => [string, string]}
+ */
+const describeBody = (body, payload) => {
+  const short = abbreviate(payload);
+  if (!isHubcast) return payload.length ? [short, `${short} in a \u201c${body.type}\u201d message`] : [String(body.type), `a \u201c${body.type}\u201d message`];
+  if (body.type === 'sync') return ['digest', 'a digest'];
+  if (run.workload === 'kafka' && body.values?.length) {
+    const items = /** @type {any[]} */ (body.values).map(describeLogItem);
+    return [short || items[items.length - 1][0], listOf([...new Set(items.map(([, phrase]) => phrase))])];
+  }
+  if (!payload.length) return body.missing ? ['gap!', 'a report of a gap'] : body.probe ? ['probe', 'a probe'] : ['ack', 'an ack'];
+  if (isCounter()) return [short, listOf(payload.map(each => String(each).replace(/=(.*)/, "'s total of $1")))];
+  const noun = isTxn() ? 'write' : 'value';
+  return [short, payload.length > 6 ? plural(payload.length, noun) : `the ${noun}${payload.length > 1 ? 's' : ''} ${listOf(payload)}`];
+};
+
+/** @type {(message: Message) => string} */
+const describeSending = message => {
+  const {from, to, phrase, original, sent} = message;
+  const sentence = `${nameOf(from)} ${original ? 'retransmits' : 'sends'} ${phrase} to ${nameOf(to)}`;
+  if (!original || !isPremature(message)) return sentence;
+  return `${sentence} after ${Math.round(sent - original.sent)} ms, before a reply could arrive: a round trip takes ${2 * run.latency} ms here`;
+};
+/** @type {(message: Message) => string} */
+const describeArrival = ({from, to, phrase}) => `${nameOf(to)} receives ${phrase} from ${nameOf(from)}`;
+/** @type {(message: Message) => string} */
+const describeDropReason = ({to, fate}) => (fate === 'loss' ? 'the network dropped it' : fate === 'down' ? `${nameOf(to)} was down` : 'the link was cut');
+/** @type {(message: Message) => string} */
+const describeDrop = message => `${nameOf(message.from)}'s message (${message.label}) never reaches ${nameOf(message.to)}: ${describeDropReason(message)}`;
+
+/**
+ * Rewords a line of the transcript, which describes messages in wire notation.
+ * @type {(message: Message, mark: string, words: string) => string}
+ */
+const rewordTranscript = (message, mark, words) => {
+  // The transcript gives the node's reason in parentheses. For the log, they name a relayed item's receiver.
+  const reason = run.workload === 'kafka' ? '' : words.match(/ \(.*\)/)?.[0] ?? '';
+  if (mark === 'x') return describeDrop(message);
+  if (mark === '~') return `${nameOf(message.to)} is down, so ${nameOf(message.from)}'s message (${message.label}) is queued`;
+  if (mark !== 'o') return describeArrival(message) + reason;
+  return describeSending(message) + reason + (message.fate === 'loss' ? '; the network drops it' : '');
 };

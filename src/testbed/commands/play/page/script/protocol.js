@@ -1,0 +1,73 @@
+// Works out from the messages so far what hubcast's nodes are doing: their roles, and what waits.
+
+/** @typedef {{role: string, status: string[], batch: unknown[]}} NodeState */
+
+const hasHub = () => DATA.program !== 'other';
+
+/**
+ * The values that the hub has yet to send to a reachable leaf, or a leaf to the hub.
+ * @type {(node: number, sent: Message[], received: Message[]) => unknown[]}
+ */
+const findBatch = (node, sent, received) => {
+  if (run.workload === 'kafka') return [];
+  const arrived = received.flatMap(each => each.payload);
+  // A counter's total, like a write, replaces the earlier ones for its key.
+  const items = run.workload === 'broadcast'
+    ? valuesAt(node, t).values.filter(value => run.requests.some(each => each.value === value))
+    : node === 0 ? [...new Map(arrived.map(item => [String(item).split('=')[0], item])).values()] : [];
+  const peers = (node === 0 ? allNodes().slice(1) : [0]).filter(peer => !isDownAt(peer, t) && !isCutAt(node, peer, t));
+  const known = peers.map(peer => new Set([
+    ...(isCounter() ? [] : valuesAt(peer, t).values),
+    ...[...sent, ...received].filter(each => each.from === peer || each.to === peer).flatMap(each => each.payload),
+  ]));
+  return items.filter(item => known.some(has => !has.has(item)));
+};
+
+/**
+ * The items that a node has sent, and that their receiver has yet to acknowledge.
+ * @type {(sent: Message[], received: Message[]) => unknown[]}
+ */
+const findUnacked = (sent, received) => {
+  const acks = new Map();
+  for (const {from, body} of received) acks.set(`${from} ${body.peer}`, Math.max(body.ack ?? 0, acks.get(`${from} ${body.peer}`) ?? 0));
+  const unacked = sent.filter(each => each.payload.length).flatMap(({to, body}) =>
+    payloadOf({values: body.values?.slice(Math.max(0, (acks.get(`${to} ${body.epoch}`) ?? 0) - body.offset))}));
+  return [...new Set(unacked)];
+};
+
+/** @type {(message: Message) => any[]} The sender's own items of the log protocol. */
+const logItemsOf = ({from, body}) => /** @type {any[]} */ (body.values ?? []).filter(item => item?.from === from && item.term !== undefined);
+
+/** @type {() => NodeState[]} The state of each node at the time on screen. */
+const findNodeStates = () => {
+  /** @type {NodeState[]} */
+  const states = allNodes().map(node => ({role: node === 0 && hasHub() ? 'hub' : '', status: [], batch: []}));
+  for (const node of allNodes().filter(node => isDownAt(node, t))) {
+    const queued = run.messages.filter(each => each.to === node && isQueuedAt(each, t)).length;
+    if (queued) states[node].status.push(`${plural(queued, 'message')} queued`);
+  }
+  if (!isHubcast) return states;
+  const messages = run.messages.filter(each => each.sent <= t);
+  let leader = {node: 0, term: 0};
+  for (const node of allNodes().filter(node => !isDownAt(node, t))) {
+    const since = lastKill(node, t);
+    const sent = messages.filter(each => each.from === node && each.sent > since);
+    const received = messages.filter(each => each.to === node && each.fate === 'arrived' && each.end <= t && each.end > since);
+    // `need` is odd while two leaves use their link. The first of the two is the backup hub.
+    for (const [peer, need] of new Map(sent.map(each => [each.to, each.body.need])))
+      if (need % 2 === 1 && Math.min(node, peer) > 0) states[Math.min(node, peer)].role = 'backup hub';
+    if (run.workload === 'kafka') {
+      const items = sent.flatMap(logItemsOf);
+      const [last, append] = [items.at(-1), items.findLast(item => item.append)];
+      if (last) states[node].status.push(`term ${last.term}, commit ${last.commit}`);
+      if (append?.term > leader.term) leader = {node, term: append.term};
+      continue;
+    }
+    const [batch, unacked] = [findBatch(node, sent, received), findUnacked(sent, received)];
+    states[node].batch = batch;
+    if (batch.length) states[node].status.push(`next batch: ${abbreviate(batch)}`);
+    if (unacked.length) states[node].status.push(`awaits ack: ${abbreviate(unacked)}`);
+  }
+  if (run.workload === 'kafka' && !isDownAt(leader.node, t)) states[leader.node].role = [states[leader.node].role, 'leader'].filter(Boolean).join(', ');
+  return states;
+};
