@@ -225,13 +225,17 @@ impl<'a> Engine<'a> {
                 Some(_) => until.min(self.host.now() + orders::INTERVAL),
                 None => until,
             };
+            let before = self.host.now();
             let received = self.host.wait(until);
             let handled = received.and_then(|received| match received {
                 Some((node, line)) => self.handle_line(node, &line),
-                None if self.is_described => self.handle_next_event(),
+                // A node may have received values before the wait, and sent nothing.
+                None if self.is_described => self
+                    .record_known_values(before)
+                    .and_then(|()| self.handle_next_event()),
                 None => Ok(()),
             });
-            let handled = handled.and_then(|()| self.record_known_values());
+            let handled = handled.and_then(|()| self.record_known_values(self.host.now()));
             if let Err(failure) = handled {
                 self.check_failure(failure)?;
             }

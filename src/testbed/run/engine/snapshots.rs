@@ -117,12 +117,12 @@ impl Engine<'_> {
         self.record_values(now, node, values)
     }
 
-    /// Records the values of nodes whose host can look inside them.
-    pub(super) fn record_known_values(&mut self) -> Result<(), Failure> {
+    /// Records the values of nodes whose host can look inside them, as held since `at`.
+    pub(super) fn record_known_values(&mut self, at: Instant) -> Result<(), Failure> {
         if self.is_described && self.phase == Phase::Load && self.is_watching() {
             for node in 0..self.node_ids.len() {
                 let values = self.host.held_values(node).unwrap_or_default();
-                self.record_values(self.host.now(), node, values)?;
+                self.record_values(at, node, values)?;
             }
         }
         Ok(())
