@@ -129,11 +129,11 @@ fn check_protocol(page: &mut Page) {
     check_reload(page, "play");
     page.check("play: a reload keeps the time on screen", "t === 1085 || t");
 
-    open_example(page, "A batch", "150");
+    open_example(page, "A batch", "130");
     page.check(
         "play: the hub is marked, and values wait for its batch and for an ack",
         "const texts = ['node-0', 'status-0', 'status-1'].map(id => $(id).textContent);
-         /hub/.test(texts[0]) && /next batch: 11 12 13/.test(texts[1]) && /awaits ack: 11/.test(texts[2]) || texts",
+         /hub/.test(texts[0]) && texts[1] === 'next batch: 11 12' && /awaits ack: 11/.test(texts[2]) || texts",
     );
     page.eval("showEvent(run.sentences.findIndex(each => each.message)); drawn()");
     page.click("inspect");

@@ -1,7 +1,7 @@
 // Follows nodes that run as processes, by polling the server for new events.
 
-/** The server's clock minus the page's. */
-let clockOffset = 0;
+/** The server's clock minus the page's. The fastest response gives the highest, and best, estimate. */
+let clockOffset = -Infinity;
 /** How far the page has read: the run's number, a byte of its recording, and a time in its logs. */
 let cursor = {run: 0, bytes: 0, logTime: 0};
 
@@ -16,8 +16,7 @@ const isEcho = text => /^[\d\s/:.,TZ[\]-]*(n\d+:? )?((received|recv|got|sent|sen
 
 /** @type {(answer: any) => void} */
 const addNews = ({now, lines, next, logs, failure}) => {
-  const offset = now / 1000 - performance.now();
-  if (Math.abs(offset - clockOffset) > 50) clockOffset = offset;
+  clockOffset = Math.max(clockOffset, now / 1000 - performance.now());
   addLines(lines);
   if (lines.length) sortByTime(run.sentences);
   cursor.bytes = next;
@@ -41,7 +40,7 @@ const poll = async () => {
   else {
     // The new run belongs to the story of the last change.
     await changes;
-    [cursor, hasEnded] = [{run: answer.run, bytes: 0, logTime: 0}, false];
+    [cursor, clockOffset, hasEnded] = [{run: answer.run, bytes: 0, logTime: 0}, -Infinity, false];
     resetRun();
     showError();
   }
