@@ -443,7 +443,7 @@ for line in sys.stdin:
     message = json.loads(line)
     body = message["body"]
     kind = body["type"]
-    print("2026/01/02 03:04:05 Received", line.strip(), file=sys.stderr, flush=True)
+    sys.stderr.write("2026/01/02 03:04:05 Received " + line)
     answer = {}
     if kind == "init":
         me, nodes = body["node_id"], body["node_ids"]
@@ -453,7 +453,7 @@ for line in sys.stdin:
         if body["message"] == 13 and kind == "broadcast":
             raise ValueError(13)
         values.append(body["message"])
-        print("has", len(values), "values", file=sys.stderr, flush=True)
+        sys.stderr.write(f"has {len(values)} values\n")
         if kind == "pass":
             continue
         for node in nodes:
