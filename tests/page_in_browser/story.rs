@@ -12,7 +12,7 @@ pub fn check_story(page: &mut Page) {
     page.press("PageDown");
     page.check(
         "the keys for the right and the next page show the next event",
-        "until(() => $('say').textContent.startsWith('n1 sends n0 delta'))",
+        "until(() => $('say').textContent.startsWith('n1 sends the value 11 to n0'))",
     );
     page.press("ArrowLeft");
     page.check(
@@ -32,7 +32,7 @@ pub fn check_story(page: &mut Page) {
     page.check(
         "at the end all nodes have all values, and each value says how it came there",
         "$('values').querySelector('[data-why=\"11\"]').click();
-         drawn().then(() => /^reached all 5 nodes in/.test($('error').textContent) || $('error').textContent)",
+         drawn().then(() => /^reached all 5 nodes in/.test($('answer').textContent) || $('answer').textContent)",
     );
     page.click("node-1");
     page.check(
