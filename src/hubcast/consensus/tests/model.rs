@@ -367,12 +367,13 @@ fn every_state_after_a_snapshot_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_one_more_fault_is_safe_and_converges() {
+    // Smallest first. The last one has millions of states.
     let situations = [
-        LOSS_OF_MEMORY,
-        SNAPSHOT,
         FORGOTTEN_VOTE,
+        SNAPSHOT,
         OLD_LEADER,
         FIRST_START,
+        LOSS_OF_MEMORY,
     ];
     let count = full_or_reduced(situations.len(), 2);
     for Situation { steps, bounds } in situations.into_iter().take(count) {
