@@ -47,13 +47,15 @@ fn note_indent(line: &str) -> Option<usize> {
 }
 
 /// Splits an output into sentences. Those in a diagram, those about a value and the notes below a
-/// table of challenges are wrapped, at a place that depends on the figures in them.
+/// table of challenges are wrapped, at a place that depends on the figures in them. A line `...`
+/// marks a gap in an excerpt, and is skipped.
 pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = Vec::new();
     // The indentation with which the next line would continue the current sentence.
     let mut open_indent = None;
     for (index, line) in (first_index..).zip(lines) {
-        let line = line.trim_end().to_owned();
+        let is_gap = line.trim() == "...";
+        let line = if is_gap { "" } else { line.trim_end() }.to_owned();
         let indent = line.len() - line.trim_start().len();
         let is_about_value = line.trim_start().starts_with("value ");
         let begins = is_about_value || line.contains(" trace ");
@@ -240,4 +242,15 @@ fn a_wrapped_note_is_one_sentence() {
         .into_iter()
         .map(|note| note.lines.len());
     assert!(lengths.eq([2, 1]));
+}
+
+#[test]
+fn a_gap_in_an_excerpt_hides_no_difference() {
+    let printed = split(0, ["value 1: lost", "", "second", "third"].into_iter());
+    let check = |shown: [&str; 3]| {
+        let matches = compare(&split(0, shown.into_iter()), &printed, Tolerance::Nothing);
+        Vec::from_iter(matches.iter().map(|sentence| sentence.is_same))
+    };
+    assert_eq!(check(["value 1: lost", "...", "third"]), [true, true]);
+    assert_eq!(check(["value 1: lost", "...", "fourth"]), [true, false]);
 }

@@ -10,6 +10,9 @@
 //! | `log STORY PROGRAM NODE` | what this node then writes to stderr |
 //! | `break STORY PROGRAM` | what the program of chapter 12 prints about this one |
 //! | `hubcast ARGUMENTS` | what this command prints |
+//!
+//! An output may be an excerpt, with `...` in place of the lines it leaves out. `break` and `hubcast`
+//! marks that run in real time are slow, so only `./run.sh lesson challenges` checks them.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -102,6 +105,53 @@ fn each_listing_is_the_file_that_the_tests_run() {
     }
     assert!(differences.is_empty(), "{differences:#?}");
     assert!(files.is_empty(), "no page mentions {files:?}");
+}
+
+/// Returns the challenges that a chapter's `hubcast challenges` listings show as passed.
+fn passed_challenges(blocks: &[Block], page: &str) -> BTreeSet<String> {
+    let listings = blocks.iter().filter(|block| {
+        block.page == page && block.mark.join(" ").starts_with("hubcast challenges ")
+    });
+    let lines = listings.flat_map(|block| &block.lines);
+    let rows = lines.filter_map(|line| line.strip_prefix("PASS "));
+    let ids = rows.filter_map(|row| row.split_whitespace().next());
+    ids.map(str::to_owned).collect()
+}
+
+#[test]
+fn the_contents_claim_only_challenges_that_the_chapter_passes() {
+    let (contents, blocks) = (read("src/lesson/README.md"), blocks());
+    let rows = contents.lines().skip_while(|line| !line.starts_with('|'));
+    let rows = rows.take_while(|line| line.starts_with('|'));
+    let mut rows = rows.map(|row| Vec::from_iter(row.split('|').map(str::trim)));
+    let header = rows.next().expect("a table of contents");
+    let is_solves = |title: &&str| title.to_lowercase().contains("solves");
+    let column = header.iter().position(is_solves).expect("a solves column");
+    let mut count = 0;
+    for row in rows {
+        let Ok(number) = row[1].parse::<usize>() else {
+            continue;
+        };
+        let prefix = format!("src/lesson/{number:02}-");
+        let page = chapters()
+            .into_iter()
+            .find(|page| page.starts_with(&prefix));
+        let passed = passed_challenges(&blocks, &page.expect(&prefix));
+        for id in row[column].split([',', ' ']).filter(|id| !id.is_empty()) {
+            // A bare number such as 5 stands for all of its parts.
+            let parts: &[&str] = match id {
+                "3" => &["a", "b", "c", "d", "e"],
+                "5" | "6" => &["a", "b", "c"],
+                _ => &[""],
+            };
+            for part in parts {
+                let is_passed = passed.contains(&format!("{id}{part}"));
+                assert!(is_passed, "chapter {number} does not pass {id}{part}");
+                count += 1;
+            }
+        }
+    }
+    assert!(count >= 10, "only {count} challenges in the contents");
 }
 
 /// Returns the path of a program that is ready to run, building it if it is in Go.
