@@ -10,6 +10,7 @@ use std::time::Duration;
 use hubcast::json::Json;
 use hubcast::message::{ErrorCode, Fields};
 use hubcast::time::Instant;
+use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::run::options::{Job, Options};
@@ -29,6 +30,10 @@ const MAX_REFUSALS: u32 = 2;
 /// The longest that a node lets a request wait. A `lin-kv` node times out sooner, which a slow but
 /// healthy network can cause, so such a timeout counts as a fraction of a refusal.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
+
+/// The latency from which `lin-kv` may never answer in time. A request can take more than ten hops,
+/// and the node gives up when Maelstrom's client does, after 1 s or ten times the latency.
+const SLOW_LATENCY: Duration = Duration::from_millis(50);
 
 /// The maximum number of problems in the report of a failure.
 const MAX_PROBLEMS: usize = 3;
@@ -82,6 +87,9 @@ pub struct Clients {
     marks: u64,
     /// Whether a node may refuse requests, because it needs a majority of the voters.
     needs_majority: bool,
+    /// Whether the network is too slow or lossy for the deadline of `lin-kv`. `txn-list-append` runs
+    /// the same service with a long deadline, and must make progress on every network.
+    may_time_out: bool,
     /// Whether the final operations have begun.
     is_final: bool,
 }
@@ -108,6 +116,8 @@ impl Clients {
             requests: 0,
             marks: 0,
             needs_majority: plan.has_replicated_log(),
+            may_time_out: plan.config.workload == Name::LinKv
+                && (plan.network.latency >= SLOW_LATENCY || plan.network.loss > 0.0),
             is_final: false,
         }
     }
@@ -286,13 +296,14 @@ impl Clients {
         if self.needs_majority && is_one_of([Timeout, TemporarilyUnavailable]) {
             if self.is_final {
                 let group = &mut self.groups[operation.client];
-                group.final_operations -= 1;
                 group.refused_for += if code == Timeout as i64 {
                     (now - operation.begun.time).min(MAX_WAIT)
                 } else {
                     MAX_WAIT
                 };
-                if group.refused_for > MAX_WAIT * MAX_REFUSALS {
+                if group.refused_for <= MAX_WAIT * MAX_REFUSALS {
+                    group.final_operations -= 1;
+                } else if !(self.may_time_out && code == Timeout as i64) {
                     return Err("all nodes were connected and quiet before the request".into());
                 }
             }
