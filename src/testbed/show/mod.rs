@@ -5,4 +5,3 @@ pub mod motion;
 pub mod page;
 pub mod report;
 pub mod settings;
-pub mod style;

@@ -11,8 +11,8 @@ use std::path::Path;
 use hubcast::json::Json;
 
 use super::listing::{self, Listed};
-use crate::show::page::in_html;
-use crate::show::style::{STYLESHEET, header};
+use crate::style::in_html;
+use crate::style::{STYLESHEET, header};
 use crate::workloads::plural;
 
 /// The maximum number of runs in the list.

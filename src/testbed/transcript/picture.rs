@@ -11,8 +11,8 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use crate::causes::diagram::{Sentence, wrap};
-use crate::show::page::in_html;
 use crate::story::{Action, Story};
+use crate::style::in_html;
 use crate::transcript::{Transcript, Transfer};
 use hubcast::time::Instant;
 

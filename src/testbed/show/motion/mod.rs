@@ -10,8 +10,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
-use super::page::in_html;
 use crate::causes::flights::{End, Flight, Flights};
+use crate::style::in_html;
 use crate::workloads::plural;
 use hubcast::time::Instant;
 use layout::{Place, layout};

@@ -28,14 +28,14 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use super::style;
 use crate::causes::diagram::Sentence;
 use crate::recording::MESSAGES;
 use crate::recording::event::Event;
 use crate::recording::stream::Stream;
 use crate::run::options::{self, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
-use crate::terminal::strip_controls;
+use crate::style;
+use crate::style::in_html;
 use crate::workloads::{Verdict, plural};
 use data::{Member, data};
 use hubcast::json::Json;
@@ -190,14 +190,6 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
 /// can be an escape. Without it, there is no `</script>` and no `<!--`.
 fn in_script(json: &str) -> String {
     json.replace('<', "\\u003c")
-}
-
-/// Returns text that is safe in HTML and SVG, including attributes.
-pub fn in_html(text: &str) -> String {
-    let text = strip_controls(text)
-        .replace('&', "&amp;")
-        .replace('<', "&lt;");
-    text.replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// The settings of the run, as an array of names and values.

@@ -10,8 +10,8 @@ use crate::commands::stories::items;
 use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Files;
 use crate::show::page::string;
-use crate::show::style::{STYLESHEET, header};
 use crate::story::{Action, Story};
+use crate::style::{STYLESHEET, header};
 
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");

@@ -2,7 +2,7 @@
 //!
 //! Pages embed both, so that a saved page is a single file and fetches nothing.
 
-use super::page::in_html;
+use crate::terminal::strip_controls;
 
 /// The colour variables for both themes, and the rules for cards (`section`), buttons, tables and the
 /// header. Put it in a `<style>` element, before the page's own rules.
@@ -26,4 +26,12 @@ pub fn header(title: &str, subtitle: &str, extra: &str) -> String {
          </header>\n\
          <script>\n{THEME_SCRIPT}</script>\n"
     )
+}
+
+/// Returns text that is safe in HTML and SVG, including attributes.
+pub fn in_html(text: &str) -> String {
+    let text = strip_controls(text)
+        .replace('&', "&amp;")
+        .replace('<', "&lt;");
+    text.replace('>', "&gt;").replace('"', "&quot;")
 }
