@@ -38,16 +38,21 @@ fn the_line_after_which_a_node_is_ignored_is_recorded() {
         event.contains(r#""node":0,"why":"malformed","line":"oops""#),
         "{event}"
     );
-    let cause = "ignored n0's output, as Maelstrom would, because it wrote a malformed line";
-    assert!(trace.contains(cause), "{trace}");
+    assert!(trace.contains("the testbed ignored n0's output"), "{trace}");
+    assert!(
+        trace.contains("because n0 wrote a malformed line"),
+        "{trace}"
+    );
+    assert!(trace.contains("the line was: oops"), "{trace}");
 }
 
 #[test]
 fn the_late_reply_after_which_a_node_is_ignored_is_recorded() {
     let (event, trace) = stop_reading("unread-late", "sleep 5.5");
     assert!(event.contains(r#""node":0,"why":"late-reply""#), "{event}");
-    let cause = r#"a client that had already given up: {"type":"add_ok""#;
-    assert!(trace.contains(cause), "{trace}");
+    assert!(trace.contains("the testbed ignored n0's output"), "{trace}");
+    assert!(trace.contains("because n0 replied to c0's add "), "{trace}");
+    assert!(trace.contains("when the client had given up"), "{trace}");
 }
 
 #[test]

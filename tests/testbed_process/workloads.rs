@@ -40,14 +40,11 @@ fn the_ids_of_another_program_are_valid_unless_one_is_repeated() {
     let repeated = write_id_node("same-id", "7");
     // There are two clients, so the node gets two requests, however slow it is.
     let (stdout, _) = run(1, "same-id", &format!("{args} {repeated} --concurrency 2n"));
-    let cause = stdout
-        .lines()
-        .find(|line| line.starts_with("  id 7: n0 gave it "));
+    assert!(stdout.contains(" generate_ok id=7\n"), "{stdout}");
     assert!(
-        cause.is_some_and(|cause| cause.ends_with(" times.") || cause.ends_with(" twice.")),
+        stdout.contains("\nFAIL: n0 returned the id 7 twice"),
         "{stdout}"
     );
-    assert!(stdout.contains("\nFAIL: "), "{stdout}");
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! An [item](Item) is a change that must reach other nodes, such as a broadcast value. A node's
 //! neighbours are its parent and its children in the [tree]. A node with children is a *hub*, and a
-//! node's parent is its *own hub*. A [link] to each neighbour delivers items despite message loss.
+//! node's parent is its *own hub*. A [link](crate::link) to each neighbour delivers items despite message loss.
 //!
 //! **Split horizon.** A node sends each new item to every neighbour except the one it came from.
 //!

@@ -5,9 +5,9 @@
 //! - During the faults, the test checks *safety* after every step. No node has a value that no
 //!   client has sent, and none loses a value. No ack is ahead of the received items, and no node
 //!   sends a message that its neighbour must refuse.
-//! - After the heal some nodes may stay dead. Within a [time limit](Plan::survivors_limit) all living
+//! - After the heal some nodes may stay dead. Within a [time limit](plan::Plan::survivors_limit) all living
 //!   nodes must have the same state, although nobody sends anything new. Then the dead nodes restart.
-//! - In the end the test checks *liveness*. Within a [time limit](Plan::recovery_limit) all
+//! - In the end the test checks *liveness*. Within a [time limit](plan::Plan::recovery_limit) all
 //!   nodes must have all values, and all clients their answers. Then all links must be quiet,
 //!   without a timer or a message on its way.
 //!
@@ -16,7 +16,7 @@
 //! operations of the [clients](run) as it does in every other run of the testbed.
 //!
 //! There is liveness in connected components even during the faults. If no fault starts or ends for
-//! [long enough](Plan::component_sync_limit), connected nodes must have the same state. The hub may
+//! [long enough](plan::Plan::component_sync_limit), connected nodes must have the same state. The hub may
 //! be in another component.
 //!
 //! | fault | what happens |
@@ -40,7 +40,7 @@
 //!
 //! The report counts the events ([`statistics`]).
 //!
-//! A [`Plan`] is plain data. So the test can [shrink](plan::shrink) a failing plan to a smaller one.
+//! A [`Plan`](plan::Plan) is plain data. So the test can [shrink](plan::shrink) a failing plan to a smaller one.
 //!
 //! All this needs hubcast's internals. Other programs are tortured with [`stories`] instead.
 

@@ -19,7 +19,7 @@
 //!
 //! Beside the folders lies what several workloads share: the [keys] that clients draw, and the
 //! checkers' [`Problems`] with the [`Contradiction`]s behind them. So do the searches for an order of
-//! [transactions] and of [operations on a register](linearizable). A [story] has the steps of a person
+//! [transactions] and of [operations on a register](linearizable). A [story](crate::story) has the steps of a person
 //! in place of a random load.
 
 mod anomaly_kind;

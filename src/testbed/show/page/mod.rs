@@ -11,7 +11,7 @@
 //! has its beginning, and says so.
 //!
 //! **Stories.** The page tells what happened to an item, for any node. The reader picks it in a chart or
-//! below the problems, and a failed run opens with the story of its first cause. The [`stories`] come
+//! below the problems, and a failed run opens with the story of its first cause. The [`explanations`] come
 //! from [`causes`](crate::causes), and so do the items in the messages of other programs.
 //!
 //! **Other programs.** Their messages have their own types, and move on the links that the nodes use.
