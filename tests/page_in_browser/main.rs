@@ -65,9 +65,9 @@ fn serve_works_through_a_tunnel_and_a_proxy() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn play_works_through_a_tunnel() {
+fn play_works_through_a_tunnel_and_a_proxy() {
     let (_lock, mut page) = start_browser();
-    remote::check_play(&mut page, &[remote::Relay::Tunnel]);
+    remote::check_play(&mut page, &[remote::Relay::Tunnel, remote::Relay::Proxy]);
     page.finish();
 }
 
