@@ -62,6 +62,8 @@ impl Engine<'_> {
                     );
                 }
             }
+            // The server reads the recording as soon as it has the answer.
+            self.recording.flush()?;
             let _ = answer.send(answered);
         }
         Ok(())
@@ -88,8 +90,6 @@ impl Engine<'_> {
         self.transport.release(&packet);
         let why = DropReason::Loss;
         self.recording.record(now, Event::Drop { id, why })?;
-        // The page reads the recording next.
-        self.recording.flush()?;
         Ok(true)
     }
 }
