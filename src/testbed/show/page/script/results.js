@@ -38,7 +38,9 @@ const showResults = () => {
 // Returns a note with a cause of the problems, and the story that shows it.
 const causeNote = ({title, count, why, item, command}) => {
   const others = count > 1 ? `, and ${count - 1} more like it` : '';
-  const parts = [element('b', {}, `${capitalize(title)}${others}:`), ` ${why} `];
+  // The reason may begin with the title, as in "key 0 is not linearizable".
+  const reason = why.startsWith(`${title} `) ? `it${why.slice(title.length)}` : why;
+  const parts = [element('b', {}, `${capitalize(title)}${others}:`), ` ${reason} `];
   if (stories.has(item)) parts.push(storyButton('Watch it', item));
   else parts.push(element('code', {}, command));
   return element('p', {className: 'note bad'}, ...parts);
