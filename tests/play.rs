@@ -11,7 +11,7 @@ use hubcast::json::Json;
 
 #[path = "support/processes.rs"]
 mod processes;
-use processes::{empty_folder, shell_node, testbed, text, write_script};
+use processes::{empty_folder, shell_node, testbed, text, wait_for_exit, write_script};
 
 /// How long the processes may take to do something.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -494,8 +494,5 @@ fn a_users_own_node_runs_while_a_person_acts_and_ctrl_c_ends_it() {
     drop(game);
     let pids = std::fs::read_to_string(folder.join("pids")).expect("a list");
     assert!(pids.lines().count() >= 6, "{pids}");
-    for pid in pids.lines() {
-        let found = Command::new("kill").args(["-0", pid]).output();
-        assert!(!found.expect("a status").status.success(), "{pid} runs");
-    }
+    pids.lines().for_each(wait_for_exit);
 }

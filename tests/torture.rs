@@ -178,15 +178,11 @@ fn ctrl_c_leaves_no_process() {
         assert!(started.elapsed() < Duration::from_secs(60));
         std::thread::sleep(Duration::from_millis(20));
     }
-    let kill = |signal: &str, pid: &str| {
-        let output = Command::new("kill").args([signal, pid]).output();
-        output.unwrap().status.success()
-    };
-    assert!(kill("-INT", &child.id().to_string()));
+    let pid = child.id().to_string();
+    let kill = Command::new("kill").args(["-INT", &pid]).status();
+    assert!(kill.unwrap().success());
     let output = child.wait_with_output().unwrap();
     assert_eq!(output.status.code(), Some(1));
     assert!(text(&output.stderr).contains("interrupted by signal 2"));
-    for pid in nodes().lines() {
-        assert!(!kill("-0", pid), "node {pid} is still running");
-    }
+    nodes().lines().for_each(processes::wait_for_exit);
 }

@@ -6,6 +6,7 @@ use std::io::{BufRead, BufReader, Lines, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
+use std::time::{Duration, Instant};
 
 /// Returns the path of a test's folder. Each test file has folders of its own, so equal names in
 /// different files do not collide.
@@ -187,5 +188,16 @@ impl RunningNode {
     pub fn next_reply(&mut self) -> String {
         let reply = self.replies.next().expect("a reply");
         reply.expect("UTF-8")
+    }
+}
+
+/// Waits until a process that has been killed is gone. That takes a moment, and longer if its parent
+/// exited first and `init` has to reap it.
+pub fn wait_for_exit(pid: &str) {
+    let deadline = Instant::now() + Duration::from_secs(20);
+    let probe = || Command::new("kill").args(["-0", pid]).output();
+    while probe().expect("kill runs").status.success() {
+        assert!(Instant::now() < deadline, "process {pid} is still running");
+        std::thread::sleep(Duration::from_millis(20));
     }
 }
