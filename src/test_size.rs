@@ -1,4 +1,4 @@
-//! The size of the long tests, shared by the library's and the testbed's unit tests.
+//! The size of the long tests, shared by the unit tests and the browser tests.
 
 /// Returns `reduced` if the environment has `REDUCED=1`, as it does in CI, and `full` otherwise.
 pub fn full_or_reduced<T>(full: T, reduced: T) -> T {

@@ -15,6 +15,8 @@ mod replay;
 mod story;
 mod strange;
 mod talk;
+#[path = "../../src/test_size.rs"]
+mod test_size;
 
 use std::fs;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -28,6 +30,7 @@ use replay::*;
 use story::*;
 use strange::*;
 use talk::check_talk_mode;
+use test_size::full_or_reduced;
 
 /// There is one browser at a time. The value is whether the folder of the screenshots is new.
 static BROWSER: Mutex<bool> = Mutex::new(false);
@@ -195,10 +198,13 @@ fn the_report_shows_real_processes_and_other_programs() {
 #[ignore = "needs a browser: ./run.sh test-page"]
 fn the_report_shows_large_runs() {
     let (_lock, mut page) = start_browser();
-    page.open("long", "efficient --virtual --seed 1 --time-limit 240");
+    // A shorter run would fit on the page.
+    page.open_large("long", "efficient --virtual --seed 1 --time-limit 240");
     check_long_run(&mut page);
 
-    page.open("hubs", "partition --virtual --node-count 60 --seed 2");
+    let rate = full_or_reduced(100, 20);
+    let run = format!("partition --virtual --node-count 60 --seed 2 --rate {rate}");
+    page.open_large("hubs", &run);
     page.save_picture("hubs-light");
     check_narrow_window(&mut page, "hubs");
     page.finish();

@@ -11,6 +11,16 @@ use crate::page::{FOLDER, NARROW, Page, WIDE};
 /// A running game, which ends when this is dropped.
 struct Game(Child);
 
+impl Game {
+    /// Leaves the page before the server stops. Otherwise its polls would fail, and the errors would
+    /// count against the next page.
+    fn close(self, page: &mut Page) {
+        page.call("Page.navigate", r#"{"url":"about:blank"}"#);
+        page.eval("until(() => location.href === 'about:blank')");
+        page.check_console();
+    }
+}
+
 impl Drop for Game {
     fn drop(&mut self) {
         // As after Ctrl-C, the server ends its nodes.
@@ -37,8 +47,6 @@ fn open_game(page: &mut Page, args: &str) -> Game {
     let address = first.split_whitespace().nth(1).expect("an address");
     page.call("Page.navigate", &format!(r#"{{"url":"{address}"}}"#));
     page.eval("until(() => $('node-0'))");
-    // The page of the game before has missed its server.
-    page.problems.clear();
     Game(server)
 }
 
@@ -179,6 +187,8 @@ pub fn check_play(page: &mut Page) {
 
     page.press("2");
     lose_message(page, 0, 4);
+    // No later check has to catch a message in flight.
+    page.eval("choose('speed', '1')");
     page.check(
         "play: a click loses a message, and hubcast sends the value again",
         "until(() => / lose n0 n4/.test($('story').value)).then(() =>
@@ -239,8 +249,7 @@ pub fn check_play(page: &mut Page) {
     page.set_media("light", "no-preference");
     check_narrow(page, "play-narrow");
     check_protocol(page);
-    page.check_console();
-    drop(game);
+    game.close(page);
 }
 
 /// A game with a user's own node, which sends each value only once.
@@ -298,14 +307,13 @@ pub fn check_play_with_own_node(page: &mut Page) {
         "play: the same story runs with the changed program",
         "until(() => valuesAt(1, t).values.includes(13)).then(() => $('error').textContent === '')",
     );
-    page.check_console();
     let answer: Json<'_> = page.eval("$('command').textContent");
     page.record(
         "play: the page names the command for the story",
         answer.as_str() == Some(&format!("hubcast trace my.story --bin {node}")),
         "",
     );
-    drop(game);
+    game.close(page);
 }
 
 /// A game with a user's own counter, and the page that it saves.
@@ -377,8 +385,7 @@ fn check_play_with_service(page: &mut Page) {
         "until(() => $('silent').textContent).then(text => /n4 have not answered any read/.test(text) || text)",
     );
     check_narrow(page, "play-service-narrow");
-    page.check_console();
-    drop(game);
+    game.close(page);
 }
 
 const HASTY: &str = r#"#!/usr/bin/env python3

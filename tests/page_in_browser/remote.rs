@@ -164,8 +164,7 @@ pub fn check_play(page: &mut Page, relays: &[Relay]) {
         // The nodes appear once the page has posted its story, and the server has run it.
         page.check(
             &format!("{relay:?}: the page runs its story"),
-            "const deadline = Date.now() + 60000;
-             until(() => $('node-0') || Date.now() > deadline).then(() => !!$('node-0'))",
+            "until(() => !!$('node-0'))",
         );
         page.check(
             &format!("{relay:?}: every request stays under the page's URL and succeeds"),

@@ -1,13 +1,15 @@
 //! Checks of the view for a talk.
 
 use crate::page::Page;
+use crate::test_size::full_or_reduced;
 
 /// The sizes of projectors for a talk. Unit: pixels.
 const SCREENS: [(u32, u32); 2] = [(1280, 800), (1920, 1080)];
 
-/// Checks the view for a talk on each screen: at the moment `from`, and after each of 140 steps.
+/// Checks the view for a talk on each screen: at the moment `from`, and after each of many steps.
 /// `step` is an expression for the button of a step.
 pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, step: &str) {
+    let steps = full_or_reduced(140, 30);
     page.click("present");
     page.click("leave");
     page.check(
@@ -43,11 +45,11 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
                 ),
             );
             page.check(
-                &format!("{screen} at each of 140 steps all parts are on the screen, and all texts in their pictures"),
+                &format!("{screen} at each of {steps} steps all parts are on the screen, and all texts in their pictures"),
                 &format!(
                     "(async () => {{
                        window.wrong = [];
-                       for (let k = 0; k < 140 && !wrong.length; k++) {{
+                       for (let k = 0; k < {steps} && !wrong.length; k++) {{
                          written.length = 0; await drawn();
                          wrong.push(...outside().map(each => [hubcast.time, ...each]));
                          {step}.click();

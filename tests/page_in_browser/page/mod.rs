@@ -10,6 +10,7 @@ use std::sync::mpsc::Receiver;
 
 use hubcast::json::Json;
 
+use crate::test_size::full_or_reduced;
 use protocol::{quote, text};
 
 /// The folder of the pages and screenshots.
@@ -60,7 +61,8 @@ impl Page {
     /// Fails the test if any check has failed.
     pub fn finish(self) {
         let (checks, failed) = (self.checks, self.failed);
-        println!("\n{checks} checks; screenshots: target/runs/test-page/*.png");
+        let saved = full_or_reduced("; screenshots: target/runs/test-page/*.png", "");
+        println!("\n{checks} checks{saved}");
         assert!(failed == 0, "{failed} of {checks} checks failed");
     }
 
@@ -105,12 +107,24 @@ impl Page {
     /// Makes a page with the testbed, opens it in a wide window with light colours, and checks its
     /// size and the time that the browser needs for it. Returns the size in megabytes.
     pub fn open(&mut self, name: &str, command: &str) -> f64 {
-        self.open_run(name, command, 0)
+        let megabytes = self.open_run(name, command, 0);
+        self.check_command(name, command, 0);
+        megabytes
     }
 
     /// Does the same for a run that must fail.
-    pub fn open_failed(&mut self, name: &str, command: &str) -> f64 {
-        self.open_run(name, command, 1)
+    pub fn open_failed(&mut self, name: &str, command: &str) {
+        self.open_run(name, command, 1);
+        self.check_command(name, command, 1);
+    }
+
+    /// Does the same for an expensive run. With `REDUCED=1`, the command on its page is not checked,
+    /// since that would repeat the run.
+    pub fn open_large(&mut self, name: &str, command: &str) {
+        self.open_run(name, command, 0);
+        if full_or_reduced(true, false) {
+            self.check_command(name, command, 0);
+        }
     }
 
     fn open_run(&mut self, name: &str, command: &str, status: i32) -> f64 {
@@ -132,7 +146,6 @@ impl Page {
             "the page loads no other file",
             "performance.getEntriesByType('resource').map(each => each.name)",
         );
-        self.check_command(name, command, status);
         megabytes
     }
 
@@ -258,7 +271,11 @@ impl Page {
         self.save_screenshot(name, "{}");
     }
 
+    /// Saves a screenshot, except with `REDUCED=1`: they are slow, and only people look at them.
     pub fn save_screenshot(&mut self, name: &str, params: &str) {
+        if !full_or_reduced(true, false) {
+            return;
+        }
         let shot = self.call("Page.captureScreenshot", params);
         let png = decode_base64(text(&shot, "data"));
         assert!(png.starts_with(b"\x89PNG"), "the screenshot is a PNG");

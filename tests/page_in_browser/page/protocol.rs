@@ -49,7 +49,14 @@ const all = selector => [...document.querySelectorAll(selector)];
 const sleep = ms => new Promise(done => setTimeout(done, ms));
 const frame = () => new Promise(done => requestAnimationFrame(done));
 const drawn = () => frame().then(frame);
-const until = async test => { while (!test()) await sleep(20); return test(); };
+const until = async test => {
+  const deadline = Date.now() + 90000;
+  while (!test()) {
+    if (Date.now() > deadline) throw new Error(`timed out waiting for ${test}`);
+    await sleep(20);
+  }
+  return test();
+};
 const follow = hash => new Promise(done => {
   addEventListener('hashchange', () => done(), {once: true});
   location.hash = hash;
