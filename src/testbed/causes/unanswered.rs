@@ -267,6 +267,20 @@ impl<'a> Requests<'a> {
 
     fn explain_unread(&self, unread: &Unread) -> Finding<'a> {
         let exchange = self.run.find_late_reply(unread);
+        // If ids were wrong before, the reply that looked late may just have had a wrong id too.
+        if let Some(mut wrong) = exchange.and_then(|_| self.find_wrong_id()) {
+            wrong.text += &format!(
+                " Like Maelstrom, the testbed ignored {}'s output from {}, because a reply carried \
+                 the id of a request that had timed out.",
+                self.name,
+                seconds(unread.start.time)
+            );
+            return Finding {
+                is_total: true,
+                stop: Some(unread.start),
+                ..wrong
+            };
+        }
         let request = exchange
             .and_then(|[request, _]| self.all.iter().find(|each| each.message.id == request.id));
         let text = self.run.describe_unread(unread)
@@ -289,9 +303,13 @@ impl<'a> Requests<'a> {
     /// The node's replies have the wrong `in_reply_to`.
     fn find_wrong_id(&self) -> Option<Finding<'a>> {
         // A late reply to an earlier request does not have a wrong id.
-        let was_asked = |client: Party, wanted: Option<i64>| {
-            let mut own = self.all.iter().filter(|each| each.message.src == client);
-            own.any(|each| id(each.message, "msg_id") == wanted)
+        let was_asked = |reply: &Message<'_>| {
+            self.all.iter().any(|each| {
+                each.message.src == reply.dest
+                    && each.message.sent < reply.sent
+                    && id(each.message, "msg_id") == id(reply, "in_reply_to")
+                    && (reply.kind() == "error" || reply.kind().starts_with(each.message.kind()))
+            })
         };
         let wrong: Vec<(&Request<'a>, &Message<'_>)> = self
             .open()
@@ -300,9 +318,7 @@ impl<'a> Requests<'a> {
                 let reply = self
                     .sent_after(request.message.sent)
                     .take_while(|each| each.sent <= ended)
-                    .find(|each| {
-                        each.dest == client && !was_asked(client, id(each, "in_reply_to"))
-                    })?;
+                    .find(|each| each.dest == client && !was_asked(each))?;
                 Some((request, reply))
             })
             .collect();

@@ -141,7 +141,7 @@ impl Engine<'_> {
             .unwrap_or("a message");
         let after = (now - request_time).as_secs_f64();
         let text = format!(
-            "{name} sent c{client} its {kind} {after:.1} s after the request, when the client had \
+            "{name} sent c{client} its {kind} for a request made {after:.1} s earlier, when the client had \
              already given up"
         );
         if self.options.has_accidents() {
