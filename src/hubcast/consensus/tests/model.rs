@@ -375,7 +375,7 @@ fn every_state_with_one_more_fault_is_safe_and_converges() {
         FIRST_START,
         LOSS_OF_MEMORY,
     ];
-    let count = full_or_reduced(situations.len(), 2);
+    let count = full_or_reduced(situations.len(), 1);
     for Situation { steps, bounds } in situations.into_iter().take(count) {
         let faults = [
             Bounds {
@@ -395,7 +395,7 @@ fn every_state_with_one_more_fault_is_safe_and_converges() {
                 ..bounds
             },
         ];
-        for bounds in faults {
+        for bounds in faults.into_iter().take(full_or_reduced(faults.len(), 2)) {
             check_all(Situation { steps, bounds });
         }
     }
