@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::commands::series::{efficient, measure, metrics};
 use crate::run::options::Options;
 use crate::run::result::Validity;
+use crate::test_size::full_or_reduced;
 use crate::tests::in_scratch_folder;
 use crate::world::network::Distribution;
 
@@ -49,7 +50,8 @@ const MAX_RATIO: f64 = 1.05;
 fn the_target_is_met_at_any_rate_with_about_the_messages_of_the_better_batch_mode() {
     let mut wrong = Vec::new();
     println!("rate   target   max  messages    lazy  slots  of the better");
-    for rate in [5.0, 30.0, 100.0, 300.0, 1000.0] {
+    let rates = [5.0, 30.0, 100.0, 300.0, 1000.0];
+    for &rate in full_or_reduced(&rates[..], &rates[2..3]) {
         for within in [350, 400, 600, 1700] {
             let modes = ["", "--pace lazy", "--pace timetable"].map(|pace| Options {
                 rate,
@@ -79,7 +81,8 @@ fn the_target_is_met_at_any_latency_and_a_faster_network_needs_fewer_messages() 
     let mut wrong = Vec::new();
     let mut before = 0.0;
     println!("latency  worst max  messages, mean of ten seeds");
-    for latency in [10, 50, 200, 400] {
+    let latencies = [10, 50, 200, 400];
+    for &latency in full_or_reduced(&latencies[..], &latencies[2..]) {
         let runs = run_all((1..=10).map(|seed| {
             let mut options = efficient("--within-ms 1000");
             options.network.latency = Duration::from_millis(latency);
@@ -129,7 +132,8 @@ fn with_random_latencies_the_target_needs_no_more_messages_than_fixed_waits_did(
     println!(
         "distribution  loss    two waits: messages  median   max   now: messages  median   max"
     );
-    for (latency_dist, loss, before, its_median, its_max) in TWO_WAITS {
+    let rows = full_or_reduced(&TWO_WAITS[..], &TWO_WAITS[3..5]);
+    for &(latency_dist, loss, before, its_median, its_max) in rows {
         let runs = run_all([1, 2, 3].map(|seed| {
             let mut options = efficient("");
             (options.network.latency_dist, options.network.loss) = (latency_dist, loss);

@@ -130,7 +130,7 @@ fn challenges_fail_only_the_node_that_never_retries() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn challenges_fail_only_the_node_that_never_retries_with_many_seeds() {
-    check_challenges(full_or_reduced(1..=100, 3..=6));
+    check_challenges(full_or_reduced(1..=100, 3..=3));
 }
 
 const TEST: &str = "--virtual --bin star --time-limit 20 --rate 10 --nemesis partition";
