@@ -23,9 +23,9 @@ impl Game {
 
 impl Drop for Game {
     fn drop(&mut self) {
-        // As after Ctrl-C, the server ends its nodes.
+        // The server ends its nodes. SIGINT would not do, because background jobs ignore it.
         let id = self.0.id().to_string();
-        let _ = Command::new("kill").args(["-INT", &id]).status();
+        let _ = Command::new("kill").args(["-TERM", &id]).status();
         let _ = self.0.wait();
     }
 }

@@ -1,5 +1,8 @@
 //! Tests of the program `testbed`, called as a user calls it.
 
+#[path = "../../src/test_size.rs"]
+mod test_size;
+
 mod explanations;
 mod faulty_nodes;
 mod maelstrom;

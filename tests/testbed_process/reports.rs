@@ -59,7 +59,7 @@ fn the_star_solves_challenges_3a_to_3e() {
     assert!(stdout.contains("\nPASS: 5 of 5 passed"), "{stdout}");
     let args = "challenges --only 1 --virtual --bin star";
     let (_, stderr) = run(2, "star-challenges", args);
-    assert!(stderr.contains("Only flood and star"), "{stderr}");
+    assert!(stderr.contains("The exception is broadcast"), "{stderr}");
 }
 
 #[test]
@@ -268,11 +268,15 @@ fn partition_says_that_nothing_was_lost_and_keeps_the_rows_that_scripts_read() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn challenges_shows_a_row_for_each_challenge_and_writes_its_files() {
-    let (stdout, _) = run(0, "challenges", "challenges --virtual");
-    assert!(stdout.contains("\nPASS: 14 of 14 passed\n"), "{stdout}");
-    for id in [
+    let all = [
         "1", "2", "3a", "3b", "3c", "3d", "3e", "4", "5a", "5b", "5c", "6a", "6b", "6c",
-    ] {
+    ];
+    // The test of the documentation runs them all anyway.
+    let (only, ids) = crate::test_size::full_or_reduced(("", &all[..]), (" --only 3", &all[2..7]));
+    let (stdout, _) = run(0, "challenges", &format!("challenges --virtual{only}"));
+    let verdict = format!("\nPASS: {0} of {0} passed\n", ids.len());
+    assert!(stdout.contains(&verdict), "{stdout}");
+    for id in ids {
         assert!(
             stdout.contains(&format!("\nPASS          {id} ")),
             "{id}: {stdout}"
