@@ -43,6 +43,7 @@ use std::collections::BTreeMap;
 
 use crate::args::caller::quote;
 use crate::recording::reader::Recorded;
+use crate::workloads::CheckId;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::words::list;
 use diagram::Sentence;
@@ -261,11 +262,16 @@ pub fn tell_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
 }
 
 /// The evidence for a checker's problem that is not about an item.
-pub fn broken_rule(run: &Recorded<'_>, problem: &str, command: &str) -> Option<Cause> {
+pub fn broken_rule(
+    run: &Recorded<'_>,
+    check: CheckId,
+    problem: &str,
+    command: &str,
+) -> Option<Cause> {
     if run.is_truncated {
         return None;
     }
-    let explanation = operation::explain(run, &operation::find(run, problem)?)?;
+    let explanation = operation::explain(run, &operation::find(run, check)?)?;
     Some(Cause {
         why: format!("{problem}."),
         is_rule: true,

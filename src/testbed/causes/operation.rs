@@ -8,18 +8,18 @@ use super::replay::replay_until;
 use super::timeline::{Exchanges, Focus, Timeline};
 use super::witness::{outcome, unquoted};
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::Mark;
+use crate::workloads::{CheckId, Mark};
 
 /// The prefix of an item.
 const PREFIX: &str = "op";
 
-/// The item of the operation after which the checker first reports `problem`. A problem that
+/// The item of the operation after which `check` first fails. A problem that
 /// depends on the final requests cannot always be replayed, and gets the last operation. Returns
 /// `None` if even an empty history has the problem.
-pub fn find(run: &Recorded<'_>, problem: &str) -> Option<String> {
+pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     let has_problem = |limit| {
         let verdict = replay_until(run, run.consistency.unwrap_or_default(), Some(limit));
-        verdict.problems.contains(problem)
+        verdict.problems.has_failed(check)
     };
     if has_problem(Mark::default()) {
         return None;

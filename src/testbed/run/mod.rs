@@ -111,9 +111,9 @@ fn explain(result: &mut RunResult, folder: &Path) {
         result.causes = causes::causes(&run, &items, &command);
         let lacks_successes = result.lacks_successes();
         if result.causes.is_empty()
-            && let Some(problem) = result.leading_violation()
+            && let Some((check, problem)) = result.leading_violation()
         {
-            let cause = causes::broken_rule(&run, problem, &command);
+            let cause = causes::broken_rule(&run, check, problem, &command);
             result.causes.extend(cause);
         }
         if lacks_successes && let Some(mut cause) = causes::unsuccessful_operations(&run, &command)

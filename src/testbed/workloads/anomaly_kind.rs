@@ -1,4 +1,4 @@
-//! The kinds of anomalies that other code needs to tell apart, and their names.
+//! The kinds of anomalies that the checkers find, and their names.
 
 use super::transactions::models::{Cycle, Order};
 
@@ -23,6 +23,42 @@ pub enum AnomalyKind {
     EmptyGraph,
     /// No value or message was both acknowledged and read.
     NothingStable,
+    LostValue,
+    WrongSum,
+    WrongEcho,
+    RejectedEcho,
+    DuplicateId,
+    /// A read of a register returns something other than an integer.
+    NotAnInteger,
+    NotLinearizable,
+    /// A poll returns a message that no client had sent to that key. The operation is the poll.
+    UnknownMessage,
+    /// Two messages have the same offset. The operations are their sends.
+    SharedOffset,
+    /// A poll returns a message whose send failed with a definite error. The operations are both.
+    RefusedMessage,
+    /// A message has two offsets. The operations are its send and those that reported the offsets.
+    TwoOffsets,
+    /// A poll skips a message. The operations are the message's send and the poll.
+    SkippedOffset(Pair),
+    /// No poll returns an acknowledged message, although polls reached a higher offset. The
+    /// operations are its send, and the last poll that asked for it if there is one.
+    LostMessage,
+    /// Like [`LostMessage`](Self::LostMessage), but no poll got that far.
+    UnseenMessage,
+    /// Two messages are out of order. The operations are their sends, and the poll if there is one.
+    WrongOrder(Pair),
+}
+
+/// Why two messages of a log are expected to be in order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Pair {
+    /// They are adjacent in one reply.
+    WithinPoll,
+    /// One ends a reply, and the other begins the next.
+    BetweenPolls,
+    /// One client sent both.
+    Sends,
 }
 
 impl AnomalyKind {
@@ -34,8 +70,8 @@ impl AnomalyKind {
     /// Elle's name, as in `:anomaly-types`; `None` if Elle has no such anomaly.
     pub fn elle_name(self) -> Option<String> {
         let suffix = match self {
-            AnomalyKind::Cycle(_, Order::Session) => "-process",
-            AnomalyKind::Cycle(_, Order::RealTime) => "-realtime",
+            Self::Cycle(_, Order::Session) => "-process",
+            Self::Cycle(_, Order::RealTime) => "-realtime",
             _ => "",
         };
         self.names().1.map(|name| format!("{name}{suffix}"))
@@ -51,29 +87,43 @@ impl AnomalyKind {
 
     /// Whether it means only that too little happened for a check.
     pub fn is_lack_of_data(self) -> bool {
-        matches!(self, AnomalyKind::EmptyGraph | AnomalyKind::NothingStable)
+        matches!(self, Self::EmptyGraph | Self::NothingStable)
     }
 
     fn names(self) -> (&'static str, Option<&'static str>) {
         match self {
-            AnomalyKind::Cycle(cycle, order) => {
+            Self::Cycle(cycle, order) => {
                 let (term, name) = cycle.names();
                 let is_stale = cycle == Cycle::ReadSkew && order != Order::Any;
                 (if is_stale { "stale read" } else { term }, Some(name))
             }
-            AnomalyKind::AbortedRead => ("aborted read", Some("G1a")),
-            AnomalyKind::IntermediateRead => ("intermediate read", Some("G1b")),
-            AnomalyKind::FutureRead => ("future read", Some("future-read")),
-            AnomalyKind::DirtyUpdate => ("dirty update", Some("dirty-update")),
-            AnomalyKind::LostUpdate => ("lost update", Some("lost-update")),
-            AnomalyKind::Internal => ("own steps", Some("internal")),
-            AnomalyKind::IncompatibleOrder => ("two orders", Some("incompatible-order")),
-            AnomalyKind::DuplicateElements => ("element twice", Some("duplicate-elements")),
-            AnomalyKind::UnknownElement => ("unknown element", None),
-            AnomalyKind::UnknownKey => ("unknown key", None),
-            AnomalyKind::WriteInTwoReplies => ("write in two answers", None),
-            AnomalyKind::EmptyGraph => ("empty graph", Some("empty-transaction-graph")),
-            AnomalyKind::NothingStable => ("nothing stable", None),
+            Self::AbortedRead => ("aborted read", Some("G1a")),
+            Self::IntermediateRead => ("intermediate read", Some("G1b")),
+            Self::FutureRead => ("future read", Some("future-read")),
+            Self::DirtyUpdate => ("dirty update", Some("dirty-update")),
+            Self::LostUpdate => ("lost update", Some("lost-update")),
+            Self::Internal => ("own steps", Some("internal")),
+            Self::IncompatibleOrder => ("two orders", Some("incompatible-order")),
+            Self::DuplicateElements => ("element twice", Some("duplicate-elements")),
+            Self::UnknownElement => ("unknown element", None),
+            Self::UnknownKey => ("unknown key", None),
+            Self::WriteInTwoReplies => ("write in two answers", None),
+            Self::EmptyGraph => ("empty graph", Some("empty-transaction-graph")),
+            Self::NothingStable => ("nothing stable", None),
+            Self::LostValue => ("lost value", None),
+            Self::WrongSum => ("wrong sum", None),
+            Self::WrongEcho => ("wrong echo", None),
+            Self::RejectedEcho => ("rejected echo", None),
+            Self::DuplicateId => ("id given twice", None),
+            Self::NotAnInteger => ("no integer", None),
+            Self::NotLinearizable => ("no order", None),
+            Self::UnknownMessage => ("unknown message", None),
+            Self::SharedOffset => ("shared offset", None),
+            Self::RefusedMessage => ("refused message", None),
+            Self::TwoOffsets => ("two offsets", None),
+            Self::SkippedOffset(_) => ("skipped offset", None),
+            Self::LostMessage | Self::UnseenMessage => ("lost message", None),
+            Self::WrongOrder(_) => ("wrong order", None),
         }
     }
 }

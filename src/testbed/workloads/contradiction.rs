@@ -1,7 +1,7 @@
 //! Contradictions: operations of a run that cannot all be right. A checker finds them, and whoever has
 //! the recording of the run can look for the reason.
 
-use super::{Mark, Operation};
+use super::{AnomalyKind, Mark, Operation};
 
 /// Names an operation of a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,17 +23,12 @@ impl Operation {
 }
 
 /// Operations that contradict each other.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Contradiction {
     /// The item that they are about, as the user types it after `trace RUN`. `None` if the checker
     /// cannot name it.
     pub item: Option<String>,
-    /// The term for the anomaly, such as "lost update". The checker that finds it has a constant for
-    /// it if others need to tell it from the rest.
-    pub kind: &'static str,
-    /// The key of the error in `results.edn`, such as `:lost-write`, if Maelstrom's checker of the
-    /// workload has such keys.
-    pub error_type: Option<&'static str>,
+    pub kind: AnomalyKind,
     /// The operations, in the order in which they began. The last one is that which cannot be, even if
     /// another one began later.
     pub operations: Vec<OperationId>,
@@ -45,7 +40,7 @@ impl Contradiction {
     /// A contradiction between the operation `last` and these earlier ones, in any order.
     pub fn new(
         item: impl ToString,
-        kind: &'static str,
+        kind: AnomalyKind,
         earlier: impl IntoIterator<Item = OperationId>,
         last: OperationId,
         text: String,
@@ -58,17 +53,8 @@ impl Contradiction {
         Contradiction {
             item: Some(item.to_string()),
             kind,
-            error_type: None,
             operations,
             text,
-        }
-    }
-
-    /// The same contradiction with the key of the error in `results.edn`.
-    pub fn with_error_type(self, key: &'static str) -> Contradiction {
-        Contradiction {
-            error_type: Some(key),
-            ..self
         }
     }
 }

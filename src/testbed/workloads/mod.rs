@@ -45,13 +45,13 @@ pub mod words;
 
 use hubcast::workload::Name;
 
-pub use anomaly_kind::AnomalyKind;
+pub use anomaly_kind::{AnomalyKind, Pair};
 pub use contradiction::{Contradiction, OperationId};
 pub use entry::{Entry, Group};
 pub use keys::Draws;
 pub use load::{Crashes, Fields, Load, LocalEnd, Operation, Repetition, Role, count, elements};
 pub use moments::{Mark, Peak};
-pub use problems::{Problems, Rule};
+pub use problems::{CheckId, Problems, Rule};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};
 pub use words::{MAX_NAMED, join_with_or, name_some, plural};

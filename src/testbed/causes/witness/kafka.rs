@@ -9,24 +9,9 @@ use crate::causes::replay::replay;
 use crate::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::Contradiction;
-use crate::workloads::kafka::checker::{
-    LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, SKIPPED_OFFSET, TWO_OFFSETS, UNKNOWN_MESSAGE,
-    WRONG_ORDER,
-};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::words::duration;
-
-/// The kinds of anomaly. The later ones often follow from the earlier ones.
-const KINDS: [&str; 7] = [
-    UNKNOWN_MESSAGE,
-    SHARED_OFFSET,
-    REFUSED_MESSAGE,
-    TWO_OFFSETS,
-    SKIPPED_OFFSET,
-    LOST_MESSAGE,
-    WRONG_ORDER,
-];
+use crate::workloads::{AnomalyKind, Contradiction};
 
 /// The maximum number of offset ranges that are listed.
 const MAX_RANGES: usize = 6;
@@ -35,7 +20,7 @@ pub struct Logs<'a> {
     run: &'a Recorded<'a>,
     /// The sends to each key, in the order in which they began.
     sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
-    /// The first contradiction about each message, by the order of [`KINDS`].
+    /// The first contradiction about each message, by [`rank`].
     anomalies: BTreeMap<String, Contradiction>,
 }
 
@@ -57,9 +42,17 @@ fn offset_of(send: &Operation<'_>) -> Option<i64> {
     send.answer.get("offset")?.as_int()
 }
 
+/// Orders the kinds of anomaly. The later ones often follow from the earlier ones.
 fn rank(found: &Contradiction) -> usize {
-    let position = KINDS.iter().position(|kind| *kind == found.kind);
-    position.unwrap_or(KINDS.len())
+    match found.kind {
+        AnomalyKind::UnknownMessage => 0,
+        AnomalyKind::SharedOffset => 1,
+        AnomalyKind::RefusedMessage => 2,
+        AnomalyKind::TwoOffsets => 3,
+        AnomalyKind::SkippedOffset(_) => 4,
+        AnomalyKind::LostMessage | AnomalyKind::UnseenMessage => 5,
+        _ => 6,
+    }
 }
 
 /// Lists the offsets that were acknowledged for a key, as ranges.
@@ -169,7 +162,7 @@ impl<'a> Items<'a> for Logs<'a> {
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         if let Some(found) = self.anomalies.get(item)
             && let Some((key, message)) = item.split_once('/')
-            && found.kind == UNKNOWN_MESSAGE
+            && found.kind == AnomalyKind::UnknownMessage
         {
             let title = format!("message {message} of key {key}");
             let mut witness = Witness::of(self.run, title, found);
@@ -203,7 +196,7 @@ impl<'a> Items<'a> for Logs<'a> {
             Some(found) => Witness::of(self.run, title, found),
             None => self.follow(title, key, sends[at]),
         };
-        if witness.anomaly == Some(LOST_MESSAGE) {
+        if let Some(AnomalyKind::LostMessage | AnomalyKind::UnseenMessage) = witness.anomaly {
             // The cause of a loss is often in a send next to it.
             witness.add_context(sends[..at].last().or(sends.get(at + 1)).copied());
         }

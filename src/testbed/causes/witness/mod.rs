@@ -21,7 +21,7 @@ use super::timeline::{Exchanges, Focus, Timeline};
 use super::{Cause, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
 use crate::args::caller::quote;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::Contradiction;
+use crate::workloads::{AnomalyKind, Contradiction};
 
 /// The operations that show what happened to an item.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ struct Witness<'a> {
     /// What the item is: "key 3".
     title: String,
     /// The kind of anomaly; `None` if nothing is wrong.
-    anomaly: Option<&'static str>,
+    anomaly: Option<AnomalyKind>,
     /// The violated rule, or else the outcome, without a full stop.
     summary: String,
     focus: Focus<'a>,
@@ -128,7 +128,10 @@ impl Explainer for Witnesses<'_> {
         let Timeline { rows, facts } = self.timeline(&witness);
         let operations = witness.focus.operations.iter();
         let nodes = operations.filter_map(|each| each.node).collect();
-        let conclusion = (witness.anomaly, format!("{}.", witness.summary));
+        let conclusion = (
+            witness.anomaly.map(AnomalyKind::term),
+            format!("{}.", witness.summary),
+        );
         Ok(Explanation {
             word: witness.focus.values.first().cloned(),
             facts,
@@ -145,7 +148,7 @@ impl Explainer for Witnesses<'_> {
             let Ok(witness) = self.items.witness(item, &self.exchanges) else {
                 continue;
             };
-            let Some(mistake) = witness.anomaly else {
+            let Some(mistake) = witness.anomaly.map(AnomalyKind::term) else {
                 continue;
             };
             if let Some(cause) = causes.iter_mut().find(|cause| cause.mistake == mistake) {

@@ -13,8 +13,8 @@ use crate::causes::replay::replay;
 use crate::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Recorded};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::transactions::models::DIRTY_WRITE;
-use crate::workloads::{Contradiction, Problems, entry};
+use crate::workloads::transactions::models::Cycle;
+use crate::workloads::{AnomalyKind, Contradiction, Problems, entry};
 
 /// The models that are tried, from weak to strong.
 const MODELS: [&str; 5] = [
@@ -100,7 +100,8 @@ impl<'a> Items<'a> for Transactions<'a> {
                 let mut witness = Witness::of(self.run, item.into(), found);
                 // The weakest model forbids only dirty writes. Anything else that its check finds,
                 // such as a value that nobody wrote, is wrong under every model.
-                if model != MODELS[0] || found.kind == DIRTY_WRITE {
+                let is_dirty_write = matches!(found.kind, AnomalyKind::Cycle(Cycle::DirtyWrite, _));
+                if model != MODELS[0] || is_dirty_write {
                     witness.summary += &format!(". This violates {model}");
                 }
                 witness

@@ -84,6 +84,7 @@ impl Engine<'_> {
     }
 
     /// Notes a reply that the client cannot match with its request.
+    #[track_caller]
     fn note_unmatched_reply(&mut self, client: usize, text: String) {
         if client < self.clients.len() {
             self.clients[client].unmatched = Some(text.clone());
@@ -331,6 +332,7 @@ impl Engine<'_> {
 
     /// Handles a reply that Maelstrom refuses. The operation may have happened, but its client does
     /// not know.
+    #[track_caller]
     fn handle_refused_reply(
         &mut self,
         now: Instant,

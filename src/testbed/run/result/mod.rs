@@ -15,7 +15,7 @@ use std::time::Duration;
 use super::options::{Job, Options};
 use crate::causes::{Bill, Cause};
 use crate::workloads::Rule;
-use crate::workloads::{Problems, Role, Verdict, entry, quantile};
+use crate::workloads::{CheckId, Problems, Role, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts};
 pub use outcome::{Check, Metric, Outcome};
@@ -120,11 +120,13 @@ impl RunResult {
     }
 
     /// The checker's first problem, if that is the first reason why the run is invalid.
-    pub fn leading_violation(&self) -> Option<&str> {
+    pub fn leading_violation(&self) -> Option<(CheckId, &str)> {
         let rules = Rule::deciding(self.options.is_strict());
-        let problem = self.verdict.problems.first(rules)?;
-        let is_first = self.problems.first()?.starts_with(problem);
-        (is_first && self.validity == Validity::NotValid).then_some(problem)
+        let problems = &self.verdict.problems;
+        let is_first = self.problems.first() == problems.select(rules).first();
+        problems
+            .first(rules)
+            .filter(|_| is_first && self.validity == Validity::NotValid)
     }
 
     /// Whether the required share of operations succeeded. In `efficient` no node is cut off, so

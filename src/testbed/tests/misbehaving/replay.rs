@@ -8,15 +8,15 @@ use crate::causes::replay::{find_operation, replay};
 use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Options;
 use crate::run::result::RunResult;
-use crate::workloads::Verdict;
 use crate::workloads::transactions::Consistency;
+use crate::workloads::{AnomalyKind, Verdict};
 
 /// The items of the contradictions, each with its kind, and with the places of its operations in the
 /// recording.
 fn contradictions<'a>(
     run: &Recorded<'_>,
     verdict: &'a Verdict,
-) -> Vec<(&'a str, &'a str, Vec<usize>)> {
+) -> Vec<(&'a str, AnomalyKind, Vec<usize>)> {
     let found = verdict.problems.contradictions().iter();
     let found = found.map(|found| {
         let operations = found.operations.iter().map(|id| {

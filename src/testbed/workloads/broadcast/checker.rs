@@ -51,7 +51,9 @@ use hubcast::json::Json;
 use hubcast::message::clip;
 
 use super::fate::Fate;
-use crate::workloads::{Contradiction, Mark, OperationId, Problems, Verdict, name_some, plural};
+use crate::workloads::{
+    AnomalyKind, Contradiction, Mark, OperationId, Problems, Verdict, name_some, plural,
+};
 
 /// The history of one value.
 #[derive(Clone, Copy, Debug, Default)]
@@ -253,7 +255,7 @@ impl Set {
     fn contradict(&self, value: i64, read: Option<OperationId>, text: String) -> Contradiction {
         let element = self.elements.get(&value).copied().unwrap_or_default();
         let read = read.or(element.last_absent).unwrap_or(element.sent);
-        Contradiction::new(value, "lost value", [element.sent], read, text)
+        Contradiction::new(value, AnomalyKind::LostValue, [element.sent], read, text)
     }
 }
 

@@ -29,7 +29,8 @@
 use std::collections::BTreeMap;
 
 use crate::workloads::{
-    Contradiction, Mark, OperationId, Peak, PossibleSums, Problems, Verdict, join_with_or,
+    AnomalyKind, Contradiction, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
+    join_with_or,
 };
 
 /// Additions: how many there are of each size.
@@ -136,8 +137,7 @@ impl Counter {
                 // The sum does not show which addition is missing, or counted twice.
                 problems.add_about(Contradiction {
                     item: None,
-                    kind: "wrong sum",
-                    error_type: None,
+                    kind: AnomalyKind::WrongSum,
                     operations: vec![*read],
                     text: format!("{shows} the acknowledged increments add up to {sums}"),
                 });

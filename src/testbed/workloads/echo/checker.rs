@@ -7,7 +7,7 @@
 
 use hubcast::json::Json;
 
-use crate::workloads::{Contradiction, OperationId, Problems, Verdict};
+use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdict};
 
 /// The checker's state: the wrong answers of a run.
 #[derive(Debug, Default)]
@@ -26,7 +26,7 @@ impl Texts {
     ) {
         if answer != sent {
             let text = format!("{node} replied to the echo of {sent} with {answer}");
-            self.report("wrong echo", echo, text);
+            self.report(AnomalyKind::WrongEcho, echo, text);
         }
     }
 
@@ -35,15 +35,15 @@ impl Texts {
         let text = format!(
             "the echo of {sent} failed with definite error {code}, but every echo must succeed"
         );
-        self.report("rejected echo", echo, text);
+        self.report(AnomalyKind::RejectedEcho, echo, text);
     }
 
-    fn report(&mut self, kind: &'static str, echo: OperationId, text: String) {
+    fn report(&mut self, kind: AnomalyKind, echo: OperationId, text: String) {
         self.problems.add_about(Contradiction {
+            item: None,
             kind,
             operations: vec![echo],
             text,
-            ..Contradiction::default()
         });
     }
 

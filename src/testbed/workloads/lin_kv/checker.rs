@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 
 use crate::workloads::linearizable::{Action, Record, SearchResult, Span, explain, search};
-use crate::workloads::{Contradiction, MAX_NAMED, Mark, Problems, Verdict, name_some};
+use crate::workloads::{AnomalyKind, Contradiction, MAX_NAMED, Mark, Problems, Verdict, name_some};
 
 /// The maximum number of steps of all searches of a run. They take less than a minute.
 const MAX_STEPS: u64 = 3_000_000_000;
@@ -161,8 +161,7 @@ impl Registers {
         for disorder in &verdict.disorders {
             verdict.problems.add_about(Contradiction {
                 item: Some(disorder.key.to_string()),
-                kind: "no order",
-                error_type: None,
+                kind: AnomalyKind::NotLinearizable,
                 operations: disorder.operations.iter().map(|each| each.id).collect(),
                 text: disorder.summary(),
             });

@@ -44,8 +44,7 @@ pub fn contradict(
     operations.dedup();
     Contradiction {
         item: txns.first().map(|first| format!("T{first}")),
-        kind: kind.term(),
-        error_type: None,
+        kind,
         operations,
         text,
     }
@@ -94,7 +93,7 @@ impl Anomalies {
             };
             if let Some(first) = found.next() {
                 let details = format!("{}{others}", kind.stored[0].steps);
-                problems.add_anomaly_about(kind.name, first, &details);
+                problems.add_with_details(first, &details);
             }
             problems.add_contradictions(found);
         }

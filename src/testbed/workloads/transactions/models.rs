@@ -6,9 +6,6 @@
 
 use hubcast::config::UsageError;
 
-/// The only anomaly that read uncommitted, the weakest model, forbids.
-pub const DIRTY_WRITE: &str = "dirty write";
-
 /// A kind of cycle. In a cycle, each transaction came before the next one, and the last one before
 /// the first one. So no order of the transactions explains their reads. The kinds differ in the
 /// dependencies that a cycle may have. Each kind includes all kinds before it.
@@ -39,7 +36,7 @@ impl Cycle {
     /// The kind in words, and its name in Elle.
     pub fn names(self) -> (&'static str, &'static str) {
         match self {
-            Cycle::DirtyWrite => (DIRTY_WRITE, "G0"),
+            Cycle::DirtyWrite => ("dirty write", "G0"),
             Cycle::CircularFlow => ("circular information flow", "G1c"),
             Cycle::ReadSkew => ("read skew", "G-single-item"),
             Cycle::LongFork => ("long fork", "G-nonadjacent-item"),

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use crate::workloads::{Contradiction, OperationId, Problems, Verdict};
+use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdict};
 
 /// The checker's state: all ids of a run.
 #[derive(Debug, Default)]
@@ -42,7 +42,7 @@ impl Ids {
             // The user types a text without quotation marks.
             let item = id.as_str().map_or_else(|| id.to_string(), String::from);
             let contradiction =
-                Contradiction::new(item, "id given twice", [*other], operation, text);
+                Contradiction::new(item, AnomalyKind::DuplicateId, [*other], operation, text);
             self.problems.add_about(contradiction);
         }
         self.senders.insert(text(id), (operation, node.to_owned()));

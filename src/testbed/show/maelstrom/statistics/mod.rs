@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Edn;
 use super::history::{Op, value};
-use crate::workloads::Verdict;
+use crate::workloads::{AnomalyKind, Pair, Verdict};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -117,11 +117,28 @@ fn registers(keys: &BTreeSet<i64>, verdict: &Verdict) -> Pairs {
     ]
 }
 
+/// The key under which Jepsen's checker of `kafka` reports an anomaly.
+fn error_type(kind: AnomalyKind) -> Option<&'static str> {
+    Some(match kind {
+        AnomalyKind::SharedOffset => ":inconsistent-offsets",
+        AnomalyKind::RefusedMessage => ":G1a",
+        AnomalyKind::TwoOffsets => ":duplicate",
+        AnomalyKind::SkippedOffset(Pair::WithinPoll) => ":int-poll-skip",
+        AnomalyKind::SkippedOffset(_) => ":poll-skip",
+        AnomalyKind::LostMessage => ":lost-write",
+        AnomalyKind::UnseenMessage => UNSEEN,
+        AnomalyKind::WrongOrder(Pair::WithinPoll) => ":int-nonmonotonic-poll",
+        AnomalyKind::WrongOrder(Pair::BetweenPolls) => ":nonmonotonic-poll",
+        AnomalyKind::WrongOrder(Pair::Sends) => ":nonmonotonic-send",
+        _ => return None,
+    })
+}
+
 /// The results of `kafka`, with the first cases of each type of error.
 fn log_results(log: &log::Log, verdict: &Verdict) -> Pairs {
     let mut errors: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for found in verdict.problems.contradictions() {
-        if let Some(key) = found.error_type {
+        if let Some(key) = error_type(found.kind) {
             errors.entry(key).or_default().push(&found.text);
         }
     }

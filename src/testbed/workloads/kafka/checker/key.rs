@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{LOST_MESSAGE, REFUSED_MESSAGE, SHARED_OFFSET, TWO_OFFSETS, UNKNOWN_MESSAGE};
-use crate::workloads::{Contradiction, Mark, OperationId, Problems, Verdict};
+use crate::workloads::{AnomalyKind, Contradiction, Mark, OperationId, Problems, Verdict};
 
 /// The messages and the entries of one key.
 #[derive(Debug, Default)]
@@ -107,7 +106,13 @@ impl KeyLog {
                 "a poll at {node} returned message {message} for key {key}, which no client had \
                  sent"
             );
-            let found = Contradiction::new(item(key, message), UNKNOWN_MESSAGE, [], poll, text);
+            let found = Contradiction::new(
+                item(key, message),
+                AnomalyKind::UnknownMessage,
+                [],
+                poll,
+                text,
+            );
             return problems.add_about(found);
         };
         sent.known.get_or_insert(answered);
@@ -146,8 +151,9 @@ impl KeyLog {
                 "message {message} appears twice in key {key}, at offsets {other} and {offset}"
             );
             let earlier = [send, *first];
-            let found = Contradiction::new(&item, TWO_OFFSETS, earlier, operation, text);
-            problems.add_about(found.with_error_type(":duplicate"));
+            let found =
+                Contradiction::new(&item, AnomalyKind::TwoOffsets, earlier, operation, text);
+            problems.add_about(found);
         }
         sent.offsets.push((offset, operation));
         let here = self.entries.entry(offset).or_default();
@@ -159,8 +165,8 @@ impl KeyLog {
             );
             let sends = [send, self.send_of(other)];
             let last = sends[0].max(sends[1]);
-            let found = Contradiction::new(item, SHARED_OFFSET, sends, last, text);
-            problems.add_about(found.with_error_type(":inconsistent-offsets"));
+            let found = Contradiction::new(item, AnomalyKind::SharedOffset, sends, last, text);
+            problems.add_about(found);
         }
     }
 
@@ -174,7 +180,7 @@ impl KeyLog {
             let offset = sent.offsets[0].0;
             let higher = self.highest_polled.filter(|polled| *polled > offset);
             // Of a message behind all that polls show, Jepsen says only that it is unseen.
-            let error_type = higher.map_or(":unseen", |_| ":lost-write");
+            let kind = higher.map_or(AnomalyKind::UnseenMessage, |_| AnomalyKind::LostMessage);
             let higher = higher.map_or(String::new(), |polled| {
                 format!(", although polls reached offset {polled}")
             });
@@ -186,8 +192,8 @@ impl KeyLog {
             let poll = poll.filter(|(_, poll)| Some(poll.begun) > sent.known);
             let last = poll.map_or(sent.sent, |(_, poll)| *poll);
             let item = item(key, message);
-            let found = Contradiction::new(item, LOST_MESSAGE, [sent.sent], last, text);
-            problems.add_about(found.with_error_type(error_type));
+            let found = Contradiction::new(item, kind, [sent.sent], last, text);
+            problems.add_about(found);
             verdict.lost.push(message);
         }
     }
@@ -202,12 +208,12 @@ impl KeyLog {
                 );
                 let found = Contradiction::new(
                     item(key, message),
-                    REFUSED_MESSAGE,
+                    AnomalyKind::RefusedMessage,
                     [sent.sent],
                     *poll,
                     text,
                 );
-                problems.add_about(found.with_error_type(":G1a"));
+                problems.add_about(found);
             }
         }
     }

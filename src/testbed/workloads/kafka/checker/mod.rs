@@ -56,31 +56,6 @@ use final_polls::FinalPolls;
 use key::KeyLog;
 use order::{LastMessages, Order};
 
-// The kinds of contradictions, with the operations of each one.
-
-/// Two messages have the same offset. The operations are their sends.
-pub const SHARED_OFFSET: &str = "shared offset";
-
-/// A message has two offsets. The operations are its send and those whose answers have the offsets.
-pub const TWO_OFFSETS: &str = "two offsets";
-
-/// No poll shows an acknowledged message. The operations are its send, and the last poll that asked for
-/// it if there is one.
-pub const LOST_MESSAGE: &str = "lost message";
-
-/// A poll shows a message whose send was refused with a definite error. The operations are both.
-pub const REFUSED_MESSAGE: &str = "refused message";
-
-/// A poll skips an offset with a message. The operations are the send of this message and the poll.
-pub const SKIPPED_OFFSET: &str = "skipped offset";
-
-/// Two messages are in the wrong order. The operations are their sends, and the poll that shows it if
-/// there is one.
-pub const WRONG_ORDER: &str = "wrong order";
-
-/// A poll returns a message that no client had sent to that key. The operation is the poll.
-pub const UNKNOWN_MESSAGE: &str = "unknown message";
-
 /// An offset for each key: the first offset to poll, or the offset to commit.
 pub type Offsets = BTreeMap<i64, i64>;
 

@@ -21,8 +21,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::key::{KeyLog, item};
-use super::{SKIPPED_OFFSET, WRONG_ORDER};
-use crate::workloads::{Contradiction, OperationId, Problems};
+use crate::workloads::{AnomalyKind, Contradiction, OperationId, Pair, Problems};
 
 /// The last messages of a client, by key.
 #[derive(Debug, Default)]
@@ -31,17 +30,6 @@ pub struct LastMessages {
     pub polled: BTreeMap<i64, Option<i64>>,
     /// The last acknowledged message.
     pub sent: BTreeMap<i64, i64>,
-}
-
-/// The reason why two messages are compared.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Pair {
-    /// They are neighbours in one answer.
-    WithinPoll,
-    /// They are the last message of one answer and the first message of the next one.
-    BetweenPolls,
-    /// One client has sent both.
-    Sends,
 }
 
 /// The order in which clients have sent and polled the messages of one key. The check comes at the
@@ -132,31 +120,18 @@ impl Order {
                 };
                 let sends = [first, second].map(|message| log.send_of(*message));
                 let item = item(key, *second);
-                let found = Contradiction::new(item, WRONG_ORDER, sends, *operation, text);
-                problems.add_about(found.with_error_type(match pair {
-                    Pair::Sends => ":nonmonotonic-send",
-                    Pair::WithinPoll => ":int-nonmonotonic-poll",
-                    Pair::BetweenPolls => ":nonmonotonic-poll",
-                }));
+                let kind = AnomalyKind::WrongOrder(*pair);
+                problems.add_about(Contradiction::new(item, kind, sends, *operation, text));
             } else if second_position > first_position + 1 && *pair != Pair::Sends {
                 let offsets = (first_offset + 1, second_offset);
                 let skip = find_skip(key, entries, name, offsets);
-                let error_type = match pair {
-                    Pair::WithinPoll => ":int-poll-skip",
-                    _ => ":poll-skip",
-                };
-                skips.extend(skip.map(|skip| ((skip, *operation), error_type)));
+                skips.extend(skip.map(|skip| ((skip, *operation), *pair)));
             }
         }
-        for (((message, text), poll), error_type) in skips {
-            let found = Contradiction::new(
-                item(key, message),
-                SKIPPED_OFFSET,
-                [log.send_of(message)],
-                poll,
-                text,
-            );
-            problems.add_about(found.with_error_type(error_type));
+        for (((message, text), poll), pair) in skips {
+            let (item, kind) = (item(key, message), AnomalyKind::SkippedOffset(pair));
+            let send = [log.send_of(message)];
+            problems.add_about(Contradiction::new(item, kind, send, poll, text));
         }
         for (from, offset, node) in &self.starts {
             if offset < from {

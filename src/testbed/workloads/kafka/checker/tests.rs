@@ -1,5 +1,6 @@
 use super::*;
 use crate::workloads::Rule;
+use crate::workloads::{AnomalyKind, Pair};
 
 /// A client that only sends.
 const SENDER: usize = 9;
@@ -91,7 +92,7 @@ fn an_acknowledged_message_that_polls_skip_is_lost() {
 }
 
 /// The kinds of the contradictions, each with the beginnings of its operations in milliseconds.
-fn contradictions(log: &Log) -> Vec<(&'static str, Vec<u64>)> {
+fn contradictions(log: &Log) -> Vec<(AnomalyKind, Vec<u64>)> {
     let problems = log.verdict().problems;
     let found = problems.contradictions().iter().map(|found| {
         let begun = found.operations.iter().map(|each| each.begun.index);
@@ -116,11 +117,11 @@ fn a_contradiction_has_the_operations_that_cannot_all_be_right() {
     poll(&mut log, 120, "n2", 0, &[(0, 10), (1, 11), (3, 13)]);
     poll(&mut log, 130, "n2", 2, &[]);
     let expected = [
-        (LOST_MESSAGE, vec![5, 120]),
-        (SHARED_OFFSET, vec![3, 5]),
-        (TWO_OFFSETS, vec![7, 120]),
-        (SKIPPED_OFFSET, vec![3, 100]),
-        (SKIPPED_OFFSET, vec![7, 120]),
+        (AnomalyKind::LostMessage, vec![5, 120]),
+        (AnomalyKind::SharedOffset, vec![3, 5]),
+        (AnomalyKind::TwoOffsets, vec![7, 120]),
+        (AnomalyKind::SkippedOffset(Pair::WithinPoll), vec![3, 100]),
+        (AnomalyKind::SkippedOffset(Pair::WithinPoll), vec![7, 120]),
     ];
     assert_eq!(contradictions(&log), expected);
 }

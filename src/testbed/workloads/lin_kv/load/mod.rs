@@ -15,7 +15,7 @@ use hubcast::message::ErrorCode;
 
 use super::checker::Registers;
 use crate::workloads::linearizable::Action;
-use crate::workloads::{Contradiction, Load, Operation, Problems, Verdict};
+use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
 use crate::world::rng::Rng;
 
 /// The number of different values. They begin with 0.
@@ -228,7 +228,7 @@ impl Load for LinKv {
                     "{node} returned {other} for key {key}, but clients only write integers"
                 );
                 let read = operation.operation_id();
-                let found = Contradiction::new(key, "no integer", [], read, text);
+                let found = Contradiction::new(key, AnomalyKind::NotAnInteger, [], read, text);
                 self.problems.add_about(found);
             }
         }

@@ -386,7 +386,7 @@ impl<'a> HistoryAnalysis<'a> {
     fn add_contradiction(&mut self, kind: AnomalyKind, txns: &[usize], text: String) {
         let operation_of = |number| self.history.operation_id(number);
         let contradiction = contradict(kind, txns, operation_of, text);
-        self.problems.add_anomaly_about(kind, contradiction, "");
+        self.problems.add_about(contradiction);
     }
 
     /// Reports a history without any dependency, which Elle cannot analyse.

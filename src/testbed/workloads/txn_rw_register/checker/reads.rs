@@ -40,22 +40,30 @@ impl HistoryAnalysis<'_> {
                     let text = format!("T{number} at {node} {text}");
                     self.add_contradiction(kind, &[number, writer], text);
                 }
-                let problem = match before {
-                    Some((before, true)) => Some(format!(
-                        "wrote {} to key {key} and then read {} from it",
+                let txn = || format!("T{number} at {node}");
+                let written = value.map(|value| (value, self.writer.get(&(key, value))));
+                match (before, written) {
+                    (Some((before, true)), _) => self.problems.add_stricter(format!(
+                        "{} wrote {} to key {key} and then read {} from it",
+                        txn(),
                         spell(before),
                         spell(value)
                     )),
-                    Some((before, false)) if self.is_read_committed => Some(format!(
-                        "read key {key} twice with no write in between, but got {} and then {}",
+                    (Some((before, false)), _) if self.is_read_committed => self.problems.add_stricter(format!(
+                        "{} read key {key} twice with no write in between, but got {} and then {}",
+                        txn(),
                         spell(before),
                         spell(value)
                     )),
-                    Some(_) => None,
-                    None => value.and_then(|value| self.unknown_value(number, key, value)),
-                };
-                if let Some(problem) = problem {
-                    (self.problems).add_stricter(format!("T{number} at {node} {problem}"));
+                    (None, Some((value, None))) => self.problems.add_stricter(format!(
+                        "{} read {value} from key {key}, which no transaction wrote",
+                        txn()
+                    )),
+                    (None, Some((value, Some(&writer)))) if writer == number => self.problems.add_stricter(format!(
+                        "{} read {value} from key {key}, which it wrote only later",
+                        txn()
+                    )),
+                    _ => {}
                 }
             }
         }
@@ -80,17 +88,6 @@ impl HistoryAnalysis<'_> {
             let text = format!("{read} overwrote with {last} before it finished (G1b)");
             (AnomalyKind::IntermediateRead, writer, text)
         })
-    }
-
-    /// The problem of an external read of a value that no earlier write can explain, if there is
-    /// one.
-    fn unknown_value(&self, reader: usize, key: i64, value: i64) -> Option<String> {
-        let read = format!("read {value} from key {key}, which");
-        match self.writer.get(&(key, value)) {
-            None => Some(format!("{read} no transaction wrote")),
-            Some(writer) if *writer == reader => Some(format!("{read} it wrote only later")),
-            Some(_) => None,
-        }
     }
 
     /// Reports final reads that differ, and writes that the final reads show to be lost.
@@ -123,24 +120,21 @@ impl HistoryAnalysis<'_> {
                 let Some(last) = first.get(&key).map(|(_, last)| *last) else {
                     continue;
                 };
-                let problem = match last {
-                    None => {
-                        format!(
-                            "the final reads of key {key} returned nothing, but T{number} wrote \
-                             {value} to it"
-                        )
-                    }
+                match last {
+                    None => self.final_problems.add_stricter(format!(
+                        "the final reads of key {key} returned nothing, but T{number} wrote \
+                         {value} to it"
+                    )),
                     Some(last)
                         if last != value && self.version_before(key, value) == Some(Some(last)) =>
                     {
-                        format!(
+                        self.final_problems.add_stricter(format!(
                             "the final reads of key {key} returned {last}, but T{number} had \
                              overwritten it with {value}"
-                        )
+                        ));
                     }
                     Some(_) => continue,
-                };
-                self.final_problems.add_stricter(problem);
+                }
                 // The version in the final reads is not the newest one.
                 self.last.remove(&key);
             }
