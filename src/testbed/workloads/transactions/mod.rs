@@ -17,6 +17,7 @@
 pub mod anomalies;
 pub mod cycles;
 pub mod graph;
+pub mod load;
 pub mod models;
 pub mod steps;
 

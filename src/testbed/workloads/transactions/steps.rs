@@ -3,9 +3,7 @@
 
 use hubcast::json::Json;
 
-use super::anomalies::contradict;
-use crate::workloads::AnomalyKind;
-use crate::workloads::{Contradiction, Operation, elements};
+use crate::workloads::elements;
 
 /// Returns the steps as JSON.
 pub fn encode<'a>(steps: impl Iterator<Item = (&'static str, i64, Json<'a>)>) -> Json<'a> {
@@ -13,20 +11,6 @@ pub fn encode<'a>(steps: impl Iterator<Item = (&'static str, i64, Json<'a>)>) ->
         Json::Array(vec![Json::String(kind.into()), Json::Int(key), value])
     });
     Json::Array(steps.collect())
-}
-
-/// Returns the operation that sends the transaction `number` with these encoded steps.
-///
-/// Without an answer the outcome of a transaction is unknown, even if it has only reads: Maelstrom's
-/// client has no idempotent operation here.
-pub fn operation(number: usize, txn: Json<'static>) -> Operation {
-    let name = Json::String(format!("T{number}").into());
-    Operation {
-        id: number as i64,
-        fields: vec![("txn", txn.clone())],
-        recorded: Some(vec![("name", name), ("txn", txn)]),
-        ..Operation::default()
-    }
 }
 
 /// The steps of a request or of an answer.
@@ -77,20 +61,6 @@ fn describe_wrong_step(step: &Json<'_>) -> String {
         None => "is not a list",
     };
     format!("replied to a transaction with the step {step}, which {reason}")
-}
-
-/// Returns the problem of an answer with a key that is no integer.
-pub fn other_key_problem(operation: &Operation, key: &str) -> Contradiction {
-    let (node, number) = (&operation.node, operation.id as usize);
-    let text = format!(
-        "{node} replied to T{number} with the key {key}, but all keys in requests are integers"
-    );
-    contradict(
-        AnomalyKind::UnknownKey,
-        &[number],
-        |_| operation.operation_id(),
-        text,
-    )
 }
 
 #[cfg(test)]

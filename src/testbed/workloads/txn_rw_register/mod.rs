@@ -1,16 +1,20 @@
 //! `txn-rw-register`: transactions that read and write registers.
 
 pub mod checker;
-pub mod load;
+#[cfg(test)]
+mod tests;
 
 use super::Entry;
 use super::transactions::Consistency;
+use super::transactions::load::Transactions;
 
 /// The entry of `txn-rw-register`.
 pub const TXN_RW_REGISTER: Entry = Entry {
     consistency: Some(Consistency::READ_COMMITTED),
     ..Entry::new(
-        |consistency, draws, _| Box::new(load::Txn::new(consistency, draws)),
+        |consistency, draws, _| {
+            Box::new(Transactions::<checker::Registers>::new(consistency, draws))
+        },
         "transaction",
     )
 };

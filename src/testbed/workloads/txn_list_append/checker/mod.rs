@@ -33,12 +33,16 @@ mod analysis;
 mod answer;
 mod versions;
 
+use std::collections::BTreeMap;
 use std::fmt;
+
+use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::Describe;
+use crate::workloads::transactions::load::Checker;
 use crate::workloads::transactions::models::Consistency;
-use crate::workloads::{Mark, OperationId, Problems, Verdict};
+use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict, elements};
 use analysis::{Analysis, Reason};
 use versions::{VersionId, Versions};
 
@@ -59,6 +63,8 @@ pub enum Step {
 pub struct Lists {
     models: Consistency,
     txns: Vec<Txn>,
+    /// The steps that were requested in each transaction without a reply.
+    requested: BTreeMap<usize, Vec<Step>>,
     versions: Versions,
     /// The final reads: the node, the key and the elements.
     final_reads: Vec<(String, i64, Vec<i64>)>,
@@ -98,12 +104,17 @@ enum Outcome {
     FinalRead,
 }
 
-impl Lists {
-    /// A checker for these models, with an empty history.
-    pub fn new(models: Consistency) -> Lists {
+impl Checker for Lists {
+    type Step = Step;
+    const WRITE: &'static str = "append";
+    const MAX_FINAL_KEYS: usize = 100;
+    const MAX_RECORDED: usize = usize::MAX;
+
+    fn new(models: Consistency) -> Lists {
         Lists {
             models,
             txns: Vec::new(),
+            requested: BTreeMap::new(),
             versions: Versions::default(),
             final_reads: Vec::new(),
             anomalies: Anomalies::default(),
@@ -112,14 +123,20 @@ impl Lists {
         }
     }
 
-    /// The next answer has a key that is no integer. The steps with such keys are left out.
-    pub fn handle_other_key(&mut self) {
-        self.has_other_keys = true;
+    fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<Step> {
+        let step = match kind {
+            "r" => {
+                let elements = elements(value)?.iter().map(Json::as_int);
+                let elements = elements.collect::<Option<Vec<i64>>>();
+                elements.map(|elements| Step::Read(key, elements))
+            }
+            "append" => value.as_int().map(|element| Step::Append(key, element)),
+            _ => return None,
+        };
+        Some(step.unwrap_or(Step::Other(key)))
     }
 
-    /// A client begins a transaction. Each element must be new for its key. Returns the
-    /// transaction's number.
-    pub fn begin_txn(&mut self, client: usize, steps: &[Step]) -> usize {
+    fn begin_txn(&mut self, client: usize, steps: Vec<Step>) -> usize {
         let appends = steps.iter().filter_map(|step| match *step {
             Step::Append(key, element) => Some(StoredStep::Append(key, element)),
             _ => None,
@@ -130,14 +147,60 @@ impl Lists {
             steps: appends.collect(),
             outcome: Outcome::Open,
         });
-        self.txns.len() - 1
+        let number = self.txns.len() - 1;
+        self.requested.insert(number, steps);
+        number
     }
 
-    /// A client sends transaction `number`.
-    pub fn handle_begin(&mut self, number: usize, at: Mark) {
+    fn handle_begin(&mut self, number: usize, at: Mark) {
         self.txns[number].begun = at;
     }
 
+    fn handle_other_key(&mut self) {
+        self.has_other_keys = true;
+    }
+
+    fn handle_ok(&mut self, operation: &Operation, steps: Vec<Step>) {
+        let (node, number) = (&operation.node, operation.id as usize);
+        if operation.is_final {
+            self.handle_final_read(node, number, steps);
+        } else {
+            self.handle_txn_ok(node, number, &steps);
+        }
+    }
+
+    fn handle_refusal(&mut self, number: usize, code: i64) {
+        self.requested.remove(&number);
+        self.txns[number].outcome = Outcome::Refused(code);
+    }
+
+    fn verdict(&self) -> Verdict {
+        let mut analysis = Analysis::new(self);
+        analysis.check_elements();
+        if self.models.forbids_dirty_reads() {
+            analysis.check_intermediate_reads();
+            analysis.check_orders();
+        }
+        if self.models.forbids_lost_updates() {
+            analysis.check_updates();
+        }
+        let is_complete = analysis.check_dependencies();
+        analysis.check_final_reads();
+        Verdict {
+            warnings: match self.versions.iter().next() {
+                Some(_) => Vec::new(),
+                None => vec![crate::workloads::transactions::NOTHING_READ.into()],
+            },
+            undecided: match is_complete {
+                true => Vec::new(),
+                false => vec![crate::workloads::transactions::TOO_MANY.into()],
+            },
+            ..analysis.finish().verdict()
+        }
+    }
+}
+
+impl Lists {
     /// The operation with transaction `number`.
     fn operation_id(&self, number: usize) -> OperationId {
         OperationId {
@@ -146,9 +209,9 @@ impl Lists {
         }
     }
 
-    /// `node` has acknowledged transaction `number` with these steps. The request had the steps
-    /// `requested`.
-    pub fn handle_txn_ok(&mut self, node: &str, number: usize, requested: &[Step], steps: &[Step]) {
+    /// `node` has acknowledged transaction `number` with these steps.
+    fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[Step]) {
+        let requested = self.requested.remove(&number).unwrap_or_default();
         let is_same = |(requested, done): (&Step, &Step)| match (requested, done) {
             (Step::Read(key, _), Step::Read(shown, _) | Step::Other(shown)) => key == shown,
             (requested, done) => requested == done,
@@ -157,7 +220,7 @@ impl Lists {
         if !has_same && !self.has_other_keys {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
-                Spelled(requested),
+                Spelled(&requested),
                 Spelled(steps)
             ));
         }
@@ -180,43 +243,13 @@ impl Lists {
     }
 
     /// `node` has answered a final read, after all other transactions.
-    pub fn handle_final_read(&mut self, node: &str, number: usize, steps: Vec<Step>) {
+    fn handle_final_read(&mut self, node: &str, number: usize, steps: Vec<Step>) {
+        self.requested.remove(&number);
         self.txns[number].outcome = Outcome::FinalRead;
         for step in steps {
             if let Step::Read(key, elements) = step {
                 self.final_reads.push((node.to_owned(), key, elements));
             }
-        }
-    }
-
-    /// A definite error has answered transaction `number`.
-    pub fn handle_refusal(&mut self, number: usize, code: i64) {
-        self.txns[number].outcome = Outcome::Refused(code);
-    }
-
-    /// The verdict on all transactions so far.
-    pub fn verdict(&self) -> Verdict {
-        let mut analysis = Analysis::new(self);
-        analysis.check_elements();
-        if self.models.forbids_dirty_reads() {
-            analysis.check_intermediate_reads();
-            analysis.check_orders();
-        }
-        if self.models.forbids_lost_updates() {
-            analysis.check_updates();
-        }
-        let is_complete = analysis.check_dependencies();
-        analysis.check_final_reads();
-        Verdict {
-            warnings: match self.versions.iter().next() {
-                Some(_) => Vec::new(),
-                None => vec![crate::workloads::transactions::NOTHING_READ.into()],
-            },
-            undecided: match is_complete {
-                true => Vec::new(),
-                false => vec![crate::workloads::transactions::TOO_MANY.into()],
-            },
-            ..analysis.finish().verdict()
         }
     }
 }

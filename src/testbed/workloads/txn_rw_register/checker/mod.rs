@@ -87,10 +87,13 @@ mod versions;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use hubcast::json::Json;
+
 use crate::workloads::transactions::anomalies::contradict;
+use crate::workloads::transactions::load::Checker;
 use crate::workloads::transactions::models::Consistency;
 use crate::workloads::{AnomalyKind, Rule};
-use crate::workloads::{Mark, OperationId, Problems, Verdict};
+use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict};
 
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -139,9 +142,13 @@ enum Outcome {
     Refused(i64),
 }
 
-impl Registers {
-    /// A checker for this model, with an empty history.
-    pub fn new(model: Consistency) -> Registers {
+impl Checker for Registers {
+    type Step = Step;
+    const WRITE: &'static str = "w";
+    const MAX_FINAL_KEYS: usize = usize::MAX;
+    const MAX_RECORDED: usize = 40;
+
+    fn new(model: Consistency) -> Registers {
         Registers {
             model,
             txns: Vec::new(),
@@ -150,14 +157,20 @@ impl Registers {
         }
     }
 
-    /// The next answer has a key that is no integer. The steps with such keys are left out.
-    pub fn handle_other_key(&mut self) {
-        self.has_other_keys = true;
+    fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<Step> {
+        let integer = match value {
+            Json::Null => Some(None),
+            value => value.as_int().map(Some),
+        };
+        match (kind, integer) {
+            ("r", Some(value)) => Some(Step::Read(key, value)),
+            ("w", Some(value)) => Some(Step::Write(key, value)),
+            ("r" | "w", None) => Some(Step::Other(key)),
+            _ => None,
+        }
     }
 
-    /// A client begins a transaction. Each value must be new for its key. Returns the
-    /// transaction's number.
-    pub fn begin_txn(&mut self, client: usize, steps: Vec<Step>) -> usize {
+    fn begin_txn(&mut self, client: usize, steps: Vec<Step>) -> usize {
         self.txns.push(Txn {
             client,
             begun: Mark::default(),
@@ -168,11 +181,58 @@ impl Registers {
         self.txns.len() - 1
     }
 
-    /// A client sends transaction `number`.
-    pub fn handle_begin(&mut self, number: usize, at: Mark) {
+    fn handle_begin(&mut self, number: usize, at: Mark) {
         self.txns[number].begun = at;
     }
 
+    fn handle_other_key(&mut self) {
+        self.has_other_keys = true;
+    }
+
+    fn handle_ok(&mut self, operation: &Operation, steps: Vec<Step>) {
+        let (when, number) = ([operation.begun, operation.ended], operation.id as usize);
+        self.handle_txn_ok(when, &operation.node, operation.is_final, number, steps);
+    }
+
+    fn handle_refusal(&mut self, number: usize, code: i64) {
+        self.txns[number].outcome = Outcome::Refused(code);
+    }
+
+    fn verdict(&self) -> Verdict {
+        let mut analysis = HistoryAnalysis::new(self);
+        analysis.check_reads();
+        analysis.check_final_reads();
+        let has_cycles = analysis.check_cycles();
+        // One cycle makes the run invalid, so no more are needed.
+        if !has_cycles && !analysis.check_strong_models() {
+            analysis
+                .verdict
+                .undecided
+                .push(crate::workloads::transactions::TOO_MANY.into());
+        }
+        analysis.check_writers();
+        if !analysis.has_order() && !self.has_other_keys {
+            analysis.check_dependencies();
+        }
+        if analysis.is_read_committed {
+            analysis.check_torn_reads();
+            analysis.check_node_states();
+        }
+        analysis.measure_latencies();
+        analysis.problems.append(&analysis.final_problems);
+        let mut verdict = analysis.verdict;
+        verdict.problems = analysis.problems;
+        let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
+        if !steps.any(|step| matches!(step, Step::Read(_, Some(_)))) {
+            verdict
+                .warnings
+                .push(crate::workloads::transactions::NOTHING_READ.into());
+        }
+        verdict
+    }
+}
+
+impl Registers {
     /// The operation with transaction `number`.
     fn operation_id(&self, number: usize) -> OperationId {
         OperationId {
@@ -212,45 +272,6 @@ impl Registers {
             when,
             is_final,
         };
-    }
-
-    /// A definite error has answered transaction `number`.
-    pub fn handle_refusal(&mut self, number: usize, code: i64) {
-        self.txns[number].outcome = Outcome::Refused(code);
-    }
-
-    /// The verdict on all transactions so far. Its values are the transactions' numbers.
-    pub fn verdict(&self) -> Verdict {
-        let mut analysis = HistoryAnalysis::new(self);
-        analysis.check_reads();
-        analysis.check_final_reads();
-        let has_cycles = analysis.check_cycles();
-        // One cycle makes the run invalid, so no more are needed.
-        if !has_cycles && !analysis.check_strong_models() {
-            analysis
-                .verdict
-                .undecided
-                .push(crate::workloads::transactions::TOO_MANY.into());
-        }
-        analysis.check_writers();
-        if !analysis.has_order() && !self.has_other_keys {
-            analysis.check_dependencies();
-        }
-        if analysis.is_read_committed {
-            analysis.check_torn_reads();
-            analysis.check_node_states();
-        }
-        analysis.measure_latencies();
-        analysis.problems.append(&analysis.final_problems);
-        let mut verdict = analysis.verdict;
-        verdict.problems = analysis.problems;
-        let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
-        if !steps.any(|step| matches!(step, Step::Read(_, Some(_)))) {
-            verdict
-                .warnings
-                .push(crate::workloads::transactions::NOTHING_READ.into());
-        }
-        verdict
     }
 }
 

@@ -195,6 +195,7 @@ mod tests {
     use crate::workloads::Mark;
     use crate::workloads::Rule;
     use crate::workloads::transactions::Consistency;
+    use crate::workloads::transactions::load::Checker;
 
     /// Groups of transactions, one after another. The transactions of a group overlap.
     type History<'a> = &'a [&'a [&'a [Step]]];

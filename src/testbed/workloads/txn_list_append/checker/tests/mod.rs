@@ -36,13 +36,13 @@ fn verdict(models: &str, history: &str) -> Verdict {
             } else {
                 lists.txns.len() + 1
             };
-            (lists.begin_txn(client, &all), all, txn)
+            (lists.begin_txn(client, all.clone()), all, txn)
         });
         for (number, all, txn) in begun.collect::<Vec<_>>() {
             match txn.bytes().last() {
                 Some(b'!') => lists.handle_refusal(number, 30),
                 Some(b'?') => (),
-                _ => lists.handle_txn_ok("n1", number, &all, &all),
+                _ => lists.handle_txn_ok("n1", number, &all),
             }
         }
     }
@@ -294,11 +294,11 @@ fn a_final_read_must_not_lack_an_acknowledged_append() {
     let mut lists = Lists::new(Consistency::STRICT_SERIALIZABLE);
     for text in ["ax1", "ax2 ay1"] {
         let all = steps(text);
-        let number = lists.begin_txn(1, &all);
-        lists.handle_txn_ok("n1", number, &all, &all);
+        let number = lists.begin_txn(1, all.clone());
+        lists.handle_txn_ok("n1", number, &all);
     }
     let last = steps("rx1 ry1");
-    let number = lists.begin_txn(1, &last);
+    let number = lists.begin_txn(1, last.clone());
     lists.handle_final_read("n2", number, last);
     let verdict = lists.verdict();
     assert_eq!(
@@ -313,8 +313,8 @@ fn a_final_read_must_not_lack_an_acknowledged_append() {
 #[test]
 fn an_answer_with_other_steps_is_a_problem() {
     let mut lists = Lists::new(Consistency::STRICT_SERIALIZABLE);
-    let number = lists.begin_txn(0, &steps("rx ay1"));
-    lists.handle_txn_ok("n1", number, &steps("rx ay1"), &steps("rx ay2"));
+    let number = lists.begin_txn(0, steps("rx ay1"));
+    lists.handle_txn_ok("n1", number, &steps("rx ay2"));
     assert_eq!(
         lists.verdict().problems.select(&[Rule::Stricter]),
         [

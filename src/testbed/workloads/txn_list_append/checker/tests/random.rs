@@ -65,7 +65,7 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<Small>) {
                 }
             });
             let steps: Vec<Step> = steps.collect();
-            open.push(lists.begin_txn(all.len(), &steps));
+            open.push(lists.begin_txn(all.len(), steps.clone()));
             let span = [all.len(), usize::MAX];
             let is_done = true;
             all.push(Small {
@@ -76,8 +76,7 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<Small>) {
             continue;
         }
         let number = open.swap_remove(node.rng.below(open.len() as u64) as usize);
-        let requested = all[number].steps.clone();
-        let mut steps = requested.clone();
+        let mut steps = all[number].steps.clone();
         match node.rng.below(10) {
             0 => {
                 all[number].steps.clear();
@@ -91,7 +90,7 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<Small>) {
             }
             _ => {
                 node.execute(&mut steps);
-                lists.handle_txn_ok("n1", number, &requested, &steps);
+                lists.handle_txn_ok("n1", number, &steps);
                 all[number].steps = steps;
                 all[number].span[1] = all.len();
             }

@@ -1,0 +1,114 @@
+//! The clients and the checker together, against simulated nodes.
+
+use std::collections::BTreeMap;
+
+use hubcast::json::Json;
+
+use super::checker::{Lists, Step};
+use crate::workloads::tests::{encode_body, executed, problems};
+use crate::workloads::transactions::load::{Checker, Transactions};
+use crate::workloads::transactions::{Consistency, steps};
+use crate::workloads::{Draws, Load, Rule};
+
+type State = BTreeMap<i64, Vec<i64>>;
+
+/// The problems of a run against nodes with one state. `sees` returns the state that a
+/// transaction at node 1 reads, from the real state and the one before the last transaction.
+fn run(sees: impl Fn(&State, &State) -> State) -> Vec<String> {
+    let (mut lists, mut before) = (State::new(), State::new());
+    let mut load = Transactions::<Lists>::new(Consistency::STRICT_SERIALIZABLE, Draws::default());
+    problems(&mut load, |node, request| {
+        let mut seen = match node {
+            1 => sees(&lists, &before),
+            _ => lists.clone(),
+        };
+        before = lists.clone();
+        let steps = steps::decode(request, Lists::decode_step)
+            .expect("steps")
+            .steps;
+        let done = steps::encode(steps.iter().map(|step| match step {
+            Step::Read(key, _) => {
+                let list = seen.get(key).cloned().unwrap_or_default();
+                (
+                    "r",
+                    *key,
+                    Json::Array(list.into_iter().map(Json::Int).collect()),
+                )
+            }
+            Step::Append(key, element) => {
+                seen.entry(*key).or_default().push(*element);
+                lists.entry(*key).or_default().push(*element);
+                ("append", *key, Json::Int(*element))
+            }
+            Step::Other(_) => panic!("requests have only integers"),
+        }));
+        encode_body("txn_ok", |body| body.value("txn", &done))
+    })
+}
+
+#[test]
+fn nodes_that_run_one_transaction_after_the_other_are_valid() {
+    assert_eq!(run(|lists, _| lists.clone()), [""; 0]);
+}
+
+#[test]
+fn a_node_that_misses_the_last_transaction_is_caught() {
+    let problems = run(|_, before| before.clone());
+    let is_stale = |problem: &String| problem.starts_with("stale read (G-single-item-realtime): ");
+    assert!(problems.iter().any(is_stale), "{problems:#?}");
+}
+
+#[test]
+fn a_node_that_loses_a_key_is_caught() {
+    let problems = run(|lists, _| {
+        let mut lists = lists.clone();
+        lists.remove(&9);
+        lists
+    });
+    let is_lost = |problem: &String| problem.starts_with("n1's final read of key ");
+    assert!(problems.iter().any(is_lost), "{problems:#?}");
+}
+
+/// The result of this answer to a transaction that reads key 1, and the problems by Maelstrom's
+/// rules.
+fn answer(txn: &str) -> (Result<(), String>, Vec<String>) {
+    let models = Consistency::parse("read-uncommitted").expect("a name");
+    let mut load = Transactions::<Lists>::new(models, Draws::default());
+    let mut result = Ok(());
+    for body in [txn, r#"[["append",1,1]]"#, r#"[["r",1,[1]]]"#] {
+        let operation = executed(load.begin(0, vec![(1, None)]));
+        let body = format!(r#"{{"txn":{body}}}"#);
+        let body = Json::parse(body.as_bytes()).expect("JSON");
+        result = result.and(load.handle_ok(&operation, &body));
+    }
+    (result, load.verdict().problems.select(&[Rule::Maelstrom]))
+}
+
+#[test]
+fn an_empty_list_may_be_null_and_all_values_are_integers() {
+    for txn in [r#"[["r",1,null]]"#, r#"[["r",1,[]]]"#, "null", "[]"] {
+        assert_eq!(answer(txn), (Ok(()), vec![]), "{txn}");
+    }
+    let (result, problems) = answer(r#"[["r",1,["x"]]]"#);
+    assert_eq!(result, Ok(()));
+    let words = "unknown element: T0 at n0 has a value for key 1 that is not a list of \
+                 integers";
+    assert_eq!(problems, [words]);
+    let (_, problems) = answer(r#"[["r","1",[]]]"#);
+    let words = "n0 replied to T0 with the key \"1\", but all keys in requests are integers";
+    assert_eq!(problems, [words]);
+}
+
+#[test]
+fn an_answer_without_steps_is_refused() {
+    for txn in [
+        "{}",
+        "1",
+        "[1]",
+        r#"[["r",1]]"#,
+        r#"[["w",1,2]]"#,
+        r#"[["r",1,2]]"#,
+    ] {
+        assert!(answer(txn).0.is_err(), "{txn}");
+    }
+}

@@ -1,0 +1,140 @@
+//! The clients and the checker together, against simulated nodes.
+
+use std::collections::BTreeMap;
+
+use hubcast::json::Json;
+
+use super::checker::{Registers, Step};
+use crate::workloads::tests::{encode_body, executed, problems};
+use crate::workloads::transactions::load::{Checker, Transactions};
+use crate::workloads::transactions::{Consistency, steps};
+use crate::workloads::{Draws, Load, Rule};
+use crate::world::rng::Rng;
+
+fn encode_steps(steps: &[Step]) -> Json<'static> {
+    let value = |value: Option<i64>| value.map_or(Json::Null, Json::Int);
+    steps::encode(steps.iter().map(|step| match *step {
+        Step::Read(key, number) => ("r", key, value(number)),
+        Step::Write(key, number) => ("w", key, value(number)),
+        Step::Other(_) => unreachable!("all values in requests are integers"),
+    }))
+}
+
+/// The problems of a run against nodes with one state. `sees` returns the state that a
+/// transaction at node 1 reads. Its arguments are the transaction's number, the real state, and
+/// the state before the last write.
+fn run(
+    sees: impl Fn(usize, &BTreeMap<i64, i64>, &BTreeMap<i64, i64>) -> BTreeMap<i64, i64>,
+) -> Vec<String> {
+    let (mut state, mut half) = (BTreeMap::new(), BTreeMap::new());
+    let mut count = 0;
+    problems(
+        &mut Transactions::<Registers>::new(Consistency::READ_COMMITTED, Draws::default()),
+        |node, request| {
+            let decoded = steps::decode(request, Registers::decode_step);
+            let mut steps = decoded.expect("steps").steps;
+            let mut seen = match node {
+                1 => sees(count, &state, &half),
+                _ => state.clone(),
+            };
+            count += 1;
+            for step in &mut steps {
+                match step {
+                    Step::Read(key, value) => *value = seen.get(key).copied(),
+                    Step::Write(key, value) => {
+                        half = state.clone();
+                        let value = value.expect("requests write values");
+                        seen.insert(*key, value);
+                        state.insert(*key, value);
+                    }
+                    Step::Other(_) => panic!("requests have only integers"),
+                }
+            }
+            encode_body("txn_ok", |body| body.value("txn", &encode_steps(&steps)))
+        },
+    )
+}
+
+#[test]
+fn no_transaction_has_more_steps_than_the_maximum() {
+    let draws = Draws {
+        max_steps: 2,
+        ..Draws::default()
+    };
+    let mut txn = Transactions::<Registers>::new(Consistency::READ_COMMITTED, draws);
+    let mut rng = Rng::new(1, "clients");
+    let longest = (0..100).map(|_| {
+        let body = Json::Object(vec![(
+            "txn".into(),
+            txn.next_operation(0, &mut rng).fields[0].1.clone(),
+        )]);
+        steps::decode(&body, Registers::decode_step)
+            .expect("steps")
+            .steps
+            .len()
+    });
+    assert_eq!(longest.max(), Some(2));
+}
+
+#[test]
+fn nodes_that_run_one_transaction_after_the_other_are_valid() {
+    assert_eq!(run(|_, state, _| state.clone()), [""; 0]);
+}
+
+#[test]
+fn a_node_that_shows_only_a_part_of_a_transaction_is_caught() {
+    let problems = run(|count, state, half| if count < 900 { half } else { state }.clone());
+    let torn = |problem: &String| problem.contains(" is torn: it saw T");
+    let intermediate = |problem: &String| problem.ends_with("before it finished (G1b)");
+    assert!(problems.iter().any(torn), "{problems:?}");
+    assert!(problems.iter().any(intermediate), "{problems:?}");
+}
+
+#[test]
+fn a_node_that_loses_a_key_is_caught() {
+    let problems = run(|_, state, _| {
+        let mut state = state.clone();
+        state.retain(|key, _| *key != 9);
+        state
+    });
+    let differs =
+        |problem: &String| problem.starts_with("final reads of key 9 differ: n0 returned ");
+    assert!(problems.iter().any(differs), "{problems:?}");
+}
+
+/// The result of this answer to a transaction that reads key 1, and the problems by Maelstrom's
+/// rules that name the answer.
+fn answer(txn: &str) -> (Result<(), String>, Vec<String>) {
+    let mut load = Transactions::<Registers>::new(Consistency::READ_COMMITTED, Draws::default());
+    let operation = executed(load.begin(0, vec![(1, None)]));
+    assert!(
+        !operation.is_idempotent,
+        "the outcome is unknown without an answer"
+    );
+    let body = format!(r#"{{"txn":{txn}}}"#);
+    let body = Json::parse(body.as_bytes()).expect("JSON");
+    let result = load.handle_ok(&operation, &body);
+    let mut problems = load.verdict().problems;
+    problems.ignore_lack_of_data();
+    (result, problems.select(&[Rule::Maelstrom]))
+}
+
+#[test]
+fn a_value_may_be_any_json_and_a_key_must_be_an_integer() {
+    for txn in [r#"[["r",1,"x"]]"#, r#"[["r",1,[1.5]]]"#, "null", "[]"] {
+        assert_eq!(answer(txn), (Ok(()), vec![]), "{txn}");
+    }
+    let (result, problems) = answer(r#"[["r","1",null]]"#);
+    assert_eq!(result, Ok(()));
+    assert_eq!(
+        problems,
+        [r#"n0 replied to T0 with the key "1", but all keys in requests are integers"#]
+    );
+}
+
+#[test]
+fn an_answer_without_steps_is_refused() {
+    for txn in ["{}", "1", "[1]", r#"[["r",1]]"#, r#"[["append",1,2]]"#] {
+        assert!(answer(txn).0.is_err(), "{txn}");
+    }
+}
