@@ -235,10 +235,7 @@ impl Engine<'_> {
                 first
             }
             Request::Extra(_) => {
-                let (name, time) = (&self.node_ids[node], CLIENT_TIMEOUT.as_secs());
-                self.counts.problems.add_stricter(format!(
-                    "{name} did not reply to its final {kind} within {time} s"
-                ));
+                self.note_final_timeout(node, kind, "");
                 return Ok(());
             }
             Request::Stats => return Ok(()),
@@ -268,14 +265,11 @@ impl Engine<'_> {
             self.abandon(&operation);
         }
         if self.phase == Phase::Final {
-            let (name, time) = (&self.node_ids[node], CLIENT_TIMEOUT.as_secs());
             let detail = match unmatched {
                 Some(reply) => format!(": {reply}"),
                 None => self.host.partial_line(node),
             };
-            self.counts.problems.add_stricter(format!(
-                "{name} did not reply to its final {kind} within {time} s{detail}"
-            ));
+            self.note_final_timeout(node, kind, &detail);
         }
         self.recording
             .record_operation(now, client, Step::Timeout, |_| ())?;
@@ -283,6 +277,12 @@ impl Engine<'_> {
             self.end_final_request(&operation, false)?;
         }
         self.begin_waiting_operation()
+    }
+
+    fn note_final_timeout(&mut self, node: usize, kind: &str, detail: &str) {
+        let (name, time) = (&self.node_ids[node], CLIENT_TIMEOUT.as_secs());
+        let text = format!("{name} did not reply to its final {kind} within {time} s{detail}");
+        self.counts.problems.add_stricter(text);
     }
 
     /// A client abandons its last request, because the result of the operation is unknown. With

@@ -88,6 +88,7 @@ impl Registers {
     }
 
     /// Reports the answer to an operation that cannot be right if the key exists.
+    #[track_caller]
     fn check_existence(&mut self, number: i64, answer: &str) {
         let Record {
             key, node, begun, ..

@@ -35,15 +35,19 @@ impl Ids {
         }
         if let Some((other, first)) = self.senders.get(&text(id)) {
             *self.duplicated.entry(text(id)).or_insert(1) += 1;
-            let text = match first == node {
-                true => format!("{node} returned the id {id} twice"),
-                false => format!("{node} returned the id {id}, which {first} had already returned"),
-            };
-            // The user types a text without quotation marks.
+            // The user types a string without its quotes.
             let item = id.as_str().map_or_else(|| id.to_string(), String::from);
-            let contradiction =
-                Contradiction::new(item, AnomalyKind::DuplicateId, [*other], operation, text);
-            self.problems.add_about(contradiction);
+            let found = |text| {
+                Contradiction::new(item, AnomalyKind::DuplicateId, [*other], operation, text)
+            };
+            if first == node {
+                self.problems
+                    .add_about(found(format!("{node} returned the id {id} twice")));
+            } else {
+                let text =
+                    format!("{node} returned the id {id}, which {first} had already returned");
+                self.problems.add_about(found(text));
+            }
         }
         self.senders.insert(text(id), (operation, node.to_owned()));
     }
