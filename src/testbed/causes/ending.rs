@@ -7,7 +7,6 @@ use hubcast::workload::Name;
 
 use super::kafka;
 use super::replay::replay;
-use super::set::read_shown;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::story::{Action, Story};
 use crate::workloads::plural;
@@ -130,7 +129,7 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
                 let missing: Vec<i64> = messages.filter(|each| !shown.contains(each)).collect();
                 (answered.is_some() || !shown.is_empty()).then_some(missing)
             }
-            _ => answered.and_then(read_shown).map(|shown| {
+            _ => answered.and_then(|read| read.shown.as_ref()).map(|shown| {
                 let values = confirmed("broadcast", "value").into_iter();
                 values.filter(|value| !shown.contains(*value)).collect()
             }),
@@ -200,7 +199,11 @@ pub fn describe_read(read: &Operation<'_>) -> Option<String> {
     let shown = match read.kind.as_str() {
         "read" => match read.answer.get("value").and_then(Json::as_int) {
             Some(sum) => format!("the sum {sum}"),
-            None => list(read_shown(read)?.iter().collect(), "value"),
+            None => {
+                let mut values = read.shown.as_ref()?.values();
+                values.dedup();
+                list(values, "value")
+            }
         },
         "poll" => {
             read.answer.get("msgs")?;

@@ -23,12 +23,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 
 use super::item_index::ItemIndex;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Message, Party, Recorded, content};
+use crate::recording::shown::Shown;
 use crate::workloads::Mark;
 use crate::world::services;
 
@@ -67,7 +67,7 @@ pub struct Read {
     pub begun: Mark,
     pub ended: Mark,
     /// The numbers of the shown items.
-    pub shown: IntervalSet,
+    pub shown: Shown,
 }
 
 /// The messages that carry items.

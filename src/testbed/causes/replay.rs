@@ -94,12 +94,10 @@ fn read_answer(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'
     let Some(name) = load.answer_fields(kind).first() else {
         return Json::Object(Vec::new());
     };
-    let value = match &recorded.ranges {
-        Some(ranges) => {
-            let ranges = ranges.iter().copied();
-            let values = ranges.flat_map(|(first, last)| (first..=last).map(Json::Int));
-            Some(Json::Array(values.collect()))
-        }
+    let value = match &recorded.shown {
+        Some(shown) => Some(Json::Array(
+            shown.values().into_iter().map(Json::Int).collect(),
+        )),
         None => {
             let mut names = ["shown", "listed", name].into_iter();
             names

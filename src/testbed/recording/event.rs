@@ -1,7 +1,7 @@
 //! The events of a recording, and their format on disk.
 //!
 //! Each line is one event, with its time in microseconds since the run began. `history.jsonl` has
-//! the clients' operations:
+//! the clients' operations, with [a short form](super::shown) for the reads of a set:
 //!
 //! ```text
 //! {"t":105000,"client":"c3","event":"invoke","op":"read"}

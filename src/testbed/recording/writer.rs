@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::event::{Event, NodeChange, Step};
+use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES};
 use crate::nodes::with_path;
 use hubcast::json::{self, Object};
@@ -56,6 +57,7 @@ pub struct Recording {
     folder: PathBuf,
     messages: LineFile,
     history: LineFile,
+    reads: ReadEncoder,
     /// Whether the recording also has the values of each node, whenever they change.
     pub has_values: bool,
     /// Set when the story begins, so that another thread can tell that the nodes are set up.
@@ -78,6 +80,7 @@ impl Recording {
             folder: folder.to_owned(),
             messages: LineFile::create(&folder.join(MESSAGES)).map_err(&named)?,
             history: LineFile::create(&folder.join(HISTORY)).map_err(&named)?,
+            reads: ReadEncoder::default(),
             has_values: false,
             has_begun: Arc::default(),
             values: BTreeMap::new(),
@@ -163,6 +166,25 @@ impl Recording {
                 details,
             },
         )
+    }
+
+    /// Records the success of an operation. `shown` has the values if it was a read of a set.
+    pub fn record_success(
+        &mut self,
+        now: Instant,
+        client: usize,
+        shown: Option<Vec<i64>>,
+        fields: impl FnOnce(&mut Object<'_>),
+    ) -> io::Result<()> {
+        let mut reads = std::mem::take(&mut self.reads);
+        let result = self.record_operation(now, client, Step::Ok, |line| {
+            fields(line);
+            if let Some(values) = shown {
+                reads.encode(client, values, line);
+            }
+        });
+        self.reads = reads;
+        result
     }
 
     /// Whether a file has reached [`MAX_FILE`].

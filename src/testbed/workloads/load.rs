@@ -217,7 +217,8 @@ pub trait Load: Debug {
     /// After any other end without success it may have happened, or may still happen.
     fn handle_refusal(&mut self, _operation: &Operation, _code: i64) {}
 
-    /// Writes an answer's fields, except its type, to its line of the history.
+    /// Writes an answer's fields to its line of the history, except its type and the
+    /// [values](Load::shown_values) of a set.
     fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>);
 
     /// Returns a short form of a body that is too long for the record of messages.

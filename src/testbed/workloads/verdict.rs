@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
+use super::broadcast::element::Element;
 use super::{Mark, Problems, linearizable};
 
 /// An item that the last read shows.
@@ -50,6 +51,8 @@ pub struct Verdict {
     pub never_read: usize,
     /// The stable items, ascending.
     pub stable: Vec<StableItem>,
+    /// The history of each value of a set, for the statistics that Maelstrom would report.
+    pub elements: BTreeMap<i64, Element>,
     /// Whether items are lost, and some node's final read has them all. Maelstrom accepts the run
     /// if this read is the last one.
     pub may_pass_maelstrom: bool,

@@ -11,7 +11,6 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -103,7 +102,7 @@ impl<'a> Values<'a> {
                 };
                 let (item, _) = items.entry(number).or_insert((new, operation));
                 item.given.push((operation.begun, node));
-            } else if let (Some(shown), Some(ended)) = (read_shown(operation), operation.ended) {
+            } else if let (Some(shown), Some(ended)) = (operation.shown.clone(), operation.ended) {
                 reads.push(Read {
                     node,
                     begun: operation.begun,
@@ -176,15 +175,6 @@ fn add_message(mut sentence: Sentence, src: usize, message: usize) -> Sentence {
     sentence.marks.insert(0, (src, '|'));
     sentence.message = Some(message);
     sentence
-}
-
-/// The values that a read shows; `None` if the operation is no successful read.
-pub fn read_shown(operation: &Operation<'_>) -> Option<IntervalSet> {
-    let mut shown = IntervalSet::new();
-    for &(first, last) in operation.ranges.as_ref()? {
-        shown.insert_range(first, last);
-    }
-    Some(shown)
 }
 
 impl Explainer for Values<'_> {

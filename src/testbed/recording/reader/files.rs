@@ -13,7 +13,8 @@ use super::body::Body;
 use super::{Message, Operation, Outage, Outcome, Partition, Party, Recorded, Unread};
 use crate::nodes::describe_path;
 use crate::nodes::stalls::Stall;
-use crate::recording::event::{Event, NodeChange, Step, read_pair};
+use crate::recording::event::{Event, NodeChange, Step};
+use crate::recording::shown::ReadDecoder;
 use crate::recording::stream::{Span, Stream};
 use crate::recording::{HISTORY, MESSAGES};
 use crate::workloads::Mark;
@@ -120,7 +121,7 @@ fn copy_details(line: &Json<'_>) -> Json<'static> {
         .as_object()
         .unwrap_or_default()
         .iter()
-        .filter(|(name, _)| !["t", "client", "event", "op", "ranges"].contains(&&**name))
+        .filter(|(name, _)| !["t", "client", "event", "op", "ranges", "added"].contains(&&**name))
         .map(|(name, value)| (name.to_string().into(), value.to_static()))
         .collect();
     members.shrink_to_fit();
@@ -256,6 +257,7 @@ impl<'a> Recorded<'a> {
     fn read_history(&mut self, stream: &Stream) -> io::Result<()> {
         // The open operation of each client.
         let mut open = BTreeMap::new();
+        let mut reads = ReadDecoder::default();
         stream.for_each(|entry| {
             self.is_truncated |= entry.event == Event::Truncated;
             let Event::Operation {
@@ -282,16 +284,13 @@ impl<'a> Recorded<'a> {
                     outcome: Outcome::Unknown,
                     request: copy_details(details),
                     answer: Json::Null,
-                    ranges: None,
+                    shown: None,
                 });
             } else if let Some(index) = open.remove(&client) {
                 let operation = &mut self.operations[index];
                 operation.ended = Some(now);
                 operation.answer = copy_details(details);
-                operation.ranges = details
-                    .get("ranges")
-                    .and_then(Json::as_array)
-                    .map(|ranges| ranges.iter().filter_map(read_pair).collect());
+                operation.shown = reads.decode(client, details);
                 match step {
                     Step::Ok => operation.outcome = Outcome::Ok,
                     Step::Fail => operation.outcome = Outcome::Failed,

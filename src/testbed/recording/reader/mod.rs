@@ -16,6 +16,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::event::{Trigger, client_number};
+use super::shown::Shown;
 use crate::nodes::read_log;
 use crate::nodes::stalls::Stall;
 use crate::workloads::Mark;
@@ -101,9 +102,8 @@ pub struct Operation<'a> {
     pub request: Json<'a>,
     /// The details of the answer; `null` if there is none.
     pub answer: Json<'a>,
-    /// The values that a read of a set returned, as ranges that include both ends. They are kept out
-    /// of `answer`, where they would take seven times the memory.
-    pub ranges: Option<Box<[(i64, i64)]>>,
+    /// The values that a successful read of a set returned.
+    pub shown: Option<Shown>,
 }
 
 /// The outcome of an operation, for its client.

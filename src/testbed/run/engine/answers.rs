@@ -5,8 +5,8 @@ use super::requests::write_fields;
 use super::{Engine, Phase};
 use crate::nodes::Failure;
 use crate::recording::event::{Step, Trigger};
-use crate::workloads::Operation;
 use crate::workloads::errors::find_error;
+use crate::workloads::{Operation, entry};
 use hubcast::json::Json;
 use hubcast::message::clip;
 use hubcast::time::Instant;
@@ -317,12 +317,13 @@ impl Engine<'_> {
         ) {
             spread.add_value(now, client % self.node_ids.len(), value);
         }
-        self.recording
-            .record_operation(now, client, Step::Ok, |line| {
-                line.word("op", counts.name);
-                write_fields(operation.recorded_fields(), line);
-                self.load.write_answer(body, line);
-            })?;
+        let is_set = entry(self.options.workload).has_integer_items;
+        let shown = is_set.then(|| self.load.shown_values(body)).flatten();
+        self.recording.record_success(now, client, shown, |line| {
+            line.word("op", counts.name);
+            write_fields(operation.recorded_fields(), line);
+            self.load.write_answer(body, line);
+        })?;
         // Built-in nodes are recorded after every message anyway, until they hold too many values.
         match self.is_story() && (!self.options.virtual_time || self.observations.is_unpolled) {
             true => self.record_snapshot(now, self.clients.node_of(client), body),

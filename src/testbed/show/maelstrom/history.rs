@@ -10,6 +10,7 @@
 //! A *process* in Jepsen does one thing after another. If the outcome of its operation is unknown,
 //! the operation may still happen, so a new process takes the place of this one.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -17,10 +18,12 @@ use std::path::Path;
 
 use super::Edn;
 use crate::recording::HISTORY;
-use crate::recording::event::{Event, Step, read_pair};
+use crate::recording::event::{Event, Step};
+use crate::recording::shown::{ReadDecoder, Shown};
 use crate::recording::stream::{Entry, Stream};
 use crate::workloads::errors::find_error;
 use hubcast::json::{self, Json};
+use hubcast::time::Instant;
 
 /// The maximum length of `history.txt`. Unit: bytes.
 ///
@@ -58,8 +61,7 @@ pub fn write(
             let line = event.line();
             length += line.len();
             text.write_all(line.as_bytes())?;
-            writeln!(edn, "{}", event.edn(index).line())?;
-            processes.needs_values = length <= MAX_LENGTH;
+            writeln!(edn, "{}", event.edn(index, &event.operation).line())?;
         }
         index += 1;
         Ok(())
@@ -81,12 +83,29 @@ pub struct Op {
     /// `invoke`, `ok`, `fail` or `info`.
     pub kind: &'static str,
     pub process: usize,
+    /// The client, and when it began the operation.
+    pub client: usize,
+    pub begun: Instant,
     pub operation: String,
-    value: Edn,
+    /// Empty for a read of a set until it is needed, because that can be long.
+    value: OnceCell<Edn>,
+    shown: Option<Shown>,
     pub error: Option<Edn>,
 }
 
 impl Op {
+    fn value(&self) -> &Edn {
+        self.value.get_or_init(|| {
+            // Reads are most of the history, so they are written without an `Edn` for each number.
+            let mut text = vec![b'['];
+            for value in self.shown.iter().flat_map(Shown::values) {
+                json::encode_int(value, &mut text);
+                text.push(b' ');
+            }
+            Edn::Word(String::from_utf8_lossy(text.trim_ascii_end()).into_owned() + "]")
+        })
+    }
+
     /// The event as a line of `history.txt`.
     fn line(&self) -> String {
         let Op {
@@ -95,21 +114,21 @@ impl Op {
             operation,
             ..
         } = self;
-        let value = self.value.line();
+        let value = self.value().line();
         let error = self.error.iter().map(|error| format!("\t{}", error.line()));
         let error: String = error.collect();
         format!("{process}\t:{kind}\t:{operation}\t{value}{error}\n")
     }
 
-    /// The event as a map of `history.edn`.
-    fn edn(&self, index: usize) -> Edn {
+    /// The event as a map of `history.edn`, with this name for its operation.
+    pub fn edn(&self, index: usize, name: &str) -> Edn {
         let mut pairs = vec![
             (":index", Edn::word(index)),
             (":time", Edn::word(self.time * 1000)),
             (":type", Edn::word(format!(":{}", self.kind))),
             (":process", Edn::word(self.process)),
-            (":f", Edn::word(format!(":{}", self.operation))),
-            (":value", self.value.clone()),
+            (":f", Edn::word(format!(":{name}"))),
+            (":value", self.value().clone()),
         ];
         pairs.extend(self.error.clone().map(|error| (":error", error)));
         Edn::map(pairs)
@@ -120,10 +139,9 @@ impl Op {
 #[derive(Debug)]
 pub struct Processes {
     clients: usize,
-    /// Whether the events get the values of their operations. Those of reads are long.
-    needs_values: bool,
-    /// The process of each client, with its present operation and the value of that.
-    present: BTreeMap<usize, (usize, String, Edn)>,
+    reads: ReadDecoder,
+    /// Each client's process, and the name, value and start of its current operation.
+    present: BTreeMap<usize, (usize, String, Edn, Instant)>,
 }
 
 impl Processes {
@@ -131,7 +149,7 @@ impl Processes {
     pub fn new(clients: usize) -> Processes {
         Processes {
             clients,
-            needs_values: true,
+            reads: ReadDecoder::default(),
             present: BTreeMap::new(),
         }
     }
@@ -146,17 +164,18 @@ impl Processes {
         else {
             return None;
         };
-        let nothing = || (client, String::new(), Edn::word("nil"));
+        let nothing = || (client, String::new(), Edn::word("nil"), entry.time);
         let present = self.present.entry(client);
-        let (process, operation, value) = present.or_insert_with(nothing);
+        let (process, operation, value, begun) = present.or_insert_with(nothing);
         if let Some(name) = line.get("op").and_then(Json::as_str) {
             // A client of `kafka` chooses its keys, and asks where to begin.
-            let name = name.replace("list_committed_offsets", "assign");
-            *operation = name;
-            if self.needs_values {
-                *value = operation_value(line);
-            }
+            *operation = name.replace("list_committed_offsets", "assign");
+            *value = operation_value(line);
         }
+        if step == Step::Invoke {
+            *begun = entry.time;
+        }
+        let shown = self.reads.decode(client, line);
         let is_read = matches!(operation.as_str(), "read" | "assign");
         let (kind, error) = match step {
             Step::Invoke => ("invoke", None),
@@ -172,7 +191,13 @@ impl Processes {
             kind,
             process: *process,
             operation: operation.clone(),
-            value: value.clone(),
+            client,
+            begun: *begun,
+            value: match shown {
+                Some(_) => OnceCell::new(),
+                None => value.clone().into(),
+            },
+            shown,
             error,
         };
         if kind == "info" {
@@ -197,18 +222,6 @@ fn operation_value(line: &Json<'_>) -> Edn {
     let step = |name: &str| Edn::word(format!(":{name}"));
     match line.get("op").and_then(Json::as_str).unwrap_or_default() {
         "read" if line.get("key").is_some() => pair("key", field("shown")),
-        "read" if line.get("ranges").is_some() => {
-            let ranges = line.get("ranges").and_then(Json::as_array);
-            let ranges = ranges.unwrap_or_default().iter().filter_map(read_pair);
-            // These are most of the history, so they are written without a value for each number.
-            let mut text = vec![b'['];
-            for value in ranges.flat_map(|(first, last)| first..=last) {
-                json::encode_int(value, &mut text);
-                text.push(b' ');
-            }
-            let text = String::from_utf8_lossy(text.trim_ascii_end());
-            Edn::Word(text.into_owned() + "]")
-        }
         "write" => pair("key", field("value")),
         "cas" => pair("key", pair("from", field("to"))),
         "send" => {

@@ -41,12 +41,12 @@ pub fn last_line(result: &RunResult) -> &'static str {
 ///
 /// An error of the file system.
 pub fn write(result: &RunResult, report: &str, folder: &Path) -> io::Result<()> {
-    let mut statistics = Statistics::new(result.options.workload);
+    let mut statistics = Statistics::new(result.options.workload, &result.verdict);
     let is_complete = history::write(result.options.clients(), folder, |index, op, details| {
         statistics.handle_event(index, op, details);
     })?;
-    if !is_complete {
-        // Without the final reads, every value would seem to be lost.
+    if !is_complete && !matches!(statistics, Statistics::Set(_)) {
+        // Without the final polls, many messages would seem to be unseen.
         statistics = Statistics::Other;
     }
     let results = results::results(result, &statistics).page();

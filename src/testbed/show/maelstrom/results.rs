@@ -157,24 +157,6 @@ fn anomalies(result: &RunResult) -> Pairs {
     vec![(":anomaly-types", names), (":anomalies", anomalies)]
 }
 
-/// What the verdict says of a set whose history is too long for the statistics.
-fn set(result: &RunResult) -> Pairs {
-    let verdict = &result.verdict;
-    let latencies = result.stable_latency.map(|latencies| {
-        let shares = ["0", "0.5", "0.95", "0.99", "1"];
-        Edn::map(shares.into_iter().zip(latencies.map(Edn::word)))
-    });
-    let mut pairs = vec![
-        (":lost-count", Edn::word(verdict.lost.len())),
-        (":lost", Edn::list(verdict.lost.iter().map(Edn::word))),
-        (":stable-count", Edn::word(verdict.stable.len())),
-        (":stale-count", Edn::word(verdict.stale())),
-        (":never-read-count", Edn::word(verdict.never_read)),
-    ];
-    pairs.extend(latencies.map(|latencies| (":stable-latencies", latencies)));
-    pairs
-}
-
 /// The sums that the final reads of a counter show, and those that they may show.
 fn sums(sums: &PossibleSums) -> Pairs {
     let ranges = sums.ranges.iter();
@@ -203,11 +185,7 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
     let mut pairs = statistics.results(verdict);
     match result.options.workload {
         // The order is that of a hash map.
-        Name::Broadcast | Name::GSet if !pairs.is_empty() => pairs.insert(2, valid),
-        Name::Broadcast | Name::GSet => {
-            pairs.push(valid);
-            pairs.extend(set(result));
-        }
+        Name::Broadcast | Name::GSet => pairs.insert(2, valid),
         Name::UniqueIds => {
             let counts = [
                 valid,
@@ -293,7 +271,10 @@ mod tests {
 
     /// The results of the workload in a run without a history.
     fn of_workload(name: Name, problems: &[&str]) -> Edn {
-        workload(&run(name, problems), &Statistics::new(name))
+        workload(
+            &run(name, problems),
+            &Statistics::new(name, &Verdict::default()),
+        )
     }
 
     #[test]
@@ -342,14 +323,6 @@ mod tests {
                 assert_eq!(keys, ":valid? :errors", "{name:?}");
             }
         }
-    }
-
-    #[test]
-    fn a_set_whose_history_is_too_long_has_the_latencies_of_the_verdict() {
-        let results = workload(&run(Name::Broadcast, &[]), &Statistics::Other);
-        let expected = ":valid? :lost-count :lost :stable-count :stale-count :never-read-count \
-                        :stable-latencies{0 0.5 0.95 0.99 1}";
-        assert_eq!(keys(&results), expected);
     }
 
     #[test]

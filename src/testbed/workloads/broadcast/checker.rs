@@ -50,27 +50,10 @@ use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::message::clip;
 
-use super::fate::Fate;
+use super::element::{Element, Fate};
 use crate::workloads::{
-    AnomalyKind, Contradiction, Mark, OperationId, Problems, Verdict, name_some, plural,
+    AnomalyKind, Contradiction, Mark, OperationId, Problems, StableItem, Verdict, name_some, plural,
 };
-
-/// The history of one value.
-#[derive(Clone, Copy, Debug, Default)]
-struct Element {
-    /// The operation that sends the value.
-    sent: OperationId,
-    /// The moment from which on the value is known.
-    known: Option<Mark>,
-    /// Whether its broadcast was acknowledged. Otherwise only a read can make it known.
-    is_acknowledged: bool,
-    /// The beginning of the last read that shows the value.
-    last_present: Option<Mark>,
-    /// The last read without the value: the one that began last.
-    last_absent: Option<OperationId>,
-    /// The code of the definite error that answered the value's broadcast.
-    refused: Option<i64>,
-}
 
 /// The checker's state. Its methods take the operations in the order in which they happen.
 #[derive(Debug, Default)]
@@ -92,7 +75,7 @@ impl Set {
     /// The `broadcast_ok` for `value` has arrived.
     pub fn handle_broadcast_ok(&mut self, now: Mark, value: i64) {
         let element = self.elements.entry(value).or_default();
-        element.known.get_or_insert(now);
+        element.known.get_or_insert((now, element.sent));
         element.is_acknowledged = true;
     }
 
@@ -111,18 +94,29 @@ impl Set {
         self.final_reads.push((read, node.to_owned(), shown));
     }
 
-    /// A read at `node` shows this element, which is no integer. Clients send only integers.
+    /// A read at `node` returns this element, which is not an integer. It may be a value in
+    /// another form, such as "0" or a whole message.
     pub fn handle_other_element(&mut self, node: &str, element: &Json<'_>) {
-        let Some(form) = other_form(element) else {
-            self.problems.add_stricter(unknown(node, element));
-            return;
-        };
-        // All elements of the node have this form.
+        match element {
+            Json::String(text) if text.parse::<i64>().is_ok() => {
+                self.add_form(node, element, "strings where clients sent numbers");
+            }
+            Json::Number(_) => self.add_form(node, element, "decimals where clients sent integers"),
+            Json::Array(list) if !list.is_empty() => {
+                self.add_form(node, element, "lists where clients sent numbers");
+            }
+            Json::Object(_) => self.add_form(node, element, "objects where clients sent numbers"),
+            _ => add_unknown(&mut self.problems, node, element),
+        }
+    }
+
+    /// Reports a node's first element in this form. The rest are probably the same mistake.
+    #[track_caller]
+    fn add_form(&mut self, node: &str, element: &Json<'_>, form: &'static str) {
         if self.with_other_form.insert((node.to_owned(), form)) {
-            self.problems.add_useless_reply(format!(
-                "{node} returned {form}, such as {}",
-                clip(&element.to_string())
-            ));
+            let element = clip(&element.to_string());
+            self.problems
+                .add_useless_reply(format!("{node} returned {form}, such as {element}"));
         }
     }
 
@@ -146,17 +140,17 @@ impl Set {
         let mut values = values.into_iter().peekable();
         for (&value, element) in &mut self.elements {
             while let Some(other) = values.next_if(|&shown| shown < value) {
-                self.problems.add_stricter(unknown(node, other));
+                add_unknown(&mut self.problems, node, other);
             }
             if values.next_if_eq(&value).is_some() {
-                element.known.get_or_insert(answered);
+                element.known.get_or_insert((answered, read));
                 element.last_present = element.last_present.max(Some(begun));
             } else {
                 element.last_absent = element.last_absent.max(Some(read));
             }
         }
         for other in values {
-            self.problems.add_stricter(unknown(node, other));
+            add_unknown(&mut self.problems, node, other);
         }
     }
 
@@ -164,6 +158,7 @@ impl Set {
     pub fn verdict(&self) -> Verdict {
         let mut verdict = Verdict {
             item: "value",
+            elements: self.elements.clone(),
             final_readers: Some(
                 self.final_reads
                     .iter()
@@ -185,8 +180,14 @@ impl Set {
                 );
                 problems.add_stricter(text);
             }
-            if element.add_outcome(value, &mut verdict) {
-                lost.insert(value);
+            match (element.fate(), element.known) {
+                (Fate::Stable, Some((known, _))) => verdict.stable.push(StableItem {
+                    value,
+                    known: known.time,
+                    latency: element.latency(),
+                }),
+                (Fate::Lost, _) => lost.extend([value]),
+                _ => verdict.never_read += 1,
             }
         }
         // A value that a node lacks in the end has never reached all nodes.
@@ -259,37 +260,11 @@ impl Set {
     }
 }
 
-/// The form of an element that may stand for a number in another form: a text such as "0", or a list
-/// or an object with more than the value. `None` if it does not.
-fn other_form(element: &Json<'_>) -> Option<&'static str> {
-    match element {
-        Json::String(text) if text.parse::<i64>().is_ok() => {
-            Some("strings where clients sent numbers")
-        }
-        Json::Number(_) => Some("decimals where clients sent integers"),
-        Json::Array(list) if !list.is_empty() => Some("lists where clients sent numbers"),
-        Json::Object(_) => Some("objects where clients sent numbers"),
-        _ => None,
-    }
-}
-
-/// The problem of a read with an unknown value.
-fn unknown(node: &str, value: impl std::fmt::Display) -> String {
-    format!("a read at {node} returned {value}, which no client sent")
-}
-
-impl Element {
-    /// Adds the outcome of `value` to the verdict. Returns whether the value is lost.
-    fn add_outcome(&self, value: i64, verdict: &mut Verdict) -> bool {
-        let last_absent = self.last_absent.map(|read| read.begun);
-        let fate = Fate::of(self.known, self.last_present, last_absent);
-        match (fate, self.known) {
-            (Fate::Stable, Some(known)) => verdict.add_stable(value, known, last_absent),
-            (Fate::NeverRead, _) => verdict.never_read += 1,
-            _ => {}
-        }
-        fate == Fate::Lost
-    }
+/// Reports a read with a value that no client sent.
+fn add_unknown(problems: &mut Problems, node: &str, value: impl std::fmt::Display) {
+    problems.add_stricter(format!(
+        "a read at {node} returned {value}, which no client sent"
+    ));
 }
 
 #[cfg(test)]

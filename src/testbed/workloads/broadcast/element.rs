@@ -1,6 +1,28 @@
-//! The rule of Jepsen's `set-full`, shared by the [checker](super::checker) and `results.edn`.
+//! One value of a set, as Jepsen's `set-full` sees it. The [checker](super::checker) defines the
+//! terms and records these moments, and `results.edn` reports them.
 
-/// What became of a value.
+use std::time::Duration;
+
+use crate::workloads::{Mark, OperationId};
+
+/// The history of one value.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Element {
+    /// The operation that sends the value.
+    pub sent: OperationId,
+    /// When the value became known, and the operation whose reply made it so.
+    pub known: Option<(Mark, OperationId)>,
+    /// Whether its broadcast was acknowledged. Otherwise only a read can make it known.
+    pub is_acknowledged: bool,
+    /// When the last read that returned the value began.
+    pub last_present: Option<Mark>,
+    /// The last read without the value: the one that began last.
+    pub last_absent: Option<OperationId>,
+    /// The code of the definite error with which its broadcast failed.
+    pub refused: Option<i64>,
+}
+
+/// What became of a value, by the last of all reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// The last read returned it.
@@ -11,16 +33,29 @@ pub enum Fate {
     NeverRead,
 }
 
-impl Fate {
-    /// Decides from three moments: when the value became known, and when the last reads with and
-    /// without it began.
-    pub fn of<M: Ord>(known: Option<M>, last_present: Option<M>, last_absent: Option<M>) -> Fate {
-        if last_present > last_absent {
+impl Element {
+    /// What became of the value.
+    pub fn fate(&self) -> Fate {
+        let last_absent = self.last_absent.map(|read| read.begun);
+        if self.last_present > last_absent {
             Fate::Stable
-        } else if known.is_some() && last_absent > known {
+        } else if self
+            .known
+            .is_some_and(|(known, _)| last_absent > Some(known))
+        {
             Fate::Lost
         } else {
             Fate::NeverRead
         }
+    }
+
+    /// How long after becoming known the value was stable or lost.
+    pub fn latency(&self) -> Duration {
+        let read = match self.fate() {
+            Fate::Stable => self.last_absent.map(|read| read.begun),
+            Fate::Lost | Fate::NeverRead => self.last_present,
+        };
+        read.zip(self.known)
+            .map_or(Duration::ZERO, |(read, (known, _))| read.time - known.time)
     }
 }

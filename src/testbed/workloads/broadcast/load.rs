@@ -202,12 +202,7 @@ impl<N: Names> Load for Growing<N> {
     }
 
     fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
-        if let Some(values) = integers::<N>(body) {
-            line.list("ranges", ranges(values), |(first, last), out| {
-                hubcast::json::list(out, [first, last], hubcast::json::encode_int);
-            });
-        }
-        // Without the first element that is no integer, such an answer would look empty.
+        // The recording has the integers. Without one of the others, the read might look empty.
         let mut elements = elements::<N>(body).unwrap_or_default().iter();
         if let Some(other) = elements.find(|element| element.as_int().is_none()) {
             line.value("other", other);
@@ -255,31 +250,10 @@ impl<N: Names> Load for Growing<N> {
     }
 }
 
-/// The values as ascending ranges that include both ends. The order of a read means nothing, and
-/// sorting keeps the history small. Second copies follow as ranges of their own, then third ones.
-fn ranges(mut values: Vec<i64>) -> Vec<(i64, i64)> {
-    values.sort_unstable();
-    let mut copies: Vec<(usize, i64)> = values
-        .chunk_by(|a, b| a == b)
-        .flat_map(|same| same.iter().copied().enumerate())
-        .collect();
-    copies.sort_unstable();
-    copies
-        .chunk_by(|(_, a), (_, b)| a.checked_add(1) == Some(*b))
-        .map(|run| (run[0].1, run[run.len() - 1].1))
-        .collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::workloads::tests::{encode_body, executed, problems};
-
-    #[test]
-    fn an_unordered_read_takes_few_ranges_and_keeps_its_duplicates() {
-        assert_eq!(ranges(vec![3, 0, 7, 2, 1]), [(0, 3), (7, 7)]);
-        assert_eq!(ranges(vec![2, 1, 0, 0, 1, 2, 1]), [(0, 2), (0, 2), (1, 1)]);
-    }
 
     #[test]
     fn a_node_has_recovered_when_it_shows_all_accepted_values_in_any_order() {

@@ -1,7 +1,7 @@
 //! `broadcast` and `g-set`: a set grows, and must not lose a value.
 
 pub mod checker;
-pub mod fate;
+pub mod element;
 pub mod load;
 
 use super::Entry;

@@ -30,22 +30,22 @@ const MAX_CASES: usize = 8;
 #[derive(Debug)]
 pub enum Statistics {
     /// `broadcast` and `g-set`.
-    Set(set::Set),
+    Set(set::Stalest),
     /// `unique-ids`: the lowest and the highest id.
     Ids(Option<[Json<'static>; 2]>),
     /// `lin-kv`: the keys.
     Registers(BTreeSet<i64>),
     /// `kafka`.
     Log(log::Log),
-    /// The other workloads, which need nothing from the history, and a history without its end.
+    /// The other workloads, which need nothing from the history, and those whose history is truncated.
     Other,
 }
 
 impl Statistics {
     /// The statistics of this workload, before the first event.
-    pub fn new(workload: Name) -> Statistics {
+    pub fn new(workload: Name, verdict: &Verdict) -> Statistics {
         match workload {
-            Name::Broadcast | Name::GSet => Statistics::Set(set::Set::default()),
+            Name::Broadcast | Name::GSet => Statistics::Set(set::Stalest::new(verdict)),
             Name::UniqueIds => Statistics::Ids(None),
             Name::LinKv => Statistics::Registers(BTreeSet::new()),
             Name::Kafka => Statistics::Log(log::Log::default()),
@@ -56,7 +56,7 @@ impl Statistics {
     /// Takes in the event at this index. `line` is its line in `history.jsonl`.
     pub fn handle_event(&mut self, index: usize, event: &Op, line: &Json<'_>) {
         match self {
-            Statistics::Set(set) => set.handle_event(index, event, line),
+            Statistics::Set(set) => set.handle_event(index, event),
             Statistics::Ids(range) => {
                 let Some(id) = line.get("id") else {
                     return;
@@ -77,7 +77,7 @@ impl Statistics {
     /// The values that Maelstrom computes from the history, in its order.
     pub fn results(&self, verdict: &Verdict) -> Pairs {
         match self {
-            Statistics::Set(set) => set.results(),
+            Statistics::Set(set) => set.results(verdict),
             Statistics::Ids(range) => {
                 let range = range.iter().flatten().map(value);
                 vec![(":range", Edn::vector(range))]
@@ -174,14 +174,19 @@ mod tests {
 
     /// The results for these lines of `history.jsonl`, from a run with three clients.
     pub fn results(workload: Name, history: &str) -> String {
-        let (mut processes, mut statistics) = (Processes::new(3), Statistics::new(workload));
+        results_with(workload, &Verdict::default(), history)
+    }
+
+    pub fn results_with(workload: Name, verdict: &Verdict, history: &str) -> String {
+        let (mut processes, mut statistics) =
+            (Processes::new(3), Statistics::new(workload, verdict));
         let read = Stream::from_text(history).for_each(|entry| {
             let (event, details) = processes.event(&entry).expect("an operation");
             statistics.handle_event(entry.index as usize, &event, details);
             Ok(())
         });
         read.expect("a readable file");
-        Edn::map(statistics.results(&Verdict::default())).line()
+        Edn::map(statistics.results(verdict)).line()
     }
 
     #[test]

@@ -1,0 +1,235 @@
+//! The values that a read of a set returned, in `history.jsonl` and in memory.
+//!
+//! A read is recorded as ranges that include both ends. Order means nothing in a set, so the ranges
+//! ascend, and values that came twice follow as ranges of their own:
+//!
+//! ```text
+//! {"t":105210,"client":"c3","event":"ok","op":"read","ranges":[[0,4],[7,7]]}
+//! {"t":905210,"client":"c3","event":"ok","op":"read","added":[[8,9]]}
+//! ```
+//!
+//! A node that loses values has ever more gaps, and repeating them in every read would make the
+//! history quadratic. So a read with many ranges lists only what it `added` to the same client's
+//! previous read, unless it lacks one of that read's values.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use hubcast::json::{self, Json, Object};
+
+use super::event::read_pair;
+
+/// A read with at most this many ranges is always recorded whole.
+const MAX_WHOLE: usize = 64;
+
+/// A value, after the number of times that it came before in the same read.
+type Occurrence = (usize, i64);
+
+/// Writes the reads of a run.
+#[derive(Debug, Default)]
+pub struct ReadEncoder {
+    /// Each client's previous read, sorted, if it had many ranges.
+    previous: BTreeMap<usize, Vec<Occurrence>>,
+}
+
+impl ReadEncoder {
+    /// Adds the values that a client has read to its line of the history.
+    pub fn encode(&mut self, client: usize, mut values: Vec<i64>, line: &mut Object<'_>) {
+        values.sort_unstable();
+        let mut read: Vec<Occurrence> = values
+            .chunk_by(|a, b| a == b)
+            .flat_map(|same| same.iter().copied().enumerate())
+            .collect();
+        read.sort_unstable();
+        let (mut name, mut listed) = ("ranges", ranges(&read));
+        let previous = self.previous.remove(&client);
+        if listed.len() > MAX_WHOLE {
+            if let Some(added) = previous.and_then(|previous| find_added(&previous, &read)) {
+                (name, listed) = ("added", ranges(&added));
+            }
+            self.previous.insert(client, read);
+        }
+        line.list(name, listed, |ends, out| {
+            json::list(out, ends, json::encode_int)
+        });
+    }
+}
+
+/// What `new` has beyond `old`; `None` if it lacks any of `old`. Both are sorted.
+fn find_added(old: &[Occurrence], new: &[Occurrence]) -> Option<Vec<Occurrence>> {
+    let mut old = old.iter().peekable();
+    let added = new
+        .iter()
+        .filter(|each| old.next_if_eq(each).is_none())
+        .copied()
+        .collect();
+    old.peek().is_none().then_some(added)
+}
+
+fn ranges(sorted: &[Occurrence]) -> Vec<[i64; 2]> {
+    sorted
+        .chunk_by(|a, b| a.0 == b.0 && a.1.checked_add(1) == Some(b.1))
+        .map(|run| [run[0].1, run[run.len() - 1].1])
+        .collect()
+}
+
+/// The values that a read returned. It shares its memory with the reads that were added to it.
+#[derive(Clone, Debug, Default)]
+pub struct Shown {
+    series: Rc<RefCell<Series>>,
+    /// How many of the series' ranges belong to this read.
+    length: usize,
+}
+
+/// A whole read, and those that were added to it.
+#[derive(Debug, Default)]
+struct Series {
+    ranges: Vec<(i64, i64)>,
+    /// The position of each range by its first value, except for those that repeat values.
+    positions: BTreeMap<i64, usize>,
+}
+
+impl Series {
+    /// The position of the first range with this value.
+    fn find(&self, value: i64) -> Option<usize> {
+        let (_, &position) = self.positions.range(..=value).next_back()?;
+        (value <= self.ranges[position].1).then_some(position)
+    }
+}
+
+impl Shown {
+    /// Whether the read returned this value.
+    pub fn contains(&self, value: i64) -> bool {
+        let position = self.series.borrow().find(value);
+        position.is_some_and(|position| position < self.length)
+    }
+
+    /// The values, ascending, each as often as the read returned it.
+    pub fn values(&self) -> Vec<i64> {
+        let ranges = &self.series.borrow().ranges[..self.length];
+        let mut values: Vec<i64> = ranges
+            .iter()
+            .flat_map(|&(first, last)| first..=last)
+            .collect();
+        values.sort();
+        values
+    }
+}
+
+/// Decodes the reads of a history, in order.
+#[derive(Debug, Default)]
+pub struct ReadDecoder {
+    previous: BTreeMap<usize, Shown>,
+}
+
+impl ReadDecoder {
+    /// The values in a client's line of the history; `None` if it is not a read of a set.
+    pub fn decode(&mut self, client: usize, line: &Json<'_>) -> Option<Shown> {
+        let (series, listed) = match line.get("added") {
+            Some(added) => (Rc::clone(&self.previous.get(&client)?.series), added),
+            None => (Rc::default(), line.get("ranges")?),
+        };
+        let mut all = series.borrow_mut();
+        for (first, last) in listed.as_array()?.iter().filter_map(read_pair) {
+            // Older recordings have ranges in the node's order, which may overlap in part.
+            let mut from = Some(first);
+            while let Some(first) = from.filter(|first| *first <= last) {
+                let position = all.ranges.len();
+                let end = match all.find(first) {
+                    Some(repeated) => all.ranges[repeated].1,
+                    None => {
+                        let next = all.positions.range(first..).next();
+                        let end = next.map_or(last, |(next, _)| next - 1);
+                        all.positions.insert(first, position);
+                        end
+                    }
+                };
+                all.ranges.push((first, end.min(last)));
+                from = end.checked_add(1);
+            }
+        }
+        let length = all.ranges.len();
+        drop(all);
+        let shown = Shown { series, length };
+        self.previous.insert(client, shown.clone());
+        Some(shown)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::world::rng::Rng;
+
+    fn encode(encoder: &mut ReadEncoder, client: usize, values: &[i64]) -> String {
+        let mut out = Vec::new();
+        json::object(&mut out, |line| {
+            encoder.encode(client, values.to_vec(), line)
+        });
+        String::from_utf8(out).expect("UTF-8")
+    }
+
+    fn decode(decoder: &mut ReadDecoder, client: usize, line: &str) -> Shown {
+        let line = Json::parse(line.as_bytes()).expect(line);
+        decoder.decode(client, &line).expect("a read")
+    }
+
+    #[test]
+    fn an_unordered_read_takes_few_ranges_and_keeps_its_duplicates() {
+        let line = |values: &[i64]| encode(&mut ReadEncoder::default(), 0, values);
+        assert_eq!(line(&[3, 0, 7, 2, 1]), r#"{"ranges":[[0,3],[7,7]]}"#);
+        assert_eq!(
+            line(&[2, 1, 0, 0, 1, 2, 1]),
+            r#"{"ranges":[[0,2],[0,2],[1,1]]}"#
+        );
+    }
+
+    #[test]
+    fn the_reads_of_a_node_that_loses_every_other_value_stay_short() {
+        let mut encoder = ReadEncoder::default();
+        let values: Vec<i64> = (0..500).map(|value| value * 2).collect();
+        encode(&mut encoder, 0, &values[..498]);
+        assert_eq!(
+            encode(&mut encoder, 0, &values),
+            r#"{"added":[[996,996],[998,998]]}"#
+        );
+    }
+
+    #[test]
+    fn ranges_in_any_order_may_overlap() {
+        let line = r#"{"ranges":[[4,5],[0,9],[5,5],[9223372036854775807,9223372036854775807]]}"#;
+        let shown = decode(&mut ReadDecoder::default(), 0, line);
+        assert_eq!(
+            shown.values(),
+            [0, 1, 2, 3, 4, 4, 5, 5, 5, 6, 7, 8, 9, i64::MAX]
+        );
+        assert!((0..=9).all(|value| shown.contains(value)) && !shown.contains(10));
+    }
+
+    #[test]
+    fn every_read_comes_back_whatever_the_node_adds_repeats_or_forgets() {
+        let mut rng = Rng::new(1, "reads");
+        let (mut encoder, mut decoder) = (ReadEncoder::default(), ReadDecoder::default());
+        let (mut held, mut reads, mut added) = ([Vec::new(), Vec::new()], Vec::new(), 0);
+        for _ in 0..300 {
+            let client = rng.below(2) as usize;
+            let values = &mut held[client];
+            if rng.chance(0.1) {
+                values.pop();
+            }
+            values.extend((0..rng.below(8)).map(|_| rng.below(400) as i64));
+            let line = encode(&mut encoder, client, values);
+            added += usize::from(line.contains("added"));
+            reads.push((values.clone(), decode(&mut decoder, client, &line)));
+        }
+        assert!((100..250).contains(&added), "{added}");
+        for (mut values, shown) in reads {
+            values.sort_unstable();
+            assert_eq!(shown.values(), values);
+            assert!(
+                (0..400).all(|value| shown.contains(value) == values.binary_search(&value).is_ok())
+            );
+        }
+    }
+}
