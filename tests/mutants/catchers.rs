@@ -17,7 +17,7 @@ const TORTURE_RUNS: u32 = 2000;
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Modules whose tests search many states or seeds, and so run after the others.
-const SLOW_MODULES: [&str; 3] = ["::model::", "::random::", "::limits::"];
+const SLOW_MODULES: [&str; 3] = ["::model::", "::random::", "limits::"];
 
 /// Tests that are expected to catch a mutant.
 #[derive(Clone, Copy)]

@@ -4,15 +4,25 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use hubcast::config::Config;
+use hubcast::event::Event;
+use hubcast::journal::Journal;
 use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::node::{AnyNode, Node};
 use hubcast::time::Instant;
 use hubcast::workload::Workload;
 
+use crate::memory_disk::MemoryDisk;
+
 pub struct Cluster<W: Workload> {
     pub nodes: Vec<Node<W>>,
+    /// One for each node, or none.
+    journals: Vec<Journal>,
     now: Instant,
+    /// The length of the longest message so far, in bytes.
+    pub longest_line: usize,
+    /// The events about rejected messages and torn journals.
+    pub faults: Vec<Event>,
     /// Nodes that are cut off. All messages to them and from them are lost.
     pub cut_off: Vec<usize>,
     /// The bodies of the replies that clients have received.
@@ -44,7 +54,10 @@ impl<W: Workload> Cluster<W> {
     pub fn with_config(count: usize, config: &Config) -> Cluster<W> {
         let mut cluster = Cluster {
             nodes: Vec::new(),
+            journals: Vec::new(),
             now: Instant::ZERO,
+            longest_line: 0,
+            faults: Vec::new(),
             cut_off: Vec::new(),
             replies: Vec::new(),
             in_flight: VecDeque::new(),
@@ -52,6 +65,21 @@ impl<W: Workload> Cluster<W> {
         for node in 0..count {
             cluster.nodes.push(Node::new(config.clone()));
             cluster.send_init(node, count);
+        }
+        cluster
+    }
+
+    /// Starts a node from each disk's journal.
+    pub fn with_journals(mut config: Config, disks: &[MemoryDisk]) -> Cluster<W> {
+        config.data_dir = Some("memory".into());
+        let mut cluster = Cluster::with_config(disks.len(), &config);
+        for (node, disk) in cluster.nodes.iter_mut().zip(disks) {
+            let disk = Box::new(MemoryDisk {
+                room: usize::MAX,
+                ..disk.clone()
+            });
+            let journal = AnyNode::open_journal(node, Instant::ZERO, disk, 1 << 20);
+            cluster.journals.push(journal.expect("an intact journal"));
         }
         cluster
     }
@@ -99,10 +127,22 @@ impl<W: Workload> Cluster<W> {
     }
 
     fn run_turn(&mut self, node: usize) {
-        self.nodes[node].end_turn(self.now);
+        let core = &mut self.nodes[node];
+        core.end_turn(self.now);
+        let mut records = Vec::new();
+        if let Some(journal) = self.journals.get_mut(node)
+            && core.poll_persist(&mut records)
+        {
+            let warning = journal.store(&records, || core.short_form());
+            assert!(warning.expect("stored").is_none());
+        }
         let mut out = Vec::new();
-        while self.nodes[node].poll_transmit(&mut out) {}
+        while core.poll_transmit(&mut out) {}
+        let events = std::iter::from_fn(|| core.poll_event());
+        self.faults
+            .extend(events.filter(|event| matches!(event, Event::Refused(..) | Event::Torn(..))));
         for line in String::from_utf8(out).expect("UTF-8").lines() {
+            self.longest_line = self.longest_line.max(line.len());
             let json = Json::parse(line.as_bytes()).expect(line);
             let message = Message::read(&json).expect(line);
             match message.dest.strip_prefix('n') {

@@ -1,10 +1,7 @@
 //! The workload `unique-ids`.
 
 use hubcast::config::Config;
-use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
 use hubcast::json::Json;
-use hubcast::node::AnyNode;
-use hubcast::time::Instant;
 use hubcast::workload::unique_ids::UniqueIds;
 
 use crate::memory_disk::MemoryDisk;
@@ -38,24 +35,17 @@ fn thirty_thousand_ids_of_three_nodes_within_a_millisecond_all_differ() {
 
 #[test]
 fn with_a_journal_ids_increase_over_restarts_although_the_clock_is_set_back() {
-    let memory = MemoryDisk::with([]);
+    let disks = [MemoryDisk::with([])];
     let mut ids = Vec::new();
     for clock in [CLOCK, EARLIER_CLOCK, 1] {
         let config = Config {
             epoch: clock,
-            data_dir: Some("memory".into()),
             ..Config::default()
         };
-        let mut cluster = Cluster::with_config(1, &config);
-        let disk = Box::new(memory.clone());
-        let Ok((_, state)) = Journal::open(disk, "n0", MIN_COMPACTION_LENGTH) else {
-            panic!("a journal");
-        };
-        cluster.nodes[0].restore(Instant::ZERO, state);
+        let mut cluster = Cluster::with_journals(config, &disks);
         for _ in 0..5000 {
             ids.push(generate(&mut cluster, 0));
         }
-        let _ = cluster.nodes[0].poll_persist(&mut memory.file.borrow_mut());
     }
     assert!(ids.is_sorted_by(|a, b| a < b));
 }

@@ -4,11 +4,16 @@
 mod cluster;
 mod counters_and_sets;
 mod ids;
+mod limits;
 mod log;
 #[path = "../../src/hubcast/journal/memory_disk.rs"]
 mod memory_disk;
 use hubcast::journal::Disk;
 mod refused_requests;
+#[path = "../../src/test_random.rs"]
+mod test_random;
+#[path = "../../src/test_size.rs"]
+mod test_size;
 mod transactions;
 
 use cluster::Cluster;

@@ -7,18 +7,9 @@ use super::txn::Txn;
 use super::unique_ids::UniqueIds;
 use super::*;
 
-/// Pseudo-random numbers from a seed (xorshift).
-pub struct Random(pub u64);
+pub use crate::test_random::Random;
 
 impl Random {
-    /// A number below `bound`.
-    pub fn below(&mut self, bound: usize) -> usize {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 % bound as u64) as usize
-    }
-
     fn shuffle<T: Clone>(&mut self, items: &[T]) -> Vec<T> {
         let mut items = items.to_vec();
         for end in (1..items.len()).rev() {

@@ -1,8 +1,7 @@
-//! Tests of a whole node: a driver passes in lines and time, and checks the messages. `formats` and
-//! `limits` test that a node can read what another one writes.
+//! Tests of a whole node: a driver passes in lines and time, and checks the messages. `formats`
+//! tests that a node can read what another one writes.
 
 mod formats;
-mod limits;
 mod wrong_workload;
 
 use super::*;

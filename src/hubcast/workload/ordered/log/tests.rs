@@ -293,36 +293,8 @@ fn digest_with_a_hundred_thousand_keys_fits_into_a_line_and_names_all() {
 /// A leader of format 3 has written the snapshot in the middle of a turn.
 #[test]
 fn entry_that_an_old_journal_has_twice_is_restored_once() {
-    use crate::journal::{Disk, Journal, crc32};
-
-    #[derive(Debug)]
-    struct Lines(std::array::IntoIter<String, 6>);
-    impl Disk for Lines {
-        fn read_line(&mut self, line: &mut Vec<u8>) -> std::io::Result<bool> {
-            let next = self.0.next();
-            line.extend(next.iter().flat_map(|line| line.bytes()));
-            Ok(next.is_some())
-        }
-        fn truncate(&mut self, _length: u64) -> std::io::Result<()> {
-            panic!("the journal is intact")
-        }
-        fn append(&mut self, _bytes: &[u8]) -> std::io::Result<()> {
-            Ok(())
-        }
-        fn sync(&mut self) -> std::io::Result<()> {
-            Ok(())
-        }
-        fn create(&mut self) -> std::io::Result<()> {
-            Ok(())
-        }
-        fn discard(&mut self) {}
-        fn rename(&mut self) -> std::io::Result<()> {
-            Ok(())
-        }
-        fn sync_folder(&mut self) -> std::io::Result<()> {
-            Ok(())
-        }
-    }
+    use crate::journal::memory_disk::MemoryDisk;
+    use crate::journal::{Journal, crc32};
 
     let entry = |number| format!(r#"{{"send":[2,17,{number}],"key":"k","msg":{number}}}"#);
     let (first, second, third) = (entry(0), entry(1), entry(2));
@@ -337,7 +309,7 @@ fn entry_that_an_old_journal_has_twice_is_restored_once() {
         r#"{"items":[{"record":{"commit":3}}]}"#.into(),
     ];
     let lines = lines.map(|text| format!("{:08x} {text}\n", crc32(text.as_bytes())));
-    let disk = Box::new(Lines(lines.into_iter()));
+    let disk = Box::new(MemoryDisk::with(lines.concat()));
     let (_, mut state) = Journal::open::<Log>(disk, "n0", 0).expect("a journal");
     let info = NodeInfo {
         index: 0,
