@@ -136,16 +136,6 @@ impl Stream {
         self.file.read_exact_at(&mut text, span.offset)?;
         Ok(Line { span, text })
     }
-
-    /// A stream with this text.
-    #[cfg(test)]
-    pub fn from_text(text: impl AsRef<[u8]>) -> Stream {
-        crate::tests::in_scratch_folder(|folder| {
-            std::fs::create_dir_all(folder).expect("a folder");
-            std::fs::write(folder.join("lines"), text).expect("a file");
-            Stream::open(&folder.join("lines")).expect("the file")
-        })
-    }
 }
 
 impl Line {

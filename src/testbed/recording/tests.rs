@@ -1,5 +1,7 @@
 //! Tests of the recording's format, and of what the reader makes of it.
 
+use std::fs;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use hubcast::json::Json;
@@ -9,7 +11,30 @@ use super::event::{Event, NodeChange, Step, Trigger};
 use super::reader::Files;
 use super::stream::Stream;
 use crate::nodes::stalls::Stall;
+use crate::tests::in_scratch_folder;
 use crate::world::network::DropReason;
+
+impl Stream {
+    /// A stream with this text.
+    pub fn from_text(text: impl AsRef<[u8]>) -> Stream {
+        in_scratch_folder(|folder| {
+            fs::create_dir_all(folder).expect("a folder");
+            fs::write(folder.join("lines"), text).expect("a file");
+            Stream::open(&folder.join("lines")).expect("the file")
+        })
+    }
+}
+
+impl Files {
+    /// A recording with these lines.
+    pub fn from_text(messages: impl AsRef<[u8]>, history: impl AsRef<[u8]>) -> Files {
+        Files {
+            folder: PathBuf::new(),
+            messages: Stream::from_text(messages),
+            history: Stream::from_text(history),
+        }
+    }
+}
 
 const INIT: &str = r#"{"t":0,"event":"send","id":1,"message":{"src":"c0","dest":"n0","body":{"type":"init","node_ids":["n0","n1"]}}}
 "#;

@@ -52,16 +52,6 @@ impl Files {
         })
     }
 
-    /// A recording with these lines.
-    #[cfg(test)]
-    pub fn from_text(messages: impl AsRef<[u8]>, history: impl AsRef<[u8]>) -> Files {
-        Files {
-            folder: PathBuf::new(),
-            messages: Stream::from_text(messages),
-            history: Stream::from_text(history),
-        }
-    }
-
     /// The size of both files. Unit: bytes.
     pub fn size(&self) -> u64 {
         self.messages.size() + self.history.size()
