@@ -74,7 +74,7 @@ pub fn clear(directory: &Path) -> io::Result<()> {
 
 fn delete_own_files(directory: &Path) -> io::Result<()> {
     let logs = directory.join("node-logs");
-    for entry in fs::read_dir(&logs).into_iter().flatten().flatten() {
+    for entry in entries(&logs) {
         if let Some(node) = entry.file_name().to_string_lossy().strip_suffix(".times") {
             delete_journal(&directory.join("data"), node);
             delete_file(&logs.join(format!("{node}.log")))?;
@@ -102,12 +102,14 @@ fn delete_file(path: &Path) -> io::Result<()> {
     }
 }
 
+/// The entries of a directory that can be read.
+fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
+    fs::read_dir(directory).into_iter().flatten().flatten()
+}
+
 /// The directories directly inside `parent`, without symlinks.
 pub fn subdirectories(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    fs::read_dir(parent)
-        .into_iter()
-        .flatten()
-        .flatten()
+    entries(parent)
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
         .map(|entry| entry.path())
 }
@@ -116,11 +118,7 @@ pub fn subdirectories(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 fn list_paths(directory: &Path) -> BTreeSet<PathBuf> {
     let (mut paths, mut pending) = (BTreeSet::new(), vec![PathBuf::new()]);
     while let Some(parent) = pending.pop() {
-        for entry in fs::read_dir(directory.join(&parent))
-            .into_iter()
-            .flatten()
-            .flatten()
-        {
+        for entry in entries(&directory.join(&parent)) {
             let path = parent.join(entry.file_name());
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 pending.push(path.clone());

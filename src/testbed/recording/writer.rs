@@ -110,15 +110,12 @@ impl Recording {
     ) -> io::Result<()> {
         // A node that starts again has other values, even if they are equal.
         self.values.retain(|node, _| !nodes.contains(node));
-        let nodes = nodes.to_vec();
-        self.record(
-            now,
-            Event::Nodes {
-                change,
-                kind,
-                nodes,
-            },
-        )
+        let event = Event::Nodes {
+            change,
+            kind,
+            nodes: nodes.to_vec(),
+        };
+        self.record(now, event)
     }
 
     /// Records which values a node has, if they have changed.
@@ -133,18 +130,18 @@ impl Recording {
     /// Records that the story begins: all nodes are ready.
     pub fn record_begin(&mut self, now: Instant) -> io::Result<()> {
         self.has_begun.store(true, Ordering::Relaxed);
-        match self.has_values {
-            true => self.record(now, Event::Begin),
-            false => Ok(()),
+        if self.has_values {
+            self.record(now, Event::Begin)?;
         }
+        Ok(())
     }
 
     /// Records that the story has ended. The requests after that are for its verdict.
     pub fn record_end(&mut self, now: Instant) -> io::Result<()> {
-        match self.has_values {
-            true => self.record(now, Event::End),
-            false => Ok(()),
+        if self.has_values {
+            self.record(now, Event::End)?;
         }
+        Ok(())
     }
 
     /// Records the start of a client's operation, or its end. `fields` writes the details.
@@ -157,15 +154,12 @@ impl Recording {
     ) -> io::Result<()> {
         let mut details = Vec::new();
         json::object(&mut details, fields);
-        let details = &details[..];
-        self.record(
-            now,
-            Event::Operation {
-                client,
-                step,
-                details,
-            },
-        )
+        let event = Event::Operation {
+            client,
+            step,
+            details: &details[..],
+        };
+        self.record(now, event)
     }
 
     /// Records the success of an operation. `shown` has the values if it was a read of a set.
