@@ -6,8 +6,7 @@ use hubcast::json::Json;
 
 use super::Explanation;
 use super::text::shorten;
-use super::timeline::{Exchanges, Focus, Timeline};
-use super::unanswered::Interference;
+use super::timeline::{Exchanges, Focus};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::plural;
 use crate::workloads::words::{list, seconds};
@@ -20,9 +19,14 @@ const MAX_REASONS: usize = 3;
 
 /// Why an operation did not succeed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Reason {
+pub(super) enum Reason {
+    /// The testbed replaced the client.
     Replaced,
-    Interference(Interference),
+    /// The testbed had stopped reading the node.
+    Unread,
+    Kill,
+    Pause,
+    Stall,
     Timeout,
     Error(i64),
     Unusable,
@@ -42,9 +46,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
                 let code = reply.body.get("code").and_then(Json::as_int);
                 code.map_or(Reason::Unusable, Reason::Error)
             }
-            _ => run
-                .find_interference(operation)
-                .map_or(Reason::Timeout, Reason::Interference),
+            _ => run.find_interference(operation).unwrap_or(Reason::Timeout),
         };
         groups.entry(reason).or_default().push(operation);
     }
@@ -53,34 +55,22 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     let mut facts: Vec<String> = (groups.iter().take(MAX_REASONS))
         .map(|(reason, operations)| describe(run, *reason, operations))
         .collect();
-    let others: usize = groups
-        .iter()
-        .skip(MAX_REASONS)
-        .map(|(_, all)| all.len())
-        .sum();
+    let others = groups.iter().skip(MAX_REASONS);
+    let others: usize = others.map(|(_, all)| all.len()).sum();
     facts.extend((others > 0).then(|| format!("{others} more failed for other reasons.")));
     let (reason, operations) = groups.first()?;
     let first = operations[0];
-    let Timeline {
-        rows,
-        facts: totals,
-    } = match reason {
-        Reason::Replaced => Timeline::default(),
-        _ => {
-            let focus = Focus {
-                operations: vec![first],
-                ..Focus::default()
-            };
-            Timeline::around(&Exchanges::new(run), &focus)
-        }
+    let evidence = match reason {
+        Reason::Replaced => Explanation::default(),
+        _ => Explanation::around(&Exchanges::new(run), &Focus::on(vec![first])),
     };
-    let (nodes, conclusion) = (
-        first.node.into_iter().collect(),
-        (Some("did not succeed"), facts.join(" ")),
-    );
     Some(Explanation {
-        facts: totals,
-        ..Explanation::new([ITEM, "unsuccessful operations"], rows, nodes, conclusion)
+        item: ITEM.into(),
+        title: "unsuccessful operations".into(),
+        nodes: first.node.into_iter().collect(),
+        mistake: Some("did not succeed"),
+        conclusion: facts.join(" "),
+        ..evidence
     })
 }
 
@@ -94,27 +84,17 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
                 plural(operations.len(), "client")
             );
         }
-        Reason::Interference(Interference::Unread) => {
-            "timed out after the testbed stopped reading the node".into()
-        }
-        Reason::Interference(Interference::Kill) => {
-            "timed out because the testbed killed the node".into()
-        }
-        Reason::Interference(Interference::Pause) => {
-            "timed out while the testbed had paused the node".into()
-        }
-        Reason::Interference(Interference::Stall) => {
-            "timed out while the machine was starved of CPU".into()
-        }
-        Reason::Timeout => "timed out".into(),
-        Reason::Unusable => "got an unusable reply".into(),
+        Reason::Unread => "timed out after the testbed stopped reading the node",
+        Reason::Kill => "timed out because the testbed killed the node",
+        Reason::Pause => "timed out while the testbed had paused the node",
+        Reason::Stall => "timed out while the machine was starved of CPU",
+        Reason::Timeout => "timed out",
+        Reason::Unusable => "got an unusable reply",
         Reason::Error(code) => {
-            let reply = run
-                .find_exchange(operations[0])
-                .and_then(|(_, reply)| reply);
-            let text = reply.and_then(|reply| reply.body.get("text")?.as_str());
+            let exchange = run.find_exchange(operations[0]);
+            let text = exchange.and_then(|(_, reply)| reply?.body.get("text")?.as_str());
             let text = text.map_or(String::new(), |text| format!(" (\"{}\")", shorten(text)));
-            format!("got error {code}{text}")
+            &format!("got error {code}{text}")
         }
     };
     let kinds: BTreeSet<&str> = operations.iter().map(|each| each.kind.as_str()).collect();
@@ -127,13 +107,16 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
         operations.len(),
         run.operations.iter().filter(is_alike).count(),
         list(&kinds),
-        list(nodes.iter().map(|node| &run.nodes[*node])),
+        run.names(&nodes),
         describe_partitions(run, operations)
     )
 }
 
 /// Says how many of these operations overlapped a partition; empty if the run had none.
 fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> String {
+    if run.partitions.is_empty() {
+        return String::new();
+    }
     let during: Vec<usize> = (operations.iter())
         .filter_map(|operation| {
             let (begun, ended) = (operation.begun.time, operation.ended?.time);
@@ -143,12 +126,7 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
         })
         .collect();
     let Some(first) = during.first().map(|index| run.partitions[*index]) else {
-        let none = if run.partitions.is_empty() {
-            ""
-        } else {
-            ", none during a partition"
-        };
-        return none.into();
+        return ", none during a partition".into();
     };
     let share = if during.len() == operations.len() {
         "all".into()
@@ -159,9 +137,9 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
         1 => "the partition".into(),
         count => format!("{count} partitions, the first"),
     };
-    let end = first.end.map_or("the end".into(), seconds);
-    format!(
-        ", {share} during {which} from {} to {end}",
-        seconds(first.start)
-    )
+    let (start, end) = (
+        seconds(first.start),
+        first.end.map_or("the end".into(), seconds),
+    );
+    format!(", {share} during {which} from {start} to {end}")
 }

@@ -59,12 +59,7 @@ pub struct Sentence {
 }
 
 impl Sentence {
-    /// The description of an event at one node, with this mark.
-    pub fn at_node(at: Instant, mark: (usize, char), words: String) -> Sentence {
-        Sentence::at_nodes(at, &[mark.0], mark.1, words)
-    }
-
-    /// The description of an event at several nodes, whose lanes get this mark.
+    /// The description of an event at these nodes, whose lanes get this mark.
     pub fn at_nodes(at: Instant, nodes: &[usize], mark: char, words: String) -> Sentence {
         Sentence {
             at,
@@ -72,6 +67,13 @@ impl Sentence {
             message: None,
             words,
         }
+    }
+
+    /// Makes this a sentence about a message, with an arrow from its sender `src`.
+    pub(super) fn with_message(mut self, src: usize, message: usize) -> Sentence {
+        self.marks.insert(0, (src, '|'));
+        self.message = Some(message);
+        self
     }
 
     /// The node that is the subject of the sentence, if there is one.
@@ -147,8 +149,7 @@ fn has_arrow(marks: &[(usize, char)]) -> bool {
 
 /// Draws the lanes with these marks.
 fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
-    let mut cells: Vec<char> = "|".chars().chain(" ".repeat(LANE - 1).chars()).collect();
-    cells = cells.repeat(lanes);
+    let mut cells: Vec<char> = format!("{:LANE$}", "|").repeat(lanes).chars().collect();
     if let [(from, _), receivers @ ..] = marks
         && has_arrow(marks)
     {
@@ -161,9 +162,10 @@ fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
             }
         }
         for (to, head) in receivers {
-            let (before, arrow) = match from < to {
-                true => (to * LANE - 1, '>'),
-                false => (to * LANE + 1, '<'),
+            let (before, arrow) = if from < to {
+                (to * LANE - 1, '>')
+            } else {
+                (to * LANE + 1, '<')
             };
             cells[before] = if *head == 'x' { 'x' } else { arrow };
         }
@@ -206,7 +208,7 @@ mod tests {
     fn long_words_and_titles_stay_clear_of_the_lanes() {
         let words = format!("n0 sends {} to n1", "%".repeat(200));
         for lanes in 1..=9 {
-            let sentence = Sentence::at_node(Instant::ZERO, (0, 'o'), words.clone());
+            let sentence = Sentence::at_nodes(Instant::ZERO, &[0], 'o', words.clone());
             let text = head(vec!["n0"; lanes], &words) + &draw(lanes, &sentence, Tone::Plain);
             assert_eq!(text.matches('%').count(), 400);
             for line in text.lines() {

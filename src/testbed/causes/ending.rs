@@ -9,9 +9,8 @@ use super::kafka;
 use super::replay::replay;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::story::{Action, Story};
-use crate::workloads::plural;
 use crate::workloads::transactions::Consistency;
-use crate::workloads::words::list;
+use crate::workloads::words::{list, plural};
 
 /// The most findings about nodes that a verdict spells out.
 const MAX_CLAUSES: usize = 2;
@@ -39,11 +38,8 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
     }
     let is_write =
         |action: &Action| action.asked_node().is_some() && !matches!(action, Action::Read(_));
-    let writes = story
-        .actions
-        .iter()
-        .filter(|(_, action)| is_write(action))
-        .count();
+    let actions = story.actions.iter();
+    let writes = actions.filter(|(_, action)| is_write(action)).count();
     // The requests that warm up a cluster have other values.
     let is_from_story = |operation: &&Operation<'_>| {
         let has_value = |field| {
@@ -85,84 +81,78 @@ fn is_down(run: &Recorded<'_>, node: usize) -> bool {
     run.outages[node].iter().any(|outage| outage.end.is_none())
 }
 
+/// What is wrong with a node's final read.
+#[derive(PartialEq)]
+enum Defect {
+    NoReply,
+    WrongSum(i64),
+    /// It lacks the items in this list: "11 and 12".
+    Missing(String),
+}
+
 /// What the final reads of running nodes are missing, one clause each: "n4 is missing 11". Nodes with
-/// the same finding share a clause.
+/// the same defect share a clause.
 pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
     let sums = replay(run, Consistency::default()).sums;
-    let confirmed = |kind: &str, field: &str| {
-        let all = run.operations.iter();
-        let own = all.filter(|each| each.kind == kind && each.outcome == Outcome::Ok);
-        let items = own.filter_map(|each| each.request.get(field)?.as_int());
-        items.collect::<Vec<i64>>()
-    };
-    let mut findings: Vec<([String; 2], Vec<&str>)> = Vec::new();
-    let mut add = |name, [one, many]: [&str; 2], rest: &str| {
-        let predicate = [one, many].map(|verb| format!("{verb} {rest}").trim_end().to_owned());
-        match findings.iter_mut().find(|(other, _)| *other == predicate) {
-            Some((_, names)) => names.push(name),
-            None => findings.push((predicate, vec![name])),
-        }
-    };
-    for (node, name) in run.nodes.iter().map(String::as_str).enumerate() {
-        if is_down(run, node) {
-            continue;
-        }
-        // Only the final read counts: an earlier one does not show what the node has kept.
-        let last = run.operations.iter().rfind(|each| each.node == Some(node));
-        let answered = last.filter(|each| each.outcome == Outcome::Ok);
-        let missing = match run.workload() {
-            Some(Name::GCounter) => {
-                let read = answered.and_then(|each| each.answer.get("value")?.as_int());
-                let is_possible = |sum: &i64| {
-                    let mut ranges = sums.iter().flat_map(|sums| &sums.ranges);
-                    ranges.any(|(first, last)| (*first..=*last).contains(sum))
-                };
-                if let Some(sum) = read.filter(|sum| !is_possible(sum)) {
-                    let right = sums.as_ref().map_or(0, |sums| sums.acknowledged);
-                    add(name, ["returned"; 2], &format!("{sum} instead of {right}"));
-                }
-                read.map(|_| Vec::new())
-            }
-            Some(Name::Kafka) => {
-                let shown = find_final_polls(run, node);
-                let messages = confirmed("send", "msg").into_iter();
-                let missing: Vec<i64> = messages.filter(|each| !shown.contains(each)).collect();
-                (answered.is_some() || !shown.is_empty()).then_some(missing)
-            }
-            _ => answered.and_then(|read| read.shown.as_ref()).map(|shown| {
-                let values = confirmed("broadcast", "value").into_iter();
-                values.filter(|value| !shown.contains(*value)).collect()
-            }),
-        };
-        let Some(missing) = missing else {
-            add(
-                name,
-                [
-                    "did not reply to its final read",
-                    "did not reply to their final reads",
-                ],
-                "",
-            );
+    let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
+    let mut groups: Vec<(Defect, Vec<usize>)> = Vec::new();
+    for node in (0..run.nodes.len()).filter(|node| !is_down(run, *node)) {
+        let Some(defect) = find_defect(run, node, ranges) else {
             continue;
         };
-        if !missing.is_empty() {
-            add(name, ["is missing", "are missing"], &list(missing));
+        match groups.iter_mut().find(|(other, _)| *other == defect) {
+            Some((_, nodes)) => nodes.push(node),
+            None => groups.push((defect, vec![node])),
         }
     }
-    let describe = |([one, many], names): &([String; 2], Vec<&str>)| {
-        format!(
-            "{} {}",
-            list(names),
-            if names.len() == 1 { one } else { many }
-        )
+    let right = sums.as_ref().map_or(0, |sums| sums.acknowledged);
+    let describe = |(defect, nodes): &(Defect, Vec<usize>)| match defect {
+        Defect::NoReply if nodes.len() == 1 => {
+            format!("{} did not reply to its final read", run.names(nodes))
+        }
+        Defect::NoReply => format!("{} did not reply to their final reads", run.names(nodes)),
+        Defect::WrongSum(sum) => format!("{} returned {sum} instead of {right}", run.names(nodes)),
+        Defect::Missing(items) => format!("{} missing {items}", run.subject(nodes, ["is", "are"])),
     };
-    let mut clauses: Vec<String> = findings.iter().take(MAX_CLAUSES).map(describe).collect();
-    let others = findings.iter().skip(MAX_CLAUSES);
-    let others: usize = others.map(|(_, names)| names.len()).sum();
+    let mut clauses: Vec<String> = groups.iter().take(MAX_CLAUSES).map(describe).collect();
+    let others = groups.iter().skip(MAX_CLAUSES);
+    let others: usize = others.map(|(_, nodes)| nodes.len()).sum();
     if others > 0 {
         clauses.push(format!("{} also failed", plural(others, "other node")));
     }
     clauses
+}
+
+/// Checks a node's final read. `sums` are the ranges of the values that a counter may have.
+fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<Defect> {
+    let lacks = |kind: &str, field: &str, is_shown: &dyn Fn(i64) -> bool| {
+        let missing: Vec<i64> = (run.operations.iter())
+            .filter(|each| each.kind == kind && each.outcome == Outcome::Ok)
+            .filter_map(|each| each.request.get(field)?.as_int())
+            .filter(|item| !is_shown(*item))
+            .collect();
+        (!missing.is_empty()).then(|| Defect::Missing(list(missing)))
+    };
+    // Only the final read counts: an earlier one does not show what the node has kept.
+    let last = run.operations.iter().rfind(|each| each.node == Some(node));
+    let answered = last.filter(|each| each.outcome == Outcome::Ok);
+    match run.workload() {
+        Some(Name::GCounter) => {
+            match answered.and_then(|each| each.answer.get("value")?.as_int()) {
+                Some(sum) if sums.iter().any(|&(low, high)| (low..=high).contains(&sum)) => None,
+                Some(sum) => Some(Defect::WrongSum(sum)),
+                None => Some(Defect::NoReply),
+            }
+        }
+        Some(Name::Kafka) => match find_final_polls(run, node) {
+            shown if shown.is_empty() && answered.is_none() => Some(Defect::NoReply),
+            shown => lacks("send", "msg", &|message| shown.contains(&message)),
+        },
+        _ => match answered.and_then(|read| read.shown.as_ref()) {
+            Some(shown) => lacks("broadcast", "value", &|value| shown.contains(value)),
+            None => Some(Defect::NoReply),
+        },
+    }
 }
 
 /// The messages in a node's final polls. These begin at the first message again, after a crash of the
@@ -189,27 +179,21 @@ fn read_messages(poll: &Operation<'_>) -> Vec<i64> {
 /// What a read shows, as the end of a sentence: "the sum 3". `None` if the operation is no successful
 /// read.
 pub fn describe_read(read: &Operation<'_>) -> Option<String> {
-    let list = |values: Vec<i64>, what: &str| match values.is_empty() {
-        true => format!("no {what}"),
-        false => {
-            let values: Vec<String> = values.iter().map(i64::to_string).collect();
-            values.join(" ")
-        }
-    };
-    let shown = match read.kind.as_str() {
-        "read" => match read.answer.get("value").and_then(Json::as_int) {
-            Some(sum) => format!("the sum {sum}"),
-            None => {
-                let mut values = read.shown.as_ref()?.values();
-                values.dedup();
-                list(values, "value")
+    let (values, noun) = match read.kind.as_str() {
+        "read" => {
+            if let Some(sum) = read.answer.get("value").and_then(Json::as_int) {
+                return Some(format!("the sum {sum}"));
             }
-        },
-        "poll" => {
-            read.answer.get("msgs")?;
-            list(read_messages(read), "message")
+            let mut values = read.shown.as_ref()?.values();
+            values.dedup();
+            (values, "value")
         }
+        "poll" if read.answer.get("msgs").is_some() => (read_messages(read), "message"),
         _ => return None,
     };
-    Some(shown)
+    if values.is_empty() {
+        return Some(format!("no {noun}"));
+    }
+    let values: Vec<String> = values.iter().map(i64::to_string).collect();
+    Some(values.join(" "))
 }

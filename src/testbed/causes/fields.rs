@@ -68,6 +68,8 @@ pub struct Read {
     pub ended: Mark,
     /// The numbers of the shown items.
     pub shown: Shown,
+    /// An element that is not an integer, if the read returned one.
+    pub other: Option<String>,
 }
 
 /// The messages that carry items.
@@ -197,21 +199,6 @@ enum Event {
     Read(usize),
 }
 
-impl Carriers {
-    /// When each node received an item for the first time, and the message that brought it.
-    pub fn arrivals(&self, run: &Recorded<'_>, item: usize) -> BTreeMap<usize, (Mark, usize)> {
-        let mut arrivals = BTreeMap::new();
-        for carrier in self.of_items.get(item) {
-            let message = &run.messages[carrier];
-            if let (Party::Node(node), Some(at)) = (message.dest, message.arrived) {
-                let first = arrivals.entry(node).or_insert((at, carrier));
-                *first = (*first).min((at, carrier));
-            }
-        }
-        arrivals
-    }
-}
-
 impl<'a> Search<'a> {
     fn new(run: &'a Recorded<'a>, items: &'a [Item], reads: &'a [Read]) -> Search<'a> {
         let mut events = Vec::new();
@@ -234,9 +221,10 @@ impl<'a> Search<'a> {
             events,
         };
         for (index, message) in run.messages.iter().enumerate() {
-            let found = match message.is_between_servers() {
-                true => Found::merge(search.read_message(message)),
-                false => Box::default(),
+            let found = if message.is_between_servers() {
+                Found::merge(search.read_message(message))
+            } else {
+                Box::default()
             };
             if !found.is_empty() {
                 search.events.push((message.sent.index, Event::Sent(index)));
@@ -402,6 +390,16 @@ impl<'a> Search<'a> {
             .flat_map(|found| found.items().map(|item| (found.field(), item)))
     }
 
+    /// What the candidate fields delivered to nodes: the field, the node and the item.
+    fn deliveries(&self) -> impl Iterator<Item = (usize, usize, usize)> {
+        (self.run.messages.iter().enumerate())
+            .filter_map(|(index, message)| Some((index, message.delivery()?.0)))
+            .flat_map(|(index, node)| {
+                let items = self.candidate_items(index);
+                items.map(move |(field, item)| (field, node, item))
+            })
+    }
+
     /// Rule 1. It also removes fields with hardly any different numbers, such as the number of a
     /// node.
     fn remove_unknown_numbers(&mut self) {
@@ -553,9 +551,10 @@ impl<'a> Search<'a> {
                             && !fields.contains(&field)
                         {
                             // None of several fields is the proven cause.
-                            match first == at {
-                                true => fields.push(field),
-                                false => drop(new[node].remove(&item)),
+                            if first == at {
+                                fields.push(field);
+                            } else {
+                                new[node].remove(&item);
                             }
                         }
                     }
@@ -598,14 +597,9 @@ impl<'a> Search<'a> {
             return;
         }
         let mut brought: BTreeMap<usize, BTreeSet<(usize, usize)>> = BTreeMap::new();
-        for (index, message) in self.run.messages.iter().enumerate() {
-            let (Party::Node(node), Some(_)) = (message.dest, message.arrived) else {
-                continue;
-            };
-            for (field, item) in self.candidate_items(index) {
-                if left.contains(&(node, item)) {
-                    brought.entry(field).or_default().insert((node, item));
-                }
+        for (field, node, item) in self.deliveries() {
+            if left.contains(&(node, item)) {
+                brought.entry(field).or_default().insert((node, item));
             }
         }
         let mut chosen = BTreeSet::new();
@@ -614,13 +608,9 @@ impl<'a> Search<'a> {
                 let brought = brought.get(field);
                 brought.map_or(0, |brought| brought.intersection(&left).count())
             };
-            let best = candidates.iter().max_by_key(|field| {
-                (
-                    explains(field),
-                    self.has_telling_name(**field),
-                    usize::MAX - **field,
-                )
-            });
+            let rank = |field: &&usize| (explains(field), self.has_telling_name(**field));
+            // Of equally good fields, the first one wins.
+            let best = candidates.iter().rev().max_by_key(rank);
             let Some(best) = best.filter(|field| explains(field) > 0) else {
                 // The fields do not explain everything, so none can be left out.
                 return;
@@ -650,11 +640,10 @@ impl<'a> Search<'a> {
     fn find_messages(&self, is_chosen: impl Fn(&Field) -> bool) -> ItemIndex {
         let mut index = ItemIndex::new(self.items.len());
         for (message, all) in self.found.iter().enumerate() {
-            for found in all
-                .iter()
-                .filter(|found| is_chosen(&self.fields[found.field()]))
-            {
-                index.insert(found.items(), message);
+            for found in all {
+                if is_chosen(&self.fields[found.field()]) {
+                    index.insert(found.items(), message);
+                }
             }
         }
         index
@@ -662,12 +651,8 @@ impl<'a> Search<'a> {
 
     fn carriers(mut self) -> Carriers {
         let mut has_arrived = vec![vec![false; self.items.len()]; self.run.nodes.len()];
-        for (index, message) in self.run.messages.iter().enumerate() {
-            if let (Party::Node(node), Some(_)) = (message.dest, message.arrived) {
-                for (_, item) in self.candidate_items(index) {
-                    has_arrived[node][item] = true;
-                }
-            }
+        for (_, node, item) in self.deliveries() {
+            has_arrived[node][item] = true;
         }
         let received = self.received_items();
         let unexplained = received

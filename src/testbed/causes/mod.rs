@@ -39,12 +39,12 @@ pub mod timeline;
 mod unanswered;
 mod witness;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::args::caller::quote;
 use crate::recording::reader::Recorded;
 use crate::workloads::CheckId;
-use crate::workloads::transactions::Consistency;
 use crate::workloads::words::list;
 use diagram::Sentence;
 use timeline::Timeline;
@@ -53,14 +53,14 @@ use witness::{Witnesses, kafka};
 /// The maximum number of causes that are reported for a run.
 const MAX_CAUSES: usize = 3;
 
-/// The mistake with an item if none is certain.
+/// The [mistake](Cause::mistake) of a cause whose kind is [`CauseKind::Unknown`].
 const UNKNOWN: &str = "went wrong for a reason that is not known";
 
 /// The maximum number of items whose explanations are compared to find the causes.
 const MAX_ITEMS: usize = 2000;
 
 /// The explanation of an item.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Explanation {
     /// The item, as the user types it after `trace RUN`.
     pub item: String,
@@ -97,12 +97,22 @@ pub struct Cause {
     pub title: String,
     pub mistake: &'static str,
     pub why: String,
-    /// Whether `why` is the violated rule in the checker's words, which the verdict then quotes.
-    pub is_rule: bool,
+    kind: CauseKind,
     /// The command that traces this item, quoted for the shell.
     pub command: String,
     /// The messages that show it.
     pub timeline: Option<Timeline>,
+}
+
+/// What a cause's [`why`](Cause::why) says.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum CauseKind {
+    /// The violated rule in the checker's words, which the verdict then quotes.
+    Rule,
+    /// The mistake that the recording shows.
+    Mistake,
+    /// Only what the nodes had seen, because no mistake is certain.
+    Unknown,
 }
 
 /// The explanations of one workload. A value of this type has what all explanations of a run share.
@@ -135,25 +145,7 @@ pub trait Explainer {
     fn tell(&self, item: &str) -> Result<Explanation, String>;
 
     /// The mistakes with items, the most frequent first. The arguments are those of [`causes`].
-    fn find_causes(&self, run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
-        let mut found = match items {
-            [] => self.find_wrong_items(),
-            items => items.to_vec(),
-        };
-        if found.is_empty() {
-            let verdict = replay::replay(run, Consistency::READ_COMMITTED);
-            found = verdict.problems.items();
-        }
-        let all = self.items();
-        let told = found.iter().take(MAX_ITEMS);
-        let told = told
-            .filter_map(|item| self.tell(item).ok())
-            .map(|mut explanation| {
-                explanation.add_outages(run);
-                explanation
-            });
-        count_mistakes(told, command, |items| describe_others(&all, items))
-    }
+    fn find_causes(&self, items: &[String], command: &str) -> Vec<Cause>;
 }
 
 /// The explanations of a run.
@@ -190,22 +182,17 @@ pub fn tell_each<'a>(
     let all = std::cell::LazyCell::new(|| explanations(run));
     move |item| {
         // If a node does not reply, that is what needs explaining.
-        let mut explanation = match silent
-            .iter()
-            .find(|explanation| Some(&*explanation.item) == item)
-        {
-            Some(explanation) => explanation.clone(),
+        let silence = silent.iter().find(|each| Some(&*each.item) == item);
+        let mut explanation = match silence.cloned().or_else(|| tell_errors(run, item?)) {
+            Some(explanation) => explanation,
             None if item == Some(availability::ITEM) => {
-                availability::explain(run).ok_or("every operation succeeded")?
+                return Err("every operation succeeded".into());
             }
-            None => match item.and_then(|item| operation::explain(run, item)) {
-                Some(explanation) => explanation,
-                None => {
-                    let all = all.as_ref()?;
-                    let item = item.map(String::from).or_else(|| all.find_example());
-                    all.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
-                }
-            },
+            None => {
+                let all = all.as_ref()?;
+                let item = item.map(String::from).or_else(|| all.find_example());
+                all.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
+            }
         };
         // A timeline has its outages already.
         if !explanation.sentences.iter().any(timeline::is_fault) {
@@ -236,17 +223,17 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let mut first = count_mistakes(silences, command, |items| {
         format!(" (likewise {})", list(&items[1..]))
     });
+    // Everything else may follow from a total silence.
     if is_total {
-        // Everything else may follow from that.
         return first;
     }
     let Ok(explanations) = explanations(run) else {
         return first;
     };
-    first.extend(explanations.find_causes(run, items, command));
+    first.extend(explanations.find_causes(items, command));
     // If no mistake is certain, the first explanation still says what the nodes had seen.
-    if first.iter().any(|cause| cause.mistake != UNKNOWN) {
-        first.retain(|cause| cause.mistake != UNKNOWN);
+    if first.iter().any(Cause::is_known) {
+        first.retain(Cause::is_known);
     }
     first.truncate(MAX_CAUSES);
     first
@@ -274,7 +261,7 @@ pub fn broken_rule(
     let explanation = operation::explain(run, &operation::find(run, check)?)?;
     Some(Cause {
         why: format!("{problem}."),
-        is_rule: true,
+        kind: CauseKind::Rule,
         ..Cause::new(explanation, command)
     })
 }
@@ -291,27 +278,22 @@ fn count_mistakes(
     command: &str,
     describe_others: impl Fn(&[String]) -> String,
 ) -> Vec<Cause> {
-    let mut mistakes: BTreeMap<&str, (Explanation, Vec<String>)> = BTreeMap::new();
+    let mut mistakes: BTreeMap<Option<&str>, (Explanation, Vec<String>)> = BTreeMap::new();
     for explanation in explanations {
-        let (mistake, item) = (
-            explanation.mistake.unwrap_or(UNKNOWN),
-            explanation.item.clone(),
-        );
+        let (mistake, item) = (explanation.mistake, explanation.item.clone());
         let (_, items) = mistakes.entry(mistake).or_insert((explanation, Vec::new()));
         items.push(item);
     }
-    let causes = mistakes
-        .into_iter()
-        .map(|(mistake, (explanation, items))| Cause {
-            count: items.len(),
-            others: match items.len() {
-                2.. if mistake != UNKNOWN => describe_others(&items),
-                _ => String::new(),
-            },
-            ..Cause::new(explanation, command)
-        });
-    let mut causes: Vec<Cause> = causes.collect();
-    causes.sort_by_key(|cause| std::cmp::Reverse(cause.count));
+    let mut causes = Vec::new();
+    for (explanation, items) in mistakes.into_values() {
+        let mut cause = Cause::new(explanation, command);
+        cause.count = items.len();
+        if cause.count > 1 && cause.is_known() {
+            cause.others = describe_others(&items);
+        }
+        causes.push(cause);
+    }
+    causes.sort_by_key(|cause| (Reverse(cause.count), !cause.is_known()));
     // The others often follow from the first, and `trace` has their evidence.
     for cause in causes.iter_mut().skip(1) {
         cause.timeline = None;
@@ -319,20 +301,12 @@ fn count_mistakes(
     causes
 }
 
-/// Says how many items have the same mistake as the first of them. `all` are the numbers of the run.
-fn describe_others(all: &[i64], items: &[String]) -> String {
-    let count = items.len() - 1;
-    let numbers: Option<Vec<i64>> = items.iter().map(|item| item.parse().ok()).collect();
-    match numbers {
-        Some(numbers) if count > 1 && all.ends_with(&numbers) => {
-            format!(", and all {count} above it")
-        }
-        _ => format!(", and {count} more like it"),
-    }
-}
-
 impl Cause {
     fn new(explanation: Explanation, command: &str) -> Cause {
+        let (kind, mistake) = match explanation.mistake {
+            Some(mistake) => (CauseKind::Mistake, mistake),
+            None => (CauseKind::Unknown, UNKNOWN),
+        };
         Cause {
             count: 1,
             others: String::new(),
@@ -340,15 +314,19 @@ impl Cause {
             command: format!("{command} {}", quote(&explanation.item)),
             item: explanation.item,
             title: explanation.title,
-            mistake: explanation.mistake.unwrap_or(UNKNOWN),
+            mistake,
             why: explanation.conclusion,
-            is_rule: false,
+            kind,
         }
+    }
+
+    fn is_known(&self) -> bool {
+        self.kind != CauseKind::Unknown
     }
 
     /// The violated rule without a full stop, if this cause is a checker's witness.
     pub fn rule(&self) -> Option<&str> {
-        self.is_rule.then(|| self.why.trim_end_matches('.'))
+        (self.kind == CauseKind::Rule).then(|| self.why.trim_end_matches('.'))
     }
 }
 

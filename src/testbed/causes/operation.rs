@@ -5,7 +5,7 @@
 
 use super::Explanation;
 use super::replay::replay_until;
-use super::timeline::{Exchanges, Focus, Timeline};
+use super::timeline::{Exchanges, Focus};
 use super::witness::{outcome, unquoted};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::{CheckId, Mark};
@@ -48,17 +48,13 @@ pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
         .filter_map(|wanted| earlier.clone().rfind(|each| role(each) == wanted))
         .collect();
     operations.push(last);
-    let nodes = operations.iter().filter_map(|each| each.node).collect();
-    let focus = Focus {
-        operations,
-        keys: key.map(unquoted).into_iter().collect(),
-        ..Focus::default()
-    };
-    let Timeline { rows, facts } = Timeline::around(&Exchanges::new(run), &focus);
-    let title = format!("operation {number} ({})", last.kind);
-    let conclusion = (Some("broke a rule"), format!("{}.", outcome(run, last)));
+    let mut focus = Focus::on(operations);
+    focus.keys.extend(key.map(unquoted));
     Some(Explanation {
-        facts,
-        ..Explanation::new([item, &title], rows, nodes, conclusion)
+        item: item.into(),
+        title: format!("operation {number} ({})", last.kind),
+        mistake: Some("broke a rule"),
+        conclusion: format!("{}.", outcome(run, last)),
+        ..Explanation::around(&Exchanges::new(run), &focus)
     })
 }

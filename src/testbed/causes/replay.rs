@@ -41,11 +41,8 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     for (at, is_end, index) in events {
         let recorded = &run.operations[index];
         if is_end {
-            if let Some(operation) = open.remove(&index) {
-                let operation = workloads::Operation {
-                    ended: at,
-                    ..operation
-                };
+            if let Some(mut operation) = open.remove(&index) {
+                operation.ended = at;
                 end(&mut *load, recorded, operation);
             }
             continue;
@@ -98,12 +95,9 @@ fn read_answer(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'
         Some(shown) => Some(Json::Array(
             shown.values().into_iter().map(Json::Int).collect(),
         )),
-        None => {
-            let mut names = ["shown", "listed", name].into_iter();
-            names
-                .find_map(|name| recorded.answer.get(name))
-                .map(Json::to_static)
-        }
+        None => ["shown", "listed", name]
+            .into_iter()
+            .find_map(|name| recorded.answer.get(name).map(Json::to_static)),
     };
     let field = value.map(|value| ((*name).into(), value));
     Json::Object(field.into_iter().collect())

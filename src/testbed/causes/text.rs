@@ -7,7 +7,7 @@ use hubcast::time::Instant;
 
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
-use super::timeline::{MAX_MESSAGES, Timeline, is_fault};
+use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline, is_fault};
 use crate::nodes::is_echo;
 use crate::recording::reader::{LogLine, Recorded};
 use crate::workloads::plural;
@@ -30,23 +30,14 @@ const MAX_PAYLOAD: usize = 60;
 const MOMENT: Duration = Duration::from_millis(60);
 
 impl Explanation {
-    /// The explanation of an item without a word of its own. `conclusion` is the mistake, if there is one, and the
-    /// last sentence.
-    pub(super) fn new(
-        [item, title]: [&str; 2],
-        sentences: Vec<Sentence>,
-        nodes: Vec<usize>,
-        (mistake, conclusion): (Option<&'static str>, String),
-    ) -> Explanation {
+    /// The timeline of some operations, as an explanation that still needs its item and conclusion.
+    pub(super) fn around(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Explanation {
+        let Timeline { rows, facts } = Timeline::around(exchanges, focus);
         Explanation {
-            item: item.into(),
-            title: title.into(),
-            word: None,
-            sentences,
-            nodes,
-            conclusion,
-            facts: Vec::new(),
-            mistake,
+            sentences: rows,
+            nodes: focus.nodes().collect(),
+            facts,
+            ..Explanation::default()
         }
     }
 
@@ -102,13 +93,8 @@ impl Explanation {
         rows.sort_by_key(|row| row.at);
         // Rows that come from a timeline have been selected already.
         if self.word.is_some() && rows.iter().filter(|row| !is_fault(row)).count() > MAX_MESSAGES {
-            rows.retain(|row| {
-                row.marks.is_empty()
-                    || row
-                        .marks
-                        .iter()
-                        .any(|(node, mark)| *mark != '|' && self.nodes.contains(node))
-            });
+            let matters = |(node, mark): &(usize, char)| *mark != '|' && self.nodes.contains(node);
+            rows.retain(|row| row.marks.is_empty() || row.marks.iter().any(matters));
             if rows.len() > MAX_MESSAGES {
                 rows.drain(MAX_MESSAGES / 2..rows.len() - MAX_MESSAGES / 2);
             }
@@ -118,12 +104,17 @@ impl Explanation {
         Timeline { rows, facts }
     }
 
+    /// The node of each mark in the sentences.
+    fn marked_nodes(&self) -> impl Iterator<Item = usize> {
+        let marks = self.sentences.iter().flat_map(|sentence| &sentence.marks);
+        marks.map(|(node, _)| *node)
+    }
+
     /// The nodes with a lane: all, or if there are too many, first those that matter.
     fn choose_lanes(&self, nodes: usize) -> Vec<usize> {
-        let marks = self.sentences.iter().flat_map(|sentence| &sentence.marks);
-        let marked = marks.map(|(node, _)| *node);
         let mut lanes = BTreeSet::new();
-        for node in self.nodes.iter().copied().chain(marked).chain(0..nodes) {
+        let important = self.nodes.iter().copied().chain(self.marked_nodes());
+        for node in important.chain(0..nodes) {
             if lanes.len() < MAX_LANES {
                 lanes.insert(node);
             }
@@ -141,22 +132,20 @@ impl Explanation {
         let mut events: BTreeMap<(Instant, &str), Vec<usize>> = BTreeMap::new();
         for (node, outages) in run.outages.iter().enumerate() {
             for outage in outages {
-                let [begin, end] = match outage.is_kill {
-                    true => ["killed", "restarted"],
-                    false => ["paused", "resumed"],
+                let [begin, end] = if outage.is_kill {
+                    ["killed", "restarted"]
+                } else {
+                    ["paused", "resumed"]
                 };
-                let start = (outage.start.time, begin);
-                let end = outage.end.map(|at| (at.time, end));
-                for event in [Some(start), end].into_iter().flatten() {
-                    events.entry(event).or_default().push(node);
+                let end = outage.end.map(|at| (at, end));
+                for (at, what) in [(outage.start, begin)].into_iter().chain(end) {
+                    events.entry((at.time, what)).or_default().push(node);
                 }
             }
         }
         for ((at, what), nodes) in events {
             if first <= at && at <= last {
-                let are = if nodes.len() == 1 { "is" } else { "are" };
-                let names = list(nodes.iter().map(|node| &run.nodes[*node]));
-                let words = format!("{names} {are} {what}");
+                let words = format!("{} {what}", run.subject(&nodes, ["is", "are"]));
                 (self.sentences).push(Sentence::at_nodes(at, &nodes, '#', words));
             }
         }
@@ -164,8 +153,7 @@ impl Explanation {
 
     /// Adds the nodes' own log lines about the item, and puts all sentences in the order of time.
     pub(super) fn add_log_lines(&mut self, run: &Recorded<'_>) {
-        let marks = self.sentences.iter().flat_map(|sentence| &sentence.marks);
-        let nodes: BTreeSet<usize> = marks.map(|(node, _)| *node).collect();
+        let nodes: BTreeSet<usize> = self.marked_nodes().collect();
         let mut lines = Vec::new();
         for node in nodes {
             let mut log: Vec<&LogLine> = run.read_log(node).iter().collect();
@@ -176,10 +164,7 @@ impl Explanation {
             if log.len() > MAX_LOG_LINES || self.word.is_none() {
                 log.retain(|line| self.has_event(node, line.at));
             }
-            lines.extend(
-                log.into_iter()
-                    .map(|line| run.describe_log_line(node, line)),
-            );
+            lines.extend(log.iter().map(|line| run.describe_log_line(node, line)));
         }
         self.sentences.append(&mut lines);
         self.sentences.sort_by_key(|sentence| sentence.at);
@@ -194,22 +179,28 @@ impl Explanation {
 }
 
 impl Recorded<'_> {
+    /// These nodes as a list: "n0 and n1".
+    pub(super) fn names<'n>(&self, nodes: impl IntoIterator<Item = &'n usize>) -> String {
+        list(nodes.into_iter().map(|node| &self.nodes[*node]))
+    }
+
+    /// These nodes, followed by the singular or the plural of a verb: "n0 and n1 are".
+    pub(super) fn subject(&self, nodes: &[usize], [one, many]: [&str; 2]) -> String {
+        let verb = if nodes.len() == 1 { one } else { many };
+        format!("{} {verb}", self.names(nodes))
+    }
+
     /// What the testbed and its machine did to the run, one paragraph each; empty if nothing.
     pub fn describe_interference(&self) -> String {
-        let mut notes: Vec<String> = self
-            .unread
-            .iter()
-            .map(|unread| self.describe_unread(unread))
-            .collect();
+        let describe = |unread| self.describe_unread(unread);
+        let mut notes: Vec<String> = self.unread.iter().map(describe).collect();
         if let Some(longest) = self.stalls.iter().max_by_key(|stall| stall.time) {
+            let node = longest.node.and_then(|node| self.nodes.get(node));
             notes.push(format!(
                 "The machine was overloaded: {}, the longest for {} ({}, until {}).",
                 plural(self.stalls.len(), "stall"),
                 duration(longest.time),
-                longest
-                    .node
-                    .and_then(|node| self.nodes.get(node))
-                    .map_or("the testbed", String::as_str),
+                node.map_or("the testbed", String::as_str),
                 seconds(longest.end)
             ));
         }
@@ -228,15 +219,13 @@ impl Recorded<'_> {
     fn describe_log_line(&self, node: usize, line: &LogLine) -> Sentence {
         let text = shorten_to(&line.text, MAX_LOG_LINE);
         let words = format!("{}'s log: {text}", self.nodes[node]);
-        Sentence::at_node(line.at, (node, '!'), words)
+        Sentence::at_nodes(line.at, &[node], '!', words)
     }
 
     /// Says how many lines of the nodes' logs are in none of these explanations, and which files have them.
     /// `None` if each line is in an explanation.
     pub fn describe_hidden_lines(&self, explanations: &[Explanation]) -> Option<String> {
-        let sentences = explanations
-            .iter()
-            .flat_map(|explanation| &explanation.sentences);
+        let sentences = explanations.iter().flat_map(|each| &each.sentences);
         let shown: BTreeSet<(Instant, &str)> = sentences
             .map(|sentence| (sentence.at, sentence.words.as_str()))
             .collect();
@@ -253,13 +242,8 @@ impl Recorded<'_> {
             files.extend((hidden > 0).then(|| format!("{name}.log")));
         }
         let (folder, lines) = (self.folder.join("node-logs"), plural(count, "line"));
-        (count > 0).then(|| {
-            format!(
-                "Not shown: {lines} of stderr, in {} ({})",
-                folder.display(),
-                list(&files)
-            )
-        })
+        let (folder, files) = (folder.display(), list(files));
+        (count > 0).then(|| format!("Not shown: {lines} of stderr, in {folder} ({files})"))
     }
 }
 

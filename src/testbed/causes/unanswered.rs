@@ -5,15 +5,16 @@
 //! for it appear silent, so nothing else is reported. A request that timed out during a kill, a
 //! pause or a long stall of the machine is not held against the node either.
 
-use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hubcast::json::Json;
 
 use super::Explanation;
+use super::availability::Reason;
 use super::diagram::Sentence;
-use super::timeline::{Exchanges, Focus, Timeline};
+use super::timeline::{Exchanges, Focus, count_kinds};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, Unread};
 use crate::workloads::words::{duration, seconds};
@@ -37,26 +38,6 @@ pub struct Silence {
     pub explanation: Explanation,
 }
 
-/// Something the testbed or its machine did that can make a request fail.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Interference {
-    Unread,
-    Kill,
-    Pause,
-    Stall,
-}
-
-/// What is wrong with a node's replies, and the messages that show it.
-struct Finding<'a> {
-    node: usize,
-    mistake: &'static str,
-    is_total: bool,
-    text: String,
-    focus: Focus<'a>,
-    /// The moment when the testbed stopped reading the node, if it did.
-    stop: Option<Mark>,
-}
-
 /// A client's request.
 struct Request<'a> {
     message: &'a Message<'a>,
@@ -70,6 +51,8 @@ struct Request<'a> {
 /// The requests to one node, oldest first.
 struct Requests<'a> {
     run: &'a Recorded<'a>,
+    /// Shared by all nodes, and computed only if there is something to report.
+    exchanges: &'a OnceCell<Exchanges<'a>>,
     node: usize,
     name: &'a str,
     all: Vec<Request<'a>>,
@@ -84,9 +67,11 @@ pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
     if run.is_truncated {
         return Vec::new();
     }
-    let findings: Vec<Finding<'_>> = if run.unread.is_empty() {
+    let exchanges = OnceCell::new();
+    let requests = |node| Requests::new(run, &exchanges, node);
+    let mut silences: Vec<Silence> = if run.unread.is_empty() {
         (0..run.nodes.len())
-            .map(|node| Requests::new(run, node))
+            .map(requests)
             .filter_map(|requests| {
                 (requests.find_wrong_id())
                     .or_else(|| requests.find_unflushed())
@@ -95,31 +80,9 @@ pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
             })
             .collect()
     } else {
-        let explain = |unread: &Unread| Requests::new(run, unread.node).explain_unread(unread);
+        let explain = |unread: &Unread| requests(unread.node).explain_unread(unread);
         run.unread.iter().map(explain).collect()
     };
-    let exchanges = LazyCell::new(|| Exchanges::new(run));
-    let explain = |finding: Finding<'_>| {
-        let Timeline { mut rows, facts } = Timeline::around(&exchanges, &finding.focus);
-        let (node, name) = (finding.node, &run.nodes[finding.node]);
-        rows.extend(finding.stop.map(|stop| {
-            Sentence::at_node(
-                stop.time,
-                (node, '#'),
-                format!("-- the testbed stops reading {name}"),
-            )
-        }));
-        let conclusion = (Some(finding.mistake), finding.text);
-        let title = format!("requests to {name}");
-        Silence {
-            is_total: finding.is_total,
-            explanation: Explanation {
-                facts,
-                ..Explanation::new([name, &title], rows, vec![node], conclusion)
-            },
-        }
-    };
-    let mut silences: Vec<Silence> = findings.into_iter().map(explain).collect();
     silences.sort_by_key(|silence| silence.explanation.sentences.first().map(|first| first.at));
     silences
 }
@@ -141,27 +104,23 @@ impl<'a> Recorded<'a> {
     }
 
     /// What the testbed or the machine did while the client was waiting.
-    pub(super) fn find_interference(&self, operation: &Operation<'_>) -> Option<Interference> {
+    pub(super) fn find_interference(&self, operation: &Operation<'_>) -> Option<Reason> {
         let (node, begun, ended) = (operation.node?, operation.begun, operation.ended?);
         let overlaps =
             |start: Mark, end: Option<Mark>| start < ended && end.is_none_or(|end| begun < end);
         if (self.unread.iter()).any(|each| each.node == node && overlaps(each.start, each.end)) {
-            return Some(Interference::Unread);
+            return Some(Reason::Unread);
         }
-        if let Some(outage) = self.outages[node]
-            .iter()
-            .find(|each| overlaps(each.start, each.end))
-        {
-            return Some(if outage.is_kill {
-                Interference::Kill
-            } else {
-                Interference::Pause
-            });
+        let mut outages = self.outages[node].iter();
+        match outages.find(|each| overlaps(each.start, each.end)) {
+            Some(outage) if outage.is_kill => return Some(Reason::Kill),
+            Some(_) => return Some(Reason::Pause),
+            None => {}
         }
         (self.stalls.iter())
             .filter(|stall| stall.time >= LONG && stall.node.is_none_or(|other| other == node))
             .any(|stall| begun.time < stall.end && stall.end < ended.time + stall.time)
-            .then_some(Interference::Stall)
+            .then_some(Reason::Stall)
     }
 
     /// Says why and when the testbed stopped reading a node.
@@ -169,7 +128,7 @@ impl<'a> Recorded<'a> {
         let name = &self.nodes[unread.node];
         let trigger = match (&unread.trigger, self.find_late_reply(unread)) {
             (Trigger::Malformed { problem, .. }, _) => problem.replace('\n', "; "),
-            (_, Some([request, reply])) => format!(
+            (_, Some((request, reply))) => format!(
                 "replied to {}'s {} {} after the request, when the client had given up",
                 self.name(request.src),
                 request.kind(),
@@ -186,7 +145,7 @@ impl<'a> Recorded<'a> {
     }
 
     /// The request and the late reply that made the testbed stop reading a node.
-    fn find_late_reply(&self, unread: &Unread) -> Option<[&Message<'a>; 2]> {
+    fn find_late_reply(&self, unread: &Unread) -> Option<(&Message<'a>, &Message<'a>)> {
         let Trigger::LateReply { id: late } = unread.trigger else {
             return None;
         };
@@ -196,12 +155,12 @@ impl<'a> Recorded<'a> {
                 && each.src == reply.dest
                 && id(each, "msg_id") == id(reply, "in_reply_to")
         })?;
-        Some([request, reply])
+        Some((request, reply))
     }
 }
 
 impl<'a> Requests<'a> {
-    fn new(run: &'a Recorded<'a>, node: usize) -> Requests<'a> {
+    fn new(run: &'a Recorded<'a>, exchanges: &'a OnceCell<Exchanges<'a>>, node: usize) -> Self {
         let all = (run.operations.iter())
             .filter(|operation| operation.node == Some(node))
             .filter_map(|operation| {
@@ -221,6 +180,7 @@ impl<'a> Requests<'a> {
             .collect();
         Requests {
             run,
+            exchanges,
             node,
             name: &run.nodes[node],
             all,
@@ -237,71 +197,65 @@ impl<'a> Requests<'a> {
         later.filter(|each| each.src == Party::Node(self.node))
     }
 
-    /// A finding whose evidence is these requests, and a reply that their clients did not accept.
+    /// A total silence whose evidence is these requests, and a reply that their clients did not
+    /// accept.
     fn report(
         &self,
-        (mistake, is_total): (&'static str, bool),
-        text: String,
+        mistake: &'static str,
+        conclusion: String,
         requests: &[&Request<'a>],
         reply: Option<&Message<'_>>,
-    ) -> Finding<'a> {
-        let index = |reply: &Message<'_>| {
-            self.run
-                .messages
-                .partition_point(|each| each.sent < reply.sent)
+    ) -> Silence {
+        let mut focus = Focus::on(requests.iter().map(|request| request.operation).collect());
+        if let Some(reply) = reply {
+            let messages = &self.run.messages;
+            focus.messages = vec![messages.partition_point(|each| each.sent < reply.sent)];
+        }
+        let exchanges = self.exchanges.get_or_init(|| Exchanges::new(self.run));
+        let explanation = Explanation {
+            item: self.name.into(),
+            title: format!("requests to {}", self.name),
+            nodes: vec![self.node],
+            mistake: Some(mistake),
+            conclusion,
+            ..Explanation::around(exchanges, &focus)
         };
-        let focus = Focus {
-            operations: requests.iter().map(|request| request.operation).collect(),
-            messages: reply.map(index).into_iter().collect(),
-            ..Focus::default()
-        };
-        Finding {
-            node: self.node,
-            mistake,
-            is_total,
-            text,
-            focus,
-            stop: None,
+        Silence {
+            is_total: true,
+            explanation,
         }
     }
 
-    fn explain_unread(&self, unread: &Unread) -> Finding<'a> {
+    fn explain_unread(&self, unread: &Unread) -> Silence {
+        let (name, at) = (self.name, unread.start.time);
         let exchange = self.run.find_late_reply(unread);
         // If ids were wrong before, the reply that looked late may just have had a wrong id too.
-        if let Some(mut wrong) = exchange.and_then(|_| self.find_wrong_id()) {
-            wrong.text += &format!(
-                " Like Maelstrom, the testbed ignored {}'s output from {}, because a reply carried \
-                 the id of a request that had timed out.",
-                self.name,
-                seconds(unread.start.time)
+        let mut silence = if let Some(mut wrong) = exchange.and_then(|_| self.find_wrong_id()) {
+            wrong.is_total = true;
+            wrong.explanation.conclusion += &format!(
+                " Like Maelstrom, the testbed ignored {name}'s output from {}, because a reply \
+                 carried the id of a request that had timed out.",
+                seconds(at)
             );
-            return Finding {
-                is_total: true,
-                stop: Some(unread.start),
-                ..wrong
-            };
-        }
-        let request = exchange
-            .and_then(|[request, _]| self.all.iter().find(|each| each.message.id == request.id));
-        let text = self.run.describe_unread(unread)
-            + ". Timeouts and lost data after that point may just be consequences.";
-        let kind = (
-            "were cut off when the testbed stopped reading the node",
-            true,
-        );
-        Finding {
-            stop: Some(unread.start),
-            ..self.report(
-                kind,
-                text,
-                request.as_slice(),
-                exchange.map(|[_, reply]| reply),
-            )
-        }
+            wrong
+        } else {
+            let (request, reply) = exchange.unzip();
+            let is_late =
+                |each: &&Request<'_>| request.is_some_and(|late| late.id == each.message.id);
+            let request = self.all.iter().find(is_late);
+            let text = self.run.describe_unread(unread)
+                + ". Timeouts and lost data after that point may just be consequences.";
+            let mistake = "were cut off when the testbed stopped reading the node";
+            self.report(mistake, text, request.as_slice(), reply)
+        };
+        let words = format!("-- the testbed stops reading {name}");
+        let stop = Sentence::at_nodes(at, &[self.node], '#', words);
+        silence.explanation.sentences.push(stop);
+        silence
     }
 
     /// The node's replies have the wrong `in_reply_to`.
-    fn find_wrong_id(&self) -> Option<Finding<'a>> {
+    fn find_wrong_id(&self) -> Option<Silence> {
         // A late reply to an earlier request does not have a wrong id.
         let was_asked = |reply: &Message<'_>| {
             self.all.iter().any(|each| {
@@ -344,13 +298,15 @@ impl<'a> Requests<'a> {
         if wrong.len() > 1 {
             text += &format!(" {} replies were like this.", wrong.len());
         }
-        let is_total = wrong.len() * 2 > self.open().count();
-        let kind = ("were answered with a wrong in_reply_to", is_total);
-        Some(self.report(kind, text, &[first], Some(reply)))
+        let mistake = "were answered with a wrong in_reply_to";
+        Some(Silence {
+            is_total: wrong.len() * 2 > self.open().count(),
+            ..self.report(mistake, text, &[first], Some(reply))
+        })
     }
 
     /// The node's replies only appeared when its stdin was closed.
-    fn find_unflushed(&self) -> Option<Finding<'a>> {
+    fn find_unflushed(&self) -> Option<Silence> {
         let closed = self.run.input_ended?;
         let late = self.sent_after(closed);
         let late: BTreeSet<_> = late
@@ -368,28 +324,18 @@ impl<'a> Requests<'a> {
         } else {
             ": flush each line"
         };
-        let text = format!(
-            "{} replied to {count} only after its stdin was closed{hint}.",
-            self.name
-        );
-        Some(self.report(
-            ("were answered when the input ended", true),
-            text,
-            &[first],
-            None,
-        ))
+        let name = self.name;
+        let text = format!("{name} replied to {count} only after its stdin was closed{hint}.");
+        Some(self.report("were answered when the input ended", text, &[first], None))
     }
 
     /// The node stopped replying for good.
-    fn find_stop(&self) -> Option<Finding<'a>> {
+    fn find_stop(&self) -> Option<Silence> {
         let answered = self.all.iter().filter(|each| each.reply.is_some());
         let answered = answered.max_by_key(|each| each.operation.ended);
         let last = answered.and_then(|each| each.reply);
-        let later = self
-            .all
-            .iter()
-            .filter(|each| Some(each.message.sent) > last.map(|last| last.sent));
-        let later: Vec<&Request<'a>> = later.collect();
+        let is_later = |each: &&Request<'a>| Some(each.message.sent) > last.map(|last| last.sent);
+        let later: Vec<&Request<'a>> = self.all.iter().filter(is_later).collect();
         if later.len() < MIN_UNANSWERED || !later.iter().all(|each| each.is_open) {
             return None;
         }
@@ -403,16 +349,10 @@ impl<'a> Requests<'a> {
             None => format!("all {count} requests to {name} timed out."),
         };
         text += &self.describe_activity(since);
-        text += &self
-            .run
-            .describe_error(self.node, [since.time, first.message.sent.time]);
+        let period = [since.time, first.message.sent.time];
+        text += &self.run.describe_error(self.node, period);
         let requests: Vec<&Request<'a>> = answered.into_iter().chain([first]).collect();
-        Some(self.report(
-            ("got no answer from some moment on", true),
-            text,
-            &requests,
-            None,
-        ))
+        Some(self.report("got no answer from some moment on", text, &requests, None))
     }
 
     /// Says what the node sent after this moment, and the first message it received after falling silent.
@@ -421,15 +361,10 @@ impl<'a> Requests<'a> {
             return String::new();
         };
         if last.sent.time > since.time + LONG {
-            let mut kinds: BTreeMap<&str, usize> = BTreeMap::new();
-            for message in self.sent_after(since) {
-                *kinds.entry(message.kind()).or_default() += 1;
-            }
+            let kinds = count_kinds(self.sent_after(since));
             let count = plural(kinds.values().sum(), "message");
-            let (kind, _) = kinds
-                .into_iter()
-                .max_by_key(|(_, count)| *count)
-                .unwrap_or_default();
+            let most = kinds.into_iter().max_by_key(|(_, count)| *count);
+            let (kind, _) = most.unwrap_or_default();
             return format!(" It sent {count} after that, mostly `{kind}`.");
         }
         let next = (self.run.messages.iter())
@@ -437,34 +372,28 @@ impl<'a> Requests<'a> {
             .filter(|each| each.arrived > Some(last.sent))
             .min_by_key(|each| each.arrived);
         let next = next.map_or(String::new(), |next| {
-            format!(
-                " The next message it received was a `{}` from {}.",
-                next.kind(),
-                self.run.name(next.src)
-            )
+            let (kind, src) = (next.kind(), self.run.name(next.src));
+            format!(" The next message it received was a `{kind}` from {src}.")
         });
-        format!(
-            " It sent nothing at all after {}.{next}",
-            seconds(last.sent.time)
-        )
+        let at = seconds(last.sent.time);
+        format!(" It sent nothing at all after {at}.{next}")
     }
 
     /// The node left many requests of one type unanswered.
-    fn find_gaps(&self) -> Option<Finding<'a>> {
+    fn find_gaps(&self) -> Option<Silence> {
         let first = self.open().next()?;
         let kind = first.message.kind();
         let same = self.all.iter().filter(|each| each.message.kind() == kind);
-        let (all, open) = (
-            same.clone().count(),
-            same.filter(|each| each.is_open).count(),
-        );
+        let all = same.clone().count();
+        let open = same.filter(|each| each.is_open).count();
         if open < MIN_UNANSWERED || (open as f64) < all as f64 * MIN_SHARE {
             return None;
         }
-        let text = format!(
-            "{open} of {all} {kind} requests to {} timed out.",
-            self.name
-        );
-        Some(self.report(("got no answer", false), text, &[first], None))
+        let name = self.name;
+        let text = format!("{open} of {all} {kind} requests to {name} timed out.");
+        Some(Silence {
+            is_total: false,
+            ..self.report("got no answer", text, &[first], None)
+        })
     }
 }

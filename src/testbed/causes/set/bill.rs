@@ -6,7 +6,7 @@ use std::fmt;
 use hubcast::json::Json;
 
 use super::Values;
-use crate::recording::reader::{Message, Recorded};
+use crate::recording::reader::Recorded;
 
 /// The maximum number of types of messages that are named.
 const MAX_KINDS: usize = 2;
@@ -15,19 +15,19 @@ const MAX_KINDS: usize = 2;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Bill {
     /// The number of values that clients sent.
-    pub values: usize,
+    values: usize,
     /// Messages that brought a value to a node that lacked it.
-    pub news: usize,
+    news: usize,
     /// Messages whose values their receiver had already.
-    pub repeats: usize,
+    repeats: usize,
     /// Messages with values that the network dropped.
-    pub lost: usize,
+    lost: usize,
     /// Answers without values.
-    pub answers: usize,
+    answers: usize,
     /// All others, by their types.
-    pub others: BTreeMap<String, usize>,
+    others: BTreeMap<String, usize>,
     /// Whether there is more than one way between two nodes in the topology that the nodes use.
-    pub has_cycles: bool,
+    has_cycles: bool,
 }
 
 impl Bill {
@@ -39,12 +39,11 @@ impl Bill {
         if carriers.is_empty() || values.carriers.unexplained > 0 {
             return None;
         }
-        let ways = (0..values.items.len()).map(|item| values.way(item));
-        let bringers = ways.flat_map(|way| way.arrivals.into_values());
+        let bringers = values.ways().flat_map(|way| way.arrivals.into_values());
         let bringers: BTreeSet<usize> = bringers.filter_map(|(_, message)| message).collect();
         let mut bill = Bill {
             values: values.items.len(),
-            has_cycles: has_cycles(run),
+            has_cycles: has_cycles(&values),
             ..Bill::default()
         };
         let messages = run.messages.iter().enumerate();
@@ -64,17 +63,26 @@ impl Bill {
         Some(bill)
     }
 
-    fn total(&self) -> usize {
-        let others: usize = self.others.values().sum();
-        self.news + self.repeats + self.lost + self.answers + others
+    /// The bill for `results.json`: the sentence, and the number of messages for each purpose.
+    pub fn to_json(&self) -> Json<'static> {
+        let count = |name: &'static str, count: usize| (name.into(), Json::Int(count as i64));
+        Json::Object(vec![
+            ("text".into(), Json::String(self.to_string().into())),
+            count("values", self.values),
+            count("news", self.news),
+            count("repeats", self.repeats),
+            count("lost", self.lost),
+            count("answers", self.answers),
+            count("others", self.others.values().sum()),
+        ])
     }
 }
 
 /// Whether the nodes send their messages along a topology with cycles. A tree has one edge fewer
 /// than it has nodes.
-fn has_cycles(run: &Recorded<'_>) -> bool {
-    let links = run.messages.iter().filter_map(Message::link);
-    let links = links.map(|(src, dest)| (src.min(dest), src.max(dest)));
+fn has_cycles(values: &Values<'_>) -> bool {
+    let run = values.run;
+    let links = values.links.iter().map(|&(a, b)| (a.min(b), a.max(b)));
     let links: BTreeSet<(usize, usize)> = links.collect();
     let request = run.messages.iter().find(|each| each.kind() == "topology");
     let topology = request.and_then(|request| request.body.get("topology"));
@@ -96,50 +104,30 @@ impl fmt::Display for Bill {
                 _ => format!("{share:.1}").trim_end_matches(".0").to_owned(),
             }
         };
-        let cycles = match self.has_cycles {
-            true => " (the topology has cycles)",
-            false => "",
+        let cycles = if self.has_cycles {
+            " (the topology has cycles)"
+        } else {
+            ""
         };
         let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
         others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
         let kinds = others.iter().take(MAX_KINDS);
         let kinds: Vec<&str> = kinds.map(|(kind, _)| kind.as_str()).collect();
+        let rest: usize = self.others.values().sum();
         let parts = [
             (self.news, "delivered it".into()),
             (self.repeats, format!("were redundant{cycles}")),
             (self.lost, "were dropped".into()),
             (self.answers, "were replies".into()),
-            (
-                self.others.values().sum(),
-                format!("carried no value ({})", kinds.join(" and ")),
-            ),
+            (rest, format!("carried no value ({})", kinds.join(" and "))),
         ];
         let parts = parts.iter().filter(|(count, _)| count * 20 >= self.values);
         let parts: Vec<String> = parts
             .map(|(count, what)| format!("{} {what}", each(*count)))
             .collect();
-        let total = each(self.total());
+        let total = each(self.news + self.repeats + self.lost + self.answers + rest);
         let messages = if total == "1" { "message" } else { "messages" };
-        write!(
-            f,
-            "each value costs {total} {messages}: {}",
-            parts.join(", ")
-        )
-    }
-}
-
-impl Bill {
-    /// The bill for `results.json`: the sentence, and the number of messages for each purpose.
-    pub fn to_json(&self) -> Json<'static> {
-        let count = |name: &'static str, count: usize| (name.into(), Json::Int(count as i64));
-        Json::Object(vec![
-            ("text".into(), Json::String(self.to_string().into())),
-            count("values", self.values),
-            count("news", self.news),
-            count("repeats", self.repeats),
-            count("lost", self.lost),
-            count("answers", self.answers),
-            count("others", self.others.values().sum()),
-        ])
+        let parts = parts.join(", ");
+        write!(f, "each value costs {total} {messages}: {parts}")
     }
 }

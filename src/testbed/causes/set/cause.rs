@@ -9,11 +9,12 @@ use std::collections::BTreeSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::{Conclusion, Way};
+use super::{Way, conclude};
+use crate::causes::Explanation;
 use crate::causes::text::shorten;
-use crate::recording::reader::{Message, Party};
+use crate::recording::reader::{Message, Party, content};
+use crate::workloads::Mark;
 use crate::workloads::words::{list, seconds, times};
-use crate::workloads::{Mark, plural};
 
 /// How far a value got towards a node that is missing it. The most informative case comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,27 +30,24 @@ enum Progress {
 }
 
 /// What happened to the value on its way to one node, and when.
-type Finding = (Progress, Instant, Conclusion);
+type Finding = (Progress, Instant, Explanation);
 
 /// A message's payload, without its type and ids.
 fn payload(message: &Message<'_>) -> String {
-    shorten(&Json::Object(message.content().cloned().collect()).to_string())
+    shorten(&Json::Object(content(&message.body).cloned().collect()).to_string())
 }
 
 impl<'a> Way<'a> {
     /// Describes where the value stopped on its way to the nodes that are missing it.
-    pub(super) fn find_cause(&self, missing: &[usize]) -> Conclusion {
-        let (origin, values) = (self.name(self.origin), self.values);
-        let names = self.names(missing.iter().copied());
-        let conclude = |mistake, text| Conclusion {
-            mistake: Some(mistake),
-            text,
-            nodes: [&[self.origin], missing].concat(),
-        };
-        let other = |node: &usize| Some((self.name(*node), values.others.get(node)?));
+    pub(super) fn find_cause(&self) -> Explanation {
+        let (origin, missing) = (self.name(self.origin), &self.missing[..]);
+        let names = self.run.names(missing);
+        let nodes = [&[self.origin], missing].concat();
+        let stop = |mistake, text| conclude(Some(mistake), text, &nodes);
+        let other = |node: &usize| Some((self.name(*node), self.last_reads[node].other.as_ref()?));
         if let Some((name, element)) = missing.iter().find_map(other) {
             let text = format!("{name} returned {element}, but clients sent integers.");
-            return conclude("shown in another form", text);
+            return stop("shown in another form", text);
         }
         let kill = self.run.next_kill(self.origin, self.operation.begun);
         if missing.contains(&self.origin) && kill.is_none() {
@@ -65,39 +63,39 @@ impl<'a> Way<'a> {
                 "it reached {name}, whose output the testbed stopped reading at {at}. It is \
                  missing from {names}."
             );
-            return conclude("reached a node whose output was ignored", text);
+            return stop("reached a node whose output was ignored", text);
         }
-        if !self.run.messages.iter().any(Message::is_between_servers) {
+        if !self.run.has_server_traffic() {
             let text = format!("the nodes sent no messages, so it never left {origin}.");
-            return conclude("no messages between nodes", text);
+            return stop("no messages between nodes", text);
         }
-        if !values.are_recognised() {
+        if !self.values.are_recognised() {
             let next = self.describe_next(self.origin, None, self.operation.begun);
             let text = format!(
                 "it is missing from {names}. Its path is unknown, because the testbed cannot \
                  find the values in these nodes' messages.{next}"
             );
-            return conclude("lost for a reason that is not known", text);
+            return stop("lost for a reason that is not known", text);
         }
-        if let Some(text) = self.find_kill_of_all(missing) {
-            return conclude("killed with all nodes that had it", text);
+        if let Some(text) = self.find_kill_of_all() {
+            return stop("killed with all nodes that had it", text);
         }
-        let mut conclusion = missing
+        let mut explanation = missing
             .iter()
             .map(|node| self.follow_to(*node))
             .min_by_key(|(progress, at, _)| (*progress, *at))
-            .map_or_else(Conclusion::default, |(.., conclusion)| conclusion);
-        let path = conclusion.nodes.first().map(|node| self.find_path(*node));
-        conclusion.nodes = [&path.unwrap_or_default(), missing].concat();
+            .map_or_else(Explanation::default, |(.., explanation)| explanation);
+        let path = explanation.nodes.first().map(|node| self.find_path(*node));
+        explanation.nodes = [&path.unwrap_or_default(), missing].concat();
         if missing.len() > 1 {
-            conclusion.text += &format!(" It is missing from {names}.");
+            explanation.conclusion += &format!(" It is missing from {names}.");
         }
-        conclusion
+        explanation
     }
 
     /// Describes the last kill, if every node that received the value was killed afterwards.
-    fn find_kill_of_all(&self, missing: &[usize]) -> Option<String> {
-        if missing.len() < self.last_reads.len() {
+    fn find_kill_of_all(&self) -> Option<String> {
+        if self.missing.len() < self.last_reads.len() {
             return None;
         }
         let kills: Vec<(Instant, usize)> = (0..self.run.nodes.len())
@@ -107,7 +105,7 @@ impl<'a> Way<'a> {
         let (last, _) = *kills.iter().max()?;
         let killed = kills.iter().filter(|(at, _)| *at == last);
         let killed: Vec<usize> = killed.map(|(_, node)| *node).collect();
-        let (were, at) = (self.subject(&killed, ["was", "were"]), seconds(last));
+        let (were, at) = (self.run.subject(&killed, ["was", "were"]), seconds(last));
         Some(format!(
             "the testbed killed every node that had it; {were} last, at {at}."
         ))
@@ -140,10 +138,8 @@ impl<'a> Way<'a> {
         let attempts = self.messages_to(node, &self.mentions);
         let attempts: Vec<&Message<'_>> = attempts.filter(|each| each.sent >= since).collect();
         let name = self.name(node);
-        let source = match attempts.last().map(|last| last.src) {
-            Some(Party::Node(src)) => src,
-            _ => node,
-        };
+        let link = attempts.last().and_then(|last| last.link());
+        let source = link.map_or(node, |(src, _)| src);
         let mention = self.find_mention(node, since);
         let (progress, at, mistake, text) = if let Some((at, message)) = mention {
             let (mistake, text) = self.describe_delivery(node, at, Some(message));
@@ -151,12 +147,8 @@ impl<'a> Way<'a> {
             (Progress::Sent, at, mistake, text + &count)
         } else if let [first, ..] = attempts[..] {
             let text = self.describe_attempts(name, &attempts);
-            (
-                Progress::Sent,
-                first.sent,
-                "dropped and not sent again",
-                text,
-            )
+            let mistake = "dropped and not sent again";
+            (Progress::Sent, first.sent, mistake, text)
         } else if let Some(had) = had {
             let [at, killed] = [had, since].map(|at| seconds(at.time));
             let text = format!(
@@ -166,7 +158,7 @@ impl<'a> Way<'a> {
         } else {
             return self.explain_never_sent(node);
         };
-        (progress, at.time, Conclusion::new(mistake, text, source))
+        (progress, at.time, conclude(Some(mistake), text, &[source]))
     }
 
     /// Describes a delivery of the value (by a client if there is no `message`) and the node's
@@ -217,26 +209,21 @@ impl<'a> Way<'a> {
         let (mistake, text) = self.describe_delivery(node, at, message);
         let count = self.values.describe_returned(node, false);
         let text = text + &count + &self.run.describe_error(node, [at.time; 2]);
-        (
-            Progress::Received,
-            at.time,
-            Conclusion::new(mistake, text, node),
-        )
+        let conclusion = conclude(Some(mistake), text, &[node]);
+        (Progress::Received, at.time, conclusion)
     }
 
     /// No message to this node contained the value.
     fn explain_never_sent(&self, node: usize) -> Finding {
-        let (name, missing) = (self.name(node), self.missing());
-        let holders = self.arrivals.iter();
-        let holders = holders.filter(|(holder, _)| !missing.contains(holder));
-        let peer = holders
-            .clone()
+        let name = self.name(node);
+        let peer = (self.arrivals.iter())
+            .filter(|(holder, _)| !self.missing.contains(holder))
             .filter(|(holder, _)| self.values.links.contains(&(**holder, node)))
             .min_by_key(|(_, (since, _))| *since);
         let Some((&peer, &(since, message))) = peer else {
-            let holders = self.names(self.arrivals.keys().copied());
+            let holders = self.run.names(self.arrivals.keys());
             let text = format!("it only reached {holders}, and was never sent to {name}.");
-            let conclusion = Conclusion::new("not passed on", text, self.origin);
+            let conclusion = conclude(Some("not passed on"), text, &[self.origin]);
             return (Progress::Unconnected, self.operation.begun.time, conclusion);
         };
         let is_own = |each: &Message<'_>| each.src == Party::Node(peer);
@@ -249,11 +236,8 @@ impl<'a> Way<'a> {
         let (source, at) = (self.name(peer), seconds(since.time));
         let next = self.describe_next(peer, dest, since);
         let text = format!("{source} received it at {at}{body}, but never sent it to {to}.{next}");
-        (
-            Progress::AtPeer,
-            since.time,
-            Conclusion::new("not passed on", text, peer),
-        )
+        let conclusion = conclude(Some("not passed on"), text, &[peer]);
+        (Progress::AtPeer, since.time, conclusion)
     }
 
     /// Describes what `src` sent to `dest`, or to any node, after `since`. Messages with values
@@ -276,13 +260,10 @@ impl<'a> Way<'a> {
             format!("`{}` {} to {to} at {at}", message.kind(), payload(message))
         };
         if let Some(next) = next {
-            let rest = with_values
-                .clone()
-                .next_back()
-                .map_or(String::new(), |last| {
-                    let count = with_values.count();
-                    format!(" It sent {count} more, ending with {}.", describe(last))
-                });
+            let count = with_values.clone().count();
+            let rest = with_values.next_back().map_or(String::new(), |last| {
+                format!(" It sent {count} more, ending with {}.", describe(last))
+            });
             return format!(" {name}'s next message was {}.{rest}", describe(next));
         }
         let Some(last) = self.run.messages.iter().rfind(is_own) else {
@@ -291,10 +272,8 @@ impl<'a> Way<'a> {
         let is_open = last.body.get("msg_id").is_some() && self.run.find_answer(last).is_none();
         let reply = if is_open { ", which got no reply" } else { "" };
         let error = self.run.describe_error(src, [last.sent.time; 2]);
-        format!(
-            " {name}'s last message was {}{reply}.{error}",
-            describe(last)
-        )
+        let last = describe(last);
+        format!(" {name}'s last message was {last}{reply}.{error}")
     }
 
     /// Describes the messages with the value to a node, none of which arrived.
@@ -323,12 +302,7 @@ impl<'a> Way<'a> {
             );
         }
         let rest = match (self.values.count_never_retried(), last.link()) {
-            (Some(count @ 2..), _) => {
-                format!(
-                    " None of the {} was retried.",
-                    plural(count, "dropped message")
-                )
-            }
+            (Some(count @ 2..), _) => format!(" None of the {count} dropped messages was retried."),
             (None, Some((src, dest))) => self.describe_next(src, Some(dest), last.sent),
             _ => String::new(),
         };

@@ -1,20 +1,10 @@
 //! Counts over all values of a run, which show whether one loss is the exception or the rule.
 
-use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use super::Values;
 use crate::recording::reader::Message;
 use crate::workloads::Mark;
-
-/// The counts, each computed on first use.
-#[derive(Debug, Default)]
-pub(super) struct Counts {
-    never_retried: OnceCell<Option<usize>>,
-    /// Per node, for values that were carried and for those that were only mentioned: how many its
-    /// final read returned, and how many it had received.
-    returned: OnceCell<Vec<[(usize, usize); 2]>>,
-}
 
 impl Values<'_> {
     /// Whether messages of this type carry values.
@@ -30,7 +20,7 @@ impl Values<'_> {
 
     /// How many messages with values were dropped, or `None` if any such value was retransmitted.
     pub(super) fn count_never_retried(&self) -> Option<usize> {
-        *self.counts.never_retried.get_or_init(|| {
+        *self.never_retried.get_or_init(|| {
             let mut all = BTreeSet::new();
             for item in 0..self.items.len() {
                 let mut lost = Vec::new();
@@ -52,9 +42,9 @@ impl Values<'_> {
     /// Says how many of the values that a node received are in its final read; empty if all are.
     /// With `are_mentions`, this counts the values that messages only mentioned.
     pub(super) fn describe_returned(&self, node: usize, are_mentions: bool) -> String {
-        let counts = self.counts.returned.get_or_init(|| {
+        let counts = self.returned.get_or_init(|| {
             let mut counts = vec![[(0, 0); 2]; self.run.nodes.len()];
-            for way in (0..self.items.len()).map(|index| self.way(index)) {
+            for way in self.ways() {
                 for (node, read) in &way.last_reads {
                     let received = match way.arrivals.get(node) {
                         Some((_, None)) => continue,

@@ -8,6 +8,7 @@ pub mod flights;
 #[cfg(test)]
 mod tests;
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -16,12 +17,13 @@ use hubcast::time::Instant;
 
 use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
-use super::{Explainer, Explanation};
+use super::replay::replay;
+use super::{Cause, Explainer, Explanation, MAX_ITEMS, count_mistakes};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
-use crate::workloads::words::{duration, list, seconds};
+use crate::workloads::transactions::Consistency;
+use crate::workloads::words::{duration, seconds};
 use crate::workloads::{Mark, plural};
 use crate::world::network::DropReason;
-use counts::Counts;
 
 /// The maximum time between events that are told in one sentence.
 const TOGETHER: Duration = Duration::from_millis(5);
@@ -38,14 +40,16 @@ pub struct Values<'a> {
     operations: Vec<&'a Operation<'a>>,
     /// All reads, in the order in which they began.
     reads: Vec<Read>,
-    /// The index of each node's last read.
-    final_reads: BTreeMap<usize, usize>,
-    /// For each node an element of its last read that is no integer, if there is one.
-    others: BTreeMap<usize, String>,
+    /// Each node's last read.
+    final_reads: BTreeMap<usize, Read>,
     carriers: Carriers,
     /// The pairs of nodes of which the first sends messages to the second.
     links: BTreeSet<(usize, usize)>,
-    counts: Counts,
+    /// The result of [`Values::count_never_retried`].
+    never_retried: OnceCell<Option<usize>>,
+    /// Per node, for values that were carried and for those that were only mentioned: how many its
+    /// final read returned, and how many it had received.
+    returned: OnceCell<Vec<[(usize, usize); 2]>>,
 }
 
 /// The way of one value.
@@ -65,6 +69,8 @@ struct Way<'a> {
     arrivals: BTreeMap<usize, (Mark, Option<usize>)>,
     /// The last read of each node that was read after the client's request.
     last_reads: BTreeMap<usize, &'a Read>,
+    /// The nodes whose last read lacks the value.
+    missing: Vec<usize>,
 }
 
 /// The reason why a message did not arrive.
@@ -77,22 +83,11 @@ struct Drop {
     end: Option<(Instant, String)>,
 }
 
-/// The end of an explanation.
-#[derive(Default)]
-struct Conclusion {
-    /// See [`Explanation::mistake`].
-    mistake: Option<&'static str>,
-    /// See [`Explanation::conclusion`].
-    text: String,
-    /// See [`Explanation::nodes`].
-    nodes: Vec<usize>,
-}
-
 impl<'a> Values<'a> {
     /// Finds the values of a run, and the messages with them.
     pub fn new(run: &'a Recorded<'a>) -> Values<'a> {
         let mut items: BTreeMap<i64, (Item, &Operation<'_>)> = BTreeMap::new();
-        let (mut reads, mut others) = (Vec::new(), BTreeMap::new());
+        let mut reads = Vec::new();
         for operation in &run.operations {
             let Some(node) = operation.node else { continue };
             if let Some(number) = operation.request.get("value").and_then(Json::as_int) {
@@ -108,26 +103,21 @@ impl<'a> Values<'a> {
                     begun: operation.begun,
                     ended,
                     shown,
+                    other: operation.answer.get("other").map(Json::to_string),
                 });
-                match operation.answer.get("other") {
-                    Some(element) => others.insert(node, element.to_string()),
-                    None => others.remove(&node),
-                };
             }
         }
         let (items, operations): (Vec<_>, Vec<_>) = items.into_values().unzip();
-        let final_reads = reads.iter().zip(0..);
-        let final_reads = final_reads.map(|(read, index): (&Read, _)| (read.node, index));
         Values {
             run,
             operations,
-            final_reads: final_reads.collect(),
+            final_reads: reads.iter().map(|read| (read.node, read.clone())).collect(),
             carriers: find_carriers(run, &items, &reads),
             items,
             reads,
-            others,
             links: run.messages.iter().filter_map(Message::link).collect(),
-            counts: Counts::default(),
+            never_retried: OnceCell::new(),
+            returned: OnceCell::new(),
         }
     }
 
@@ -138,14 +128,15 @@ impl<'a> Values<'a> {
         for (at, node) in &item.given {
             arrivals.entry(*node).or_insert((*at, None));
         }
-        for (node, (at, message)) in self.carriers.arrivals(run, index) {
-            let first = arrivals.entry(node).or_insert((at, Some(message)));
-            if at < first.0 {
-                *first = (at, Some(message));
+        for &carrier in &carriers {
+            if let Some((node, at)) = run.messages[carrier].delivery() {
+                let first = arrivals.entry(node).or_insert((at, Some(carrier)));
+                *first = (*first).min((at, Some(carrier)));
             }
         }
-        let later = self.final_reads.values().map(|read| &self.reads[*read]);
-        let later = later.filter(|read| read.begun > operation.begun);
+        let is_later = |read: &&Read| read.begun > operation.begun;
+        let lacks_it = |read: &&Read| !read.shown.contains(item.number);
+        let later = self.final_reads.values().filter(is_later);
         Way {
             values: self,
             run,
@@ -155,33 +146,43 @@ impl<'a> Values<'a> {
             carriers,
             mentions: self.carriers.mentions.get(index),
             arrivals,
-            last_reads: later.map(|read| (read.node, read)).collect(),
+            last_reads: later.clone().map(|read| (read.node, read)).collect(),
+            missing: later.filter(lacks_it).map(|read| read.node).collect(),
         }
+    }
+
+    /// The way of every value.
+    fn ways(&'a self) -> impl Iterator<Item = Way<'a>> {
+        (0..self.items.len()).map(|index| self.way(index))
     }
 }
 
-impl Conclusion {
-    fn new(mistake: impl Into<Option<&'static str>>, text: String, node: usize) -> Conclusion {
-        Conclusion {
-            mistake: mistake.into(),
-            text,
-            nodes: vec![node],
-        }
+/// The end of an explanation: the mistake, the last sentence, and the nodes that matter for it.
+fn conclude(mistake: Option<&'static str>, conclusion: String, nodes: &[usize]) -> Explanation {
+    Explanation {
+        mistake,
+        conclusion,
+        nodes: nodes.to_vec(),
+        ..Explanation::default()
     }
 }
 
-/// Adds the message that a sentence describes, and marks its sender.
-fn add_message(mut sentence: Sentence, src: usize, message: usize) -> Sentence {
-    sentence.marks.insert(0, (src, '|'));
-    sentence.message = Some(message);
-    sentence
+/// Says how many items have the same mistake as the first of them. `all` are the numbers of the run.
+fn describe_others(all: &[i64], items: &[String]) -> String {
+    let count = items.len() - 1;
+    let numbers: Option<Vec<i64>> = items.iter().map(|item| item.parse().ok()).collect();
+    match numbers {
+        Some(numbers) if count > 1 && all.ends_with(&numbers) => {
+            format!(", and all {count} above it")
+        }
+        _ => format!(", and {count} more like it"),
+    }
 }
 
 impl Explainer for Values<'_> {
     /// The value that took longest to reach its last node.
     fn find_example(&self) -> Option<String> {
-        let ways = (0..self.items.len()).map(|index| self.way(index));
-        let slowest = ways.max_by_key(Way::duration);
+        let slowest = self.ways().max_by_key(Way::duration);
         slowest.map(|way| way.item.number.to_string())
     }
 
@@ -210,27 +211,34 @@ impl Explainer for Values<'_> {
         sentences.extend(way.describe_heal());
         sentences.extend(way.describe_last_delivery());
         sentences.extend(way.describe_last_reads());
-        let (number, conclusion) = (way.item.number.to_string(), way.conclude());
+        let number = way.item.number.to_string();
         Ok(Explanation {
             title: format!("value {number}"),
             word: Some(number.clone()),
             item: number,
             sentences,
-            nodes: conclusion.nodes,
-            conclusion: conclusion.text,
-            facts: Vec::new(),
-            mistake: conclusion.mistake,
+            ..way.conclude()
         })
+    }
+
+    fn find_causes(&self, items: &[String], command: &str) -> Vec<Cause> {
+        let mut wrong = items.to_vec();
+        if wrong.is_empty() {
+            let verdict = replay(self.run, Consistency::READ_COMMITTED);
+            wrong = verdict.problems.items();
+        }
+        let told = wrong.iter().take(MAX_ITEMS).filter_map(|item| {
+            let mut explanation = self.tell(item).ok()?;
+            explanation.add_outages(self.run);
+            Some(explanation)
+        });
+        count_mistakes(told, command, |items| describe_others(&self.items(), items))
     }
 }
 
 impl<'a> Way<'a> {
     fn name(&self, node: usize) -> &'a str {
         &self.run.nodes[node]
-    }
-
-    fn names(&self, nodes: impl IntoIterator<Item = usize>) -> String {
-        list(nodes.into_iter().map(|node| self.name(node)))
     }
 
     fn messages(&self, indices: &[usize]) -> impl Iterator<Item = &'a Message<'a>> {
@@ -244,23 +252,10 @@ impl<'a> Way<'a> {
         messages.filter(move |each| each.dest == Party::Node(node))
     }
 
-    /// These nodes as the subject of a verb in the singular or the plural.
-    fn subject(&self, nodes: &[usize], [one, many]: [&str; 2]) -> String {
-        let verb = if nodes.len() == 1 { one } else { many };
-        format!("{} {verb}", self.names(nodes.iter().copied()))
-    }
-
     /// The time from the client's request until the last node had the value.
     fn duration(&self) -> Duration {
         let last = self.arrivals.values().map(|(at, _)| at.time).max();
         last.map_or(Duration::ZERO, |last| last - self.operation.begun.time)
-    }
-
-    /// The nodes whose last read lacks the value.
-    fn missing(&self) -> Vec<usize> {
-        let reads = self.last_reads.values();
-        let without = reads.filter(|read| !read.shown.contains(self.item.number));
-        without.map(|read| read.node).collect()
     }
 
     fn describe_request(&self) -> Sentence {
@@ -272,7 +267,7 @@ impl<'a> Way<'a> {
             _ => "never acknowledged".into(),
         };
         let words = format!("c{client} sends it to {origin}; {answer}");
-        Sentence::at_node(self.operation.begun.time, (self.origin, '@'), words)
+        Sentence::at_nodes(self.operation.begun.time, &[self.origin], '@', words)
     }
 
     /// Describes how each node got the value. Nodes that got it from the same one at the same time
@@ -280,10 +275,8 @@ impl<'a> Way<'a> {
     fn describe_arrivals(&self) -> Vec<Sentence> {
         let arrivals = self.arrivals.iter().filter_map(|(dest, (at, message))| {
             let message = (*message)?;
-            match self.run.messages[message].src {
-                Party::Node(src) => Some((src, *at, *dest, message)),
-                _ => None,
-            }
+            let (src, _) = self.run.messages[message].link()?;
+            Some((src, *at, *dest, message))
         });
         let mut arrivals: Vec<(usize, Mark, usize, usize)> = arrivals.collect();
         arrivals.sort_unstable();
@@ -292,14 +285,10 @@ impl<'a> Way<'a> {
             let (src, at, _, message) = group[0];
             let mut nodes: Vec<usize> = group.iter().map(|(_, _, dest, _)| *dest).collect();
             nodes.sort_unstable();
-            let receive = self.subject(&nodes, ["receives", "receive"]);
+            let receive = self.run.subject(&nodes, ["receives", "receive"]);
             let (src_name, wait) = (self.name(src), self.describe_wait(message));
             let words = format!("{receive} it from {src_name}{wait}");
-            add_message(
-                Sentence::at_nodes(at.time, &nodes, '*', words),
-                src,
-                message,
-            )
+            Sentence::at_nodes(at.time, &nodes, '*', words).with_message(src, message)
         });
         sentences.collect()
     }
@@ -310,10 +299,7 @@ impl<'a> Way<'a> {
         let earlier = self.messages(&self.carriers).filter(|each| {
             each.sent < message.sent && (each.src, each.dest) == (message.src, message.dest)
         });
-        let had = match message.src {
-            Party::Node(src) => self.arrivals.get(&src),
-            _ => None,
-        };
+        let had = message.link().and_then(|(src, _)| self.arrivals.get(&src));
         let kept = had.map_or(Duration::ZERO, |(had, _)| message.sent.time - had.time);
         match earlier.count() {
             0 if kept < KEPT => String::new(),
@@ -345,12 +331,12 @@ impl<'a> Way<'a> {
             let sources: BTreeSet<usize> = messages.iter().map(|(src, ..)| *src).collect();
             let nodes: BTreeSet<usize> = messages.iter().map(|(_, dest, ..)| *dest).collect();
             let nodes: Vec<usize> = nodes.into_iter().collect();
-            let (from, to) = (self.names(sources), self.names(nodes.iter().copied()));
+            let (from, to) = (self.run.names(&sources), self.run.names(&nodes));
             let words = match messages.len() {
                 1 => format!("{drops} {from}'s message to {to}"),
                 count => format!("{until}{drops} {count} messages from {from} to {to}"),
             };
-            add_message(Sentence::at_nodes(at, &nodes, 'x', words), src, first)
+            Sentence::at_nodes(at, &nodes, 'x', words).with_message(src, first)
         });
         sentences.collect()
     }
@@ -373,9 +359,10 @@ impl<'a> Way<'a> {
                 let end = outage.and_then(|outage| {
                     Some((outage.end?.time, format!("{} came back", self.name(node))))
                 });
-                let verbs = match is_paused {
-                    true => ["is paused and misses", "was paused and missed"],
-                    false => ["is down and misses", "was down and missed"],
+                let verbs = if is_paused {
+                    ["is paused and misses", "was paused and missed"]
+                } else {
+                    ["is down and misses", "was down and missed"]
                 };
                 (self.name(node).into(), verbs, end)
             }
@@ -390,63 +377,51 @@ impl<'a> Way<'a> {
 
     /// The last message with the value that reached a node before a final read without it.
     fn describe_last_delivery(&self) -> Option<Sentence> {
-        let missing = self.missing();
         let deliveries = self.mentions.iter().filter_map(|index| {
             let message = &self.run.messages[*index];
             let (link, at) = (message.link()?, message.arrived?);
-            let is_first = self
-                .arrivals
-                .get(&link.1)
-                .is_some_and(|(first, _)| *first == at);
-            let is_ignored = missing.contains(&link.1) && at < self.last_reads[&link.1].begun;
+            let is_first = self.arrivals.get(&link.1).map(|(first, _)| *first) == Some(at);
+            let is_ignored = self.missing.contains(&link.1) && at < self.last_reads[&link.1].begun;
             (is_ignored && !is_first).then_some((at, link, *index))
         });
         let (at, (src, dest), index) = deliveries.max()?;
-        let (from, to, kind) = (
-            self.name(src),
-            self.name(dest),
-            self.run.messages[index].kind(),
-        );
+        let (from, to) = (self.name(src), self.name(dest));
+        let kind = self.run.messages[index].kind();
         let words = format!("{to} receives it from {from} in a `{kind}` (last delivery)");
-        Some(add_message(
-            Sentence::at_node(at.time, (dest, '*'), words),
-            src,
-            index,
-        ))
+        Some(Sentence::at_nodes(at.time, &[dest], '*', words).with_message(src, index))
     }
 
     /// The end of the last partition that kept the value from a node that is still missing it.
     fn describe_heal(&self) -> Option<Sentence> {
-        let missing = self.missing();
         let last = self.messages(&self.carriers).filter(|each| {
             matches!(each.dropped, Some((_, DropReason::Partition)))
-                && each.link().is_some_and(|(_, dest)| missing.contains(&dest))
+                && each
+                    .link()
+                    .is_some_and(|(_, to)| self.missing.contains(&to))
         });
         let (at, _) = self.find_drop(last.last()?)?.end?;
-        Some(Sentence::at_nodes(
-            at,
-            &[],
-            '#',
-            "the partition heals".into(),
-        ))
+        let words = "the partition heals".into();
+        Some(Sentence::at_nodes(at, &[], '#', words))
     }
 
     /// Describes the final reads without the value.
     fn describe_last_reads(&self) -> Option<Sentence> {
-        let missing = self.missing();
+        let missing = &self.missing;
         let at = self.last_reads[missing.first()?].ended.time;
         let reads = if missing.len() == 1 { "read" } else { "reads" };
-        let names = self.names(missing.iter().copied());
-        let words = format!("missing from the final {reads} of {names}");
-        Some(Sentence::at_nodes(at, &missing, '@', words))
+        let words = format!(
+            "missing from the final {reads} of {}",
+            self.run.names(missing)
+        );
+        Some(Sentence::at_nodes(at, missing, '@', words))
     }
 
     /// Finds the cause if something is wrong with the value, and otherwise how it spread.
-    fn conclude(&self) -> Conclusion {
-        let missing = self.missing();
+    fn conclude(&self) -> Explanation {
+        let missing = &self.missing;
         let is_shown = missing.len() < self.last_reads.len();
         if !missing.is_empty() && (self.operation.outcome == Outcome::Ok || is_shown) {
-            return self.find_cause(&missing);
+            return self.find_cause();
         }
         let origin = self.name(self.origin);
         let last = self.arrivals.iter().max_by_key(|(_, (at, _))| *at);
@@ -464,11 +439,8 @@ impl<'a> Way<'a> {
                 let path = self.find_path(*last);
                 let way: Vec<&str> = path.iter().map(|node| self.name(*node)).collect();
                 let (last, way) = (self.name(*last), way.join(" -> "));
-                return Conclusion {
-                    mistake: None,
-                    text: format!("reached {all}{nodes} in {time}; {last} was last, via {way}."),
-                    nodes: path,
-                };
+                let text = format!("reached {all}{nodes} in {time}; {last} was last, via {way}.");
+                return conclude(None, text, &path);
             }
             _ if self.run.nodes.len() == 1 => {
                 format!("{origin} is the only node, and returned it.")
@@ -477,7 +449,7 @@ impl<'a> Way<'a> {
                   values in these nodes' messages."
                 .into(),
         };
-        Conclusion::new(None, text, self.origin)
+        conclude(None, text, &[self.origin])
     }
 
     /// The nodes from the origin to this one, in the order in which the value came.

@@ -122,11 +122,6 @@ impl<'a> Exchanges<'a> {
         Some(&self.run.messages[self.reply(request)?]).filter(|reply| reply.kind() == "error")
     }
 
-    /// Whether any node sent a message to a node or service.
-    pub fn has_server_traffic(&self) -> bool {
-        self.run.messages.iter().any(Message::is_between_servers)
-    }
-
     /// Sentences that count what the nodes sent during the whole run, and what services rejected.
     pub fn totals(&self) -> &[String] {
         self.totals.get_or_init(|| self.count())
@@ -155,7 +150,7 @@ impl<'a> Exchanges<'a> {
         }
         let traffic = sent.iter().map(|(service, kinds)| {
             let receiver = service.map_or("each other", |service| NAMES[service]);
-            format!("{} to {receiver}", list_kinds(kinds.clone()))
+            format!("{} to {receiver}", list_kinds(kinds))
         });
         let traffic = traffic.collect::<Vec<_>>().join("; ");
         let mut totals = vec![format!("In the whole run, the nodes sent {traffic}.")];
@@ -170,21 +165,29 @@ impl<'a> Exchanges<'a> {
     }
 }
 
+/// The number of messages of each type.
+pub fn count_kinds<'a>(
+    messages: impl Iterator<Item = &'a Message<'a>>,
+) -> BTreeMap<&'a str, usize> {
+    let mut counts = BTreeMap::new();
+    for message in messages {
+        *counts.entry(message.kind()).or_default() += 1;
+    }
+    counts
+}
+
 /// Lists the most frequent message types: "7 read and 2 cas messages".
-pub fn list_kinds(counts: BTreeMap<&str, usize>) -> String {
-    let mut counts: Vec<(&str, usize)> = counts.into_iter().collect();
+pub fn list_kinds(counts: &BTreeMap<&str, usize>) -> String {
+    let mut counts: Vec<(&str, usize)> = counts.clone().into_iter().collect();
     counts.sort_by_key(|(_, count)| Reverse(*count));
     if counts.len() > MAX_KINDS {
         let others = counts.drain(MAX_KINDS..).map(|(_, count)| count).sum();
         counts.push(("other", others));
     }
-    let ending = if matches!(counts[..], [(_, 1)]) {
-        ""
-    } else {
-        "s"
-    };
+    let is_single = matches!(counts[..], [(_, 1)]);
+    let noun = if is_single { "message" } else { "messages" };
     let kinds = counts
         .iter()
         .map(|(kind, count)| format!("{count} {}", clip(kind)));
-    format!("{} message{ending}", list(kinds))
+    format!("{} {noun}", list(kinds))
 }

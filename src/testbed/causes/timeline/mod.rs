@@ -10,7 +10,7 @@ mod select;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use hubcast::json::Json;
@@ -20,7 +20,8 @@ use super::diagram::Sentence;
 use crate::recording::reader::{Operation, Outage, Outcome, Party, Recorded};
 use crate::terminal;
 use crate::workloads::words::{list, plural, seconds};
-pub use exchanges::Exchanges;
+use exchanges::list_kinds;
+pub use exchanges::{Exchanges, count_kinds};
 
 /// The maximum number of messages in a timeline.
 pub const MAX_MESSAGES: usize = 12;
@@ -48,6 +49,21 @@ pub struct Focus<'a> {
     pub keys: Vec<String>,
     /// Messages that contain these values are preferred.
     pub values: Vec<String>,
+}
+
+impl<'a> Focus<'a> {
+    /// These operations, with no preference for keys or values.
+    pub fn on(operations: Vec<&'a Operation<'a>>) -> Focus<'a> {
+        Focus {
+            operations,
+            ..Focus::default()
+        }
+    }
+
+    /// The node of each operation.
+    pub fn nodes(&self) -> impl Iterator<Item = usize> {
+        self.operations.iter().filter_map(|each| each.node)
+    }
 }
 
 /// At most [`MAX_MESSAGES`] messages, with the faults between them.
@@ -135,11 +151,8 @@ fn hang(margin: &str, indent: usize, words: &str, width: usize) -> String {
         // JSON without spaces breaks after a comma, and a time stays with its unit.
         let head = &rest[..limit];
         let mut spaces = head.rmatch_indices(' ').map(|(at, _)| at);
-        let space = spaces.find(|&at| {
-            !["s)", "s;", "s,", "s "]
-                .iter()
-                .any(|unit| rest[at + 1..].starts_with(unit))
-        });
+        let is_unit = |word: &str| ["s)", "s;", "s,", "s "].iter().any(|s| word.starts_with(s));
+        let space = spaces.find(|&at| !is_unit(&rest[at + 1..]));
         let end = space
             .or(head.rfind(',').map(|at| at + 1))
             .unwrap_or(limit)
@@ -231,17 +244,11 @@ fn describe_omissions(
     shown: &BTreeSet<usize>,
 ) -> Option<String> {
     let run = exchanges.run;
-    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for index in exchanges.sent_during(operation, Duration::ZERO) {
-        if !shown.contains(&index) {
-            *counts.entry(run.messages[index].kind()).or_default() += 1;
-        }
-    }
+    let sent = exchanges.sent_during(operation, Duration::ZERO).into_iter();
+    let hidden = sent.filter(|index| !shown.contains(index));
+    let counts = count_kinds(hidden.map(|index| &run.messages[index]));
     let node = &run.nodes[operation.node?];
-    (!counts.is_empty()).then(|| {
-        let kinds = exchanges::list_kinds(counts);
-        format!("not shown: {node} also sent {kinds}")
-    })
+    (!counts.is_empty()).then(|| format!("not shown: {node} also sent {}", list_kinds(&counts)))
 }
 
 /// Says so if the last operation's node replied without contacting anybody.
@@ -252,7 +259,7 @@ fn describe_local_reply(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Option<
     let is_silent = run.messages[request?..reply?]
         .iter()
         .all(|message| message.src != Party::Node(node) || !message.is_between_servers());
-    (is_silent && exchanges.has_server_traffic()).then(|| {
+    (is_silent && run.has_server_traffic()).then(|| {
         format!(
             "{} sent no message to a node or service between c{}'s {} at {} and its reply.",
             run.nodes[node],
@@ -272,13 +279,14 @@ fn describe_faults(
     let messages = || shown.iter().map(|&index| &run.messages[index]);
     let mut rows = Vec::new();
     let mut add = |from: Instant, to: Option<Instant>, nodes: &[usize], words: [String; 2]| {
-        if from <= end {
-            let times = [Some(from), to.filter(|to| *to <= end)];
-            for (at, words) in times.into_iter().zip(words) {
-                rows.extend(
-                    at.map(|at| Sentence::at_nodes(at, nodes, '#', format!("{FAULT}{words}"))),
-                );
-            }
+        let times = [from].into_iter().chain(to).take_while(|at| *at <= end);
+        for (at, words) in times.zip(words) {
+            rows.push(Sentence::at_nodes(
+                at,
+                nodes,
+                '#',
+                format!("{FAULT}{words}"),
+            ));
         }
     };
     for (node, outages) in run.outages.iter().enumerate() {

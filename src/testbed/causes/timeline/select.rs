@@ -81,16 +81,15 @@ fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, 
         let mut indirect = Vec::new();
         for &index in &direct {
             let call = &messages[index];
-            if let (Party::Node(peer), Some(arrived), Some(reply)) =
-                (call.dest, call.arrived, exchanges.reply(index))
-            {
+            let Some((peer, arrived)) = call.delivery() else {
+                continue;
+            };
+            if let Some(reply) = exchanges.reply(index) {
                 let calls = (index..reply).take(10 * MAX_EXAMINED);
                 indirect.extend(calls.filter(|&other| {
                     messages[other].sent > arrived && exchanges.is_call_from(other, peer)
                 }));
-            } else if let (Party::Node(_), Some(arrived), Some(ended)) =
-                (call.dest, call.arrived, operation.ended)
-            {
+            } else if let Some(ended) = operation.ended {
                 // In a protocol without `in_reply_to`, the peer's next message may be the reply.
                 let later = exchanges.between(arrived.time, ended.time);
                 indirect.extend(later.take(10 * MAX_EXAMINED).find(|&other| {
@@ -115,8 +114,7 @@ fn find_candidates<'a>(
     [first, last]: [usize; 2],
 ) -> Vec<Candidate<'a>> {
     let messages = &exchanges.run.messages;
-    let nodes = focus.operations.iter().filter_map(|each| each.node);
-    let nodes: Vec<Party> = nodes.map(Party::Node).collect();
+    let nodes: Vec<Party> = focus.nodes().map(Party::Node).collect();
     let owners = find_owners(exchanges, focus);
     let nearby = (first..last).filter(|&index| {
         let message = &messages[index];
@@ -169,16 +167,11 @@ fn find_candidates<'a>(
             + 10 * u32::from(has_key)
             + 10 * u32::from(is_to_witness)
             + 10 * u32::from(is_dropped || exchanges.error(index).is_some());
+        let kind = message.kind();
         is_relevant.then(|| Candidate {
             index,
             reply: reply.filter(|_| !is_bare(&reply_body)),
-            kind: (
-                owner,
-                message.src,
-                message.kind(),
-                is_dropped,
-                is_to_witness,
-            ),
+            kind: (owner, message.src, kind, is_dropped, is_to_witness),
             score,
         })
     };

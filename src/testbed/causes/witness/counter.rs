@@ -10,13 +10,12 @@ use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::{Items, Witness};
-use crate::causes::replay::{find_operation, replay};
+use super::{Items, Witness, outcome};
+use crate::causes::replay::find_operation;
 use crate::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Party, Recorded, content};
-use crate::workloads::Contradiction;
-use crate::workloads::transactions::Consistency;
 use crate::workloads::words::duration;
+use crate::workloads::{Contradiction, Problems};
 
 /// The maximum number of nodes whose sums are listed.
 const MAX_NODES: usize = 6;
@@ -42,8 +41,7 @@ fn sum(read: &Operation<'_>) -> Option<i64> {
 }
 
 impl<'a> Increments<'a> {
-    pub fn new(run: &'a Recorded<'a>) -> Increments<'a> {
-        let problems = replay(run, Consistency::default()).problems;
+    pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Increments<'a> {
         let wrong = problems.contradictions().iter().filter_map(|found| {
             let read = find_operation(run, *found.operations.last()?)?;
             Some((read.node?, found.clone()))
@@ -219,11 +217,7 @@ impl<'a> Items<'a> for Increments<'a> {
                 ));
             };
             let title = format!("increment {item} ({:+})", delta(add));
-            return Ok(Witness::new(
-                title,
-                super::outcome(self.run, add),
-                vec![add],
-            ));
+            return Ok(Witness::new(title, outcome(self.run, add), vec![add]));
         };
         let title = format!("{item}'s last read");
         let Some((_, found)) = self.wrong.iter().find(|(other, _)| *other == node) else {
@@ -231,26 +225,21 @@ impl<'a> Items<'a> for Increments<'a> {
             let read = read.ok_or_else(|| format!("no client read from {item}"))?;
             let summary = match sum(read) {
                 Some(sum) => format!("{item} returned {sum}"),
-                None => super::outcome(self.run, read),
+                None => outcome(self.run, read),
             };
             return Ok(Witness::new(title, summary, vec![read]));
         };
         let mut witness = Witness::of(self.run, title, found);
         witness.facts = self.describe_sums(node);
         // Every wrong node has the same stray update, so it is searched for only once.
-        match self.stray.get_or_init(|| self.find_stray_update(exchanges)) {
-            Some(adds) => {
-                // The stray increment goes last, so that its calls get the most room.
-                witness.focus.operations.extend(adds);
-            }
-            None => {
-                self.add_last_deliveries(&mut witness, exchanges);
-                let add = self.find_divergence(node);
-                witness.add_context(add);
-                witness
-                    .focus
-                    .values
-                    .extend(add.map(|add| delta(add).to_string()));
+        if let Some(adds) = self.stray.get_or_init(|| self.find_stray_update(exchanges)) {
+            // The stray increment goes last, so that its calls get the most room.
+            witness.focus.operations.extend(adds);
+        } else {
+            self.add_last_deliveries(&mut witness, exchanges);
+            if let Some(add) = self.find_divergence(node) {
+                witness.add_context(Some(add));
+                witness.focus.values.push(delta(add).to_string());
             }
         }
         Ok(witness)

@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::{Items, Witness, outcome};
-use crate::causes::replay::replay;
 use crate::causes::timeline::Exchanges;
 use crate::recording::reader::Recorded;
-use crate::workloads::transactions::Consistency;
-use crate::workloads::{Contradiction, Mark};
+use crate::workloads::{Contradiction, Mark, Problems};
 
 pub struct Echoes<'a> {
     run: &'a Recorded<'a>,
@@ -16,8 +14,7 @@ pub struct Echoes<'a> {
 }
 
 impl<'a> Echoes<'a> {
-    pub fn new(run: &'a Recorded<'a>) -> Echoes<'a> {
-        let problems = replay(run, Consistency::default()).problems;
+    pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Echoes<'a> {
         let wrong = problems.contradictions().iter();
         let wrong = wrong.filter_map(|found| Some((found.operations.last()?.begun, found.clone())));
         let wrong = wrong.collect();

@@ -3,11 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::{Items, Witness, unquoted};
-use crate::causes::replay::replay;
 use crate::causes::timeline::Exchanges;
-use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::recording::reader::{Message, Operation, Outcome, Recorded};
 use crate::workloads::Problems;
-use crate::workloads::transactions::Consistency;
 use crate::workloads::words::times;
 
 /// Above this, a 64-bit float cannot represent every integer.
@@ -26,8 +24,7 @@ fn id_of(operation: &Operation<'_>) -> Option<String> {
 }
 
 impl<'a> Ids<'a> {
-    pub fn new(run: &'a Recorded<'a>) -> Ids<'a> {
-        let problems = replay(run, Consistency::default()).problems;
+    pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Ids<'a> {
         let mut duplicates = BTreeMap::new();
         for (at, found) in problems.contradictions().iter().enumerate() {
             if let Some(id) = &found.item {
@@ -55,41 +52,27 @@ impl<'a> Items<'a> for Ids<'a> {
         let (id, operations) = (item.trim_matches('"'), &self.run.operations);
         let title = format!("id {id}");
         let Some(&(at, count)) = self.duplicates.get(id) else {
-            let only = operations
-                .iter()
-                .find(|each| id_of(each).as_deref() == Some(id));
+            let is_it = |each: &&Operation<'_>| id_of(each).as_deref() == Some(id);
+            let only = operations.iter().find(is_it);
             let only = only.ok_or_else(|| format!("no node returned the id {item}"))?;
-            return Ok(Witness::new(
-                title,
-                "it was returned once".into(),
-                vec![only],
-            ));
+            let summary = "it was returned once".into();
+            return Ok(Witness::new(title, summary, vec![only]));
         };
         let mut witness = Witness::of(self.run, title, &self.problems.contradictions()[at]);
-        witness
-            .facts
-            .push(format!("This id was returned {}.", times(count)));
+        witness.facts = vec![format!("This id was returned {}.", times(count))];
         witness.focus.values.push(id.into());
         let Some(&last) = witness.focus.operations.last() else {
             return Ok(witness);
         };
         // The node's neighbouring ids show the pattern. Calls to services need the room more.
-        if !self
-            .run
-            .messages
-            .iter()
-            .take(1000)
-            .any(|each| each.is_between_servers())
-        {
+        let mut early = self.run.messages.iter().take(1000);
+        if !early.any(Message::is_between_servers) {
             let at = operations.partition_point(|each| each.begun < last.begun);
             let is_own = |each: &&Operation<'_>| each.node == last.node;
             witness.add_context(operations[..at].iter().rfind(is_own));
             witness.add_context(operations[at..].iter().skip(1).find(is_own));
         }
-        let is_number = last
-            .answer
-            .get("id")
-            .is_some_and(|id| id.as_str().is_none());
+        let is_number = matches!(last.answer.get("id"), Some(id) if id.as_str().is_none());
         if is_number && id.parse().is_ok_and(|id: f64| id.abs() > MAX_EXACT_FLOAT) {
             witness.facts.push(
                 "This id is above 2^53, where a 64-bit float cannot hold every integer.".into(),

@@ -1,17 +1,15 @@
 //! The witnesses of `kafka`. An item is a message, written `KEY/MESSAGE`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome, unquoted};
-use crate::causes::replay::replay;
 use crate::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::transactions::Consistency;
 use crate::workloads::words::duration;
-use crate::workloads::{AnomalyKind, Contradiction};
+use crate::workloads::{AnomalyKind, Contradiction, Problems};
 
 /// The maximum number of offset ranges that are listed.
 const MAX_RANGES: usize = 6;
@@ -57,42 +55,29 @@ fn rank(found: &Contradiction) -> usize {
 
 /// Lists the offsets that were acknowledged for a key, as ranges.
 fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
-    let offsets: BTreeSet<i64> = sends.iter().filter_map(|send| offset_of(send)).collect();
-    let mut ranges: Vec<(i64, i64)> = Vec::new();
-    for offset in offsets {
-        match ranges.last_mut() {
-            Some((_, last)) if *last + 1 == offset => *last = offset,
-            _ => ranges.push((offset, offset)),
-        }
-    }
-    let more = if ranges.len() > MAX_RANGES {
-        " and more"
-    } else {
-        ""
-    };
-    let ranges = ranges.iter().take(MAX_RANGES).map(|(first, last)| {
-        if first == last {
-            first.to_string()
-        } else {
-            format!("{first} to {last}")
-        }
-    });
-    format!(
-        "Offsets of key {key} in the {} acknowledged sends: {}{more}.",
-        sends.iter().filter_map(|send| offset_of(send)).count(),
-        ranges.collect::<Vec<_>>().join(", ")
-    )
+    let mut offsets: Vec<i64> = sends.iter().filter_map(|send| offset_of(send)).collect();
+    let count = offsets.len();
+    offsets.sort_unstable();
+    offsets.dedup();
+    let mut ranges = offsets
+        .chunk_by(|a, b| a + 1 == *b)
+        .map(|range| match range {
+            [first, .., last] => format!("{first} to {last}"),
+            _ => range[0].to_string(),
+        });
+    let listed: Vec<String> = ranges.by_ref().take(MAX_RANGES).collect();
+    let (listed, more) = (listed.join(", "), ranges.next().map_or("", |_| " and more"));
+    format!("Offsets of key {key} in the {count} acknowledged sends: {listed}{more}.")
 }
 
 impl<'a> Logs<'a> {
-    pub fn new(run: &'a Recorded<'a>) -> Logs<'a> {
+    pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Logs<'a> {
         let mut sends: BTreeMap<String, Vec<_>> = BTreeMap::new();
         for send in run.operations.iter().filter(|each| each.kind == "send") {
             if let Some(key) = send.request.get("key") {
                 sends.entry(unquoted(key)).or_default().push(send);
             }
         }
-        let problems = replay(run, Consistency::default()).problems;
         let mut found: Vec<&Contradiction> = problems.contradictions().iter().collect();
         found.sort_by_key(|found| rank(found));
         let found = found.into_iter().rev();
@@ -125,10 +110,8 @@ impl<'a> Logs<'a> {
         let last_polls: BTreeMap<usize, _> =
             polls.filter_map(|poll| Some((poll.node?, poll))).collect();
         let lacking = last_polls.into_iter().find(|(_, poll)| {
-            let from = poll
-                .request
-                .get("offsets")
-                .and_then(|all| all.get(key)?.as_int());
+            let offsets = poll.request.get("offsets");
+            let from = offsets.and_then(|all| all.get(key)?.as_int());
             let highest = entries(poll).into_iter().map(|(offset, _)| offset).max();
             let offset = offset_of(send);
             send.ended < Some(poll.begun) && from.is_some() && from <= offset && highest < offset

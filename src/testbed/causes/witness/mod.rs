@@ -1,7 +1,7 @@
 //! Explains the workloads whose failures are a few operations that contradict each other.
 //!
 //! The checker exports those operations as a [`Contradiction`]. Each workload's file turns them into
-//! a [`Witness`], and all witnesses are shown the same way: the violated rule, then a [`Timeline`].
+//! a [`Witness`], and all witnesses are shown the same way: the violated rule, then a timeline.
 //! A workload only decides which operations to look at. It does not diagnose them.
 
 mod counter;
@@ -16,11 +16,11 @@ mod transactions;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-use super::replay::find_operation;
-use super::timeline::{Exchanges, Focus, Timeline};
-use super::{Cause, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
-use crate::args::caller::quote;
+use super::replay::{find_operation, replay};
+use super::timeline::{Exchanges, Focus};
+use super::{Cause, CauseKind, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
 use crate::recording::reader::{Operation, Outcome, Recorded};
+use crate::workloads::transactions::Consistency;
 use crate::workloads::{AnomalyKind, Contradiction};
 
 /// The operations that show what happened to an item.
@@ -50,14 +50,10 @@ impl<'a> Witness<'a> {
 
     /// Operations with no anomaly.
     fn new(title: String, summary: String, operations: Vec<&'a Operation<'a>>) -> Witness<'a> {
-        let focus = Focus {
-            operations,
-            ..Focus::default()
-        };
         Witness {
             title,
             summary,
-            focus,
+            focus: Focus::on(operations),
             ..Witness::default()
         }
     }
@@ -94,23 +90,31 @@ pub struct Witnesses<'a> {
 impl<'a> Witnesses<'a> {
     /// Returns `None` for `broadcast` and `g-set`, whose items are traced along their path.
     pub fn new(run: &'a Recorded<'a>, workload: Name) -> Option<Witnesses<'a>> {
+        let problems = || replay(run, Consistency::default()).problems;
         let items: Box<dyn Items<'a>> = match workload {
             Name::Broadcast | Name::GSet => return None,
-            Name::GCounter | Name::PnCounter => Box::new(counter::Increments::new(run)),
-            Name::Kafka => Box::new(kafka::Logs::new(run)),
-            Name::LinKv => Box::new(register::Keys::new(run)),
-            Name::UniqueIds => Box::new(ids::Ids::new(run)),
+            Name::GCounter | Name::PnCounter => Box::new(counter::Increments::new(run, problems())),
+            Name::Kafka => Box::new(kafka::Logs::new(run, problems())),
+            Name::LinKv => Box::new(register::Keys::new(run, problems())),
+            Name::UniqueIds => Box::new(ids::Ids::new(run, problems())),
             Name::Txn | Name::TxnListAppend => Box::new(transactions::Transactions::new(run)),
-            Name::Echo => Box::new(echo::Echoes::new(run)),
+            Name::Echo => Box::new(echo::Echoes::new(run, problems())),
         };
         let exchanges = Exchanges::new(run);
         Some(Witnesses { items, exchanges })
     }
 
-    fn timeline(&self, witness: &Witness<'a>) -> Timeline {
-        let mut timeline = Timeline::around(&self.exchanges, &witness.focus);
-        timeline.facts.extend(witness.facts.iter().cloned());
-        timeline
+    fn explain(&self, item: &str, witness: Witness<'a>) -> Explanation {
+        let mut explanation = Explanation {
+            item: item.into(),
+            title: witness.title,
+            word: witness.focus.values.first().cloned(),
+            mistake: witness.anomaly.map(AnomalyKind::term),
+            conclusion: format!("{}.", witness.summary),
+            ..Explanation::around(&self.exchanges, &witness.focus)
+        };
+        explanation.facts.extend(witness.facts);
+        explanation
     }
 }
 
@@ -125,24 +129,15 @@ impl Explainer for Witnesses<'_> {
 
     fn tell(&self, item: &str) -> Result<Explanation, String> {
         let witness = self.items.witness(item, &self.exchanges)?;
-        let Timeline { rows, facts } = self.timeline(&witness);
-        let operations = witness.focus.operations.iter();
-        let nodes = operations.filter_map(|each| each.node).collect();
-        let conclusion = (
-            witness.anomaly.map(AnomalyKind::term),
-            format!("{}.", witness.summary),
-        );
-        Ok(Explanation {
-            word: witness.focus.values.first().cloned(),
-            facts,
-            ..Explanation::new([item, &witness.title], rows, nodes, conclusion)
-        })
+        Ok(self.explain(item, witness))
     }
 
     /// One cause for each kind of anomaly. Only the first has a timeline, as the others often
     /// follow from it.
-    fn find_causes(&self, _: &Recorded<'_>, _: &[String], command: &str) -> Vec<Cause> {
+    fn find_causes(&self, _: &[String], command: &str) -> Vec<Cause> {
         let wrong = self.items.wrong();
+        let is_complete = wrong.len() <= MAX_ITEMS;
+        let at_least = if is_complete { "" } else { "at least " };
         let mut causes: Vec<Cause> = Vec::new();
         for item in wrong.iter().take(MAX_ITEMS) {
             let Ok(witness) = self.items.witness(item, &self.exchanges) else {
@@ -152,25 +147,13 @@ impl Explainer for Witnesses<'_> {
                 continue;
             };
             if let Some(cause) = causes.iter_mut().find(|cause| cause.mistake == mistake) {
-                let at_least = if wrong.len() > MAX_ITEMS {
-                    "at least "
-                } else {
-                    ""
-                };
                 cause.others = format!(" (and {at_least}{} more like this)", cause.count);
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
-                causes.push(Cause {
-                    count: 1,
-                    others: String::new(),
-                    item: item.clone(),
-                    timeline: causes.is_empty().then(|| self.timeline(&witness)),
-                    title: witness.title,
-                    mistake,
-                    why: format!("{}.", witness.summary),
-                    is_rule: true,
-                    command: format!("{command} {}", quote(item)),
-                });
+                let mut cause = Cause::new(self.explain(item, witness), command);
+                cause.kind = CauseKind::Rule;
+                cause.timeline.take_if(|_| !causes.is_empty());
+                causes.push(cause);
             }
         }
         causes

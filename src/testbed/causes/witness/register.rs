@@ -5,10 +5,8 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Items, Witness};
-use crate::causes::replay::replay;
 use crate::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::transactions::Consistency;
 use crate::workloads::{Problems, plural};
 
 /// How many of the checker's operations are shown, to leave room for the messages between them.
@@ -28,7 +26,7 @@ fn new_value<'a>(operation: &'a Operation<'a>) -> Option<&'a Json<'a>> {
 }
 
 impl<'a> Keys<'a> {
-    pub fn new(run: &'a Recorded<'a>) -> Keys<'a> {
+    pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Keys<'a> {
         let mut operations: BTreeMap<i64, Vec<_>> = BTreeMap::new();
         for operation in &run.operations {
             if let Some(key) = operation.request.get("key").and_then(Json::as_int) {
@@ -38,7 +36,7 @@ impl<'a> Keys<'a> {
         Keys {
             run,
             operations,
-            problems: replay(run, Consistency::default()).problems,
+            problems,
         }
     }
 }

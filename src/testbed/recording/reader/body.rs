@@ -2,7 +2,6 @@
 //! most of a recording, and parsing makes them up to 16 times larger.
 
 use std::cell::OnceCell;
-use std::fmt;
 use std::ops::Deref;
 use std::rc::Rc;
 
@@ -92,11 +91,5 @@ impl Deref for Body<'_> {
 
     fn deref(&self) -> &Json<'static> {
         self.loaded.get_or_init(|| Box::new(self.load()))
-    }
-}
-
-impl fmt::Display for Body<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.load().fmt(f)
     }
 }

@@ -165,9 +165,12 @@ impl Message<'_> {
         self.body.kind()
     }
 
-    /// The members of its body, without its type and its ids.
-    pub fn content(&self) -> impl Iterator<Item = &(Cow<'_, str>, Json<'_>)> {
-        content(&self.body)
+    /// The node that it reached and when, unless it was for somebody else or never arrived.
+    pub fn delivery(&self) -> Option<(usize, Mark)> {
+        match self.dest {
+            Party::Node(node) => Some((node, self.arrived?)),
+            _ => None,
+        }
     }
 
     /// Its sender and its receiver, if both are nodes.
@@ -195,6 +198,11 @@ impl<'a> Recorded<'a> {
     /// The messages that were sent after this moment.
     pub fn messages_after(&self, at: Mark) -> &[Message<'a>] {
         &self.messages[self.messages.partition_point(|each| each.sent <= at)..]
+    }
+
+    /// Whether any node sent a message to a node or service.
+    pub fn has_server_traffic(&self) -> bool {
+        self.messages.iter().any(Message::is_between_servers)
     }
 
     /// The answer to a message, if its receiver has sent one.
