@@ -103,15 +103,6 @@ pub fn line(src: &str, dest: &str, body: impl FnOnce(&mut Object<'_>)) -> Vec<u8
     line
 }
 
-/// A client's `broadcast` of a value to a node, without a `msg_id`, so that there is no reply.
-#[cfg(test)]
-pub fn broadcast(node: usize, value: i64) -> Vec<u8> {
-    line("c0", &name(node), |body| {
-        body.word("type", "broadcast");
-        body.int("message", value);
-    })
-}
-
 /// The node with its type, which gives access to its state.
 pub fn downcast<W: Workload>(node: &dyn AnyNode) -> &Node<W> {
     let node = node.as_any().downcast_ref();
@@ -500,3 +491,5 @@ impl<E> Cluster<E> {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+pub use tests::broadcast;

@@ -3,6 +3,14 @@ use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::workload::broadcast::Broadcast;
 
+/// A client's `broadcast` of a value to a node, without a `msg_id`, so that there is no reply.
+pub fn broadcast(node: usize, value: i64) -> Vec<u8> {
+    line("c0", &name(node), |body| {
+        body.word("type", "broadcast");
+        body.int("message", value);
+    })
+}
+
 fn cluster(nodes: usize) -> Cluster<(usize, Vec<u8>)> {
     let mut cluster = Cluster::new(nodes, &Config::default());
     cluster.init();

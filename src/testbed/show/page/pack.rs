@@ -120,68 +120,69 @@ fn hash(text: &[u8]) -> usize {
     (sum >> 32) as usize
 }
 
-/// Restores a packed text, as `script/unpack.js` does.
 #[cfg(test)]
-pub fn unpack(packed: &str) -> String {
-    restore_numbers(&restore_repetitions(packed))
-}
-
-#[cfg(test)]
-fn restore_repetitions(packed: &str) -> String {
-    let mut rest = packed.bytes();
-    let number = |rest: &mut std::str::Bytes<'_>| {
-        let mut number = 0;
-        loop {
-            match rest.next().expect("a digit") {
-                digit @ b'a'..=b'z' => number = (number + usize::from(digit - b'a')) * 26,
-                digit => return number + usize::from(digit - b'A'),
-            }
-        }
-    };
-    let length = number(&mut rest);
-    let mut text: Vec<u8> = Vec::new();
-    while rest.len() > 0 {
-        let new = number(&mut rest);
-        text.extend(rest.by_ref().take(new));
-        let place = text.len() - number(&mut rest);
-        for at in place..place + number(&mut rest) {
-            text.push(text[at]);
-        }
-    }
-    assert_eq!(text.len(), length);
-    String::from_utf8(text).expect("UTF-8")
-}
-
-#[cfg(test)]
-fn restore_numbers(text: &str) -> String {
-    let mut last_numbers: HashMap<&str, i64> = HashMap::new();
-    let mut out = String::new();
-    let mut rest = text;
-    while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
-        let before = &rest[..start];
-        let length = rest[start..].bytes().take_while(u8::is_ascii_digit).count();
-        let digits = &rest[start..start + length];
-        out += before;
-        if digits.len() > 1 && digits.starts_with('0') {
-            out += &digits[1..];
-        } else {
-            let twice: i64 = digits.parse().expect("a number");
-            let last = last_numbers.entry(before).or_default();
-            *last += if twice % 2 == 0 {
-                twice / 2
-            } else {
-                -(twice + 1) / 2
-            };
-            out += &last.to_string();
-        }
-        rest = &rest[start + length..];
-    }
-    out + rest
-}
+pub use tests::unpack;
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Restores a packed text, as `script/unpack.js` does.
+    pub fn unpack(packed: &str) -> String {
+        restore_numbers(&restore_repetitions(packed))
+    }
+
+    fn restore_repetitions(packed: &str) -> String {
+        let mut rest = packed.bytes();
+        let number = |rest: &mut std::str::Bytes<'_>| {
+            let mut number = 0;
+            loop {
+                match rest.next().expect("a digit") {
+                    digit @ b'a'..=b'z' => number = (number + usize::from(digit - b'a')) * 26,
+                    digit => return number + usize::from(digit - b'A'),
+                }
+            }
+        };
+        let length = number(&mut rest);
+        let mut text: Vec<u8> = Vec::new();
+        while rest.len() > 0 {
+            let new = number(&mut rest);
+            text.extend(rest.by_ref().take(new));
+            let place = text.len() - number(&mut rest);
+            for at in place..place + number(&mut rest) {
+                text.push(text[at]);
+            }
+        }
+        assert_eq!(text.len(), length);
+        String::from_utf8(text).expect("UTF-8")
+    }
+
+    fn restore_numbers(text: &str) -> String {
+        let mut last_numbers: HashMap<&str, i64> = HashMap::new();
+        let mut out = String::new();
+        let mut rest = text;
+        while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
+            let before = &rest[..start];
+            let length = rest[start..].bytes().take_while(u8::is_ascii_digit).count();
+            let digits = &rest[start..start + length];
+            out += before;
+            if digits.len() > 1 && digits.starts_with('0') {
+                out += &digits[1..];
+            } else {
+                let twice: i64 = digits.parse().expect("a number");
+                let last = last_numbers.entry(before).or_default();
+                *last += if twice % 2 == 0 {
+                    twice / 2
+                } else {
+                    -(twice + 1) / 2
+                };
+                out += &last.to_string();
+            }
+            rest = &rest[start + length..];
+        }
+        out + rest
+    }
+
     use crate::world::rng::Rng;
 
     #[test]
