@@ -2,10 +2,9 @@
 //!
 //! `--virtual --bin target/release/star` runs the program's own source without a process.
 
-use std::path::Path;
-
 use hubcast::time::Instant;
 
+use super::program::Kind;
 use super::sans_io::{Cluster, Node};
 
 #[path = "../../flood.rs"]
@@ -18,11 +17,11 @@ use flood::Flood;
 use star::Star;
 
 /// Returns a cluster of this program's nodes; `None` if it is neither `flood` nor `star`.
-pub fn create_cluster(program: &Path, nodes: usize) -> Option<Cluster> {
-    let start: fn() -> Box<dyn Node> = match program.file_name()?.to_str()? {
-        "flood" => || Box::new(Flood::default()),
-        "star" => || Box::new(Star::default()),
-        _ => return None,
+pub fn create_cluster(program: Kind, nodes: usize) -> Option<Cluster> {
+    let start: fn() -> Box<dyn Node> = match program {
+        Kind::Flood => || Box::new(Flood::default()),
+        Kind::Star => || Box::new(Star::default()),
+        Kind::Hubcast | Kind::External => return None,
     };
     Some(Cluster::new(nodes, start))
 }

@@ -6,6 +6,7 @@
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
 //! | [`simulation`] | both of these as the [`Host`] of a run |
+//! | [`queue`] | events and messages, ordered by when they are due |
 
 pub mod cluster;
 pub mod disk;
@@ -13,6 +14,7 @@ pub mod lesson;
 mod node_log;
 pub mod processes;
 pub mod program;
+pub mod queue;
 pub mod sans_io;
 pub mod signals;
 pub mod simulation;
@@ -25,6 +27,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::story::Action;
 use crate::world::network::DropReason;
+use hubcast::json::Json;
 use hubcast::time::Instant;
 pub use node_log::{NodeLog, is_echo, log_path, log_warnings, read_log, read_log_since};
 use stalls::Stall;
@@ -210,6 +213,13 @@ pub fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
 /// The time before a line that the testbed prints about a running node.
 pub fn time_prefix(now: Instant) -> String {
     format!("t={:.6} ", now.as_micros() as f64 / 1e6)
+}
+
+/// Whether a message replies to another one.
+pub fn is_reply(message: &Json<'_>) -> bool {
+    message
+        .get("body")
+        .is_some_and(|body| body.get("in_reply_to").is_some())
 }
 
 /// Locks a mutex, also if a thread has panicked while it had the lock.

@@ -62,11 +62,6 @@ impl Simulation {
         Ok(())
     }
 
-    /// From now on nodes [stall](Cluster::set_stalls) at times.
-    pub fn set_stalls(&mut self, times: [Duration; 2], seed: u64) {
-        self.cluster.set_stalls(times, seed);
-    }
-
     /// Takes the node's new events, and writes them to its log.
     pub fn take_events(&mut self, node: usize) -> Result<Vec<Event>, Failure> {
         let now = self.now();

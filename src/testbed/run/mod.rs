@@ -141,18 +141,16 @@ pub fn run_virtual(
     folder: Option<&Path>,
     show_progress: bool,
 ) -> Result<(RunResult, Recording), Failure> {
-    let program = options.bin.as_ref().filter(|bin| bin.is_built_in());
-    if let Some(mut nodes) =
-        program.and_then(|program| lesson::create_cluster(program, options.nodes))
+    if let Some(program) = &options.bin
+        && let Some(mut nodes) = lesson::create_cluster(program.kind, options.nodes)
     {
         return run(options, &mut nodes, recording, show_progress);
     }
-    let mut nodes = Simulation::new(
-        options.node_ids(),
-        &options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?,
-        folder,
-    )?;
-    nodes.set_stalls([options.stall, options.stall_every], options.seed);
+    let config =
+        options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?;
+    let mut nodes = Simulation::new(options.node_ids(), &config, folder)?;
+    let stalls = [options.stall, options.stall_every];
+    nodes.cluster.set_stalls(stalls, options.seed);
     run(options, &mut nodes, recording, show_progress)
 }
 

@@ -21,13 +21,14 @@ use std::time::Duration;
 use hubcast::config::Config;
 use hubcast::event;
 use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
-use hubcast::json::Object;
+use hubcast::json::{Object, encode_str};
 use hubcast::message;
 use hubcast::node::{AnyNode, Node, create_node};
 use hubcast::time::Instant;
 use hubcast::workload::Workload;
 
 use crate::nodes::disk::Disk;
+use crate::nodes::queue::Queue;
 use crate::world::stalls::Processor;
 
 /// A second in the unit of epochs: microseconds.
@@ -56,9 +57,7 @@ pub enum Step<E> {
 pub struct Cluster<E> {
     now: Instant,
     nodes: Vec<Box<dyn AnyNode>>,
-    queue: BTreeMap<(Instant, u64), E>,
-    /// How many events were queued so far. Events with the same time are sorted by this number.
-    queued: u64,
+    queue: Queue<E>,
     timers: BTreeSet<(Instant, usize)>,
     /// Each node's entry in `timers`.
     timer_of: Vec<Option<Instant>>,
@@ -103,6 +102,12 @@ pub fn line(src: &str, dest: &str, body: impl FnOnce(&mut Object<'_>)) -> Vec<u8
     line
 }
 
+/// Writes the fields of an `init` for this node: its own name, and all `names`.
+pub fn write_names(body: &mut Object<'_>, node: usize, names: &[String]) {
+    body.text("node_id", &names[node]);
+    body.list("node_ids", names, |name, out| encode_str(name, out));
+}
+
 /// The node with its type, which gives access to its state.
 pub fn downcast<W: Workload>(node: &dyn AnyNode) -> &Node<W> {
     let node = node.as_any().downcast_ref();
@@ -115,8 +120,7 @@ impl<E> Cluster<E> {
         Cluster {
             now: Instant::ZERO,
             nodes: (0..nodes).map(|_| create_node(config.clone())).collect(),
-            queue: BTreeMap::new(),
-            queued: 0,
+            queue: Queue::default(),
             timers: BTreeSet::new(),
             timer_of: vec![None; nodes],
             sent: VecDeque::new(),
@@ -178,10 +182,7 @@ impl<E> Cluster<E> {
         let names: Vec<String> = (0..self.nodes.len()).map(name).collect();
         let init = line("c0", &names[node], |body| {
             body.word("type", "init");
-            body.text("node_id", &names[node]);
-            body.list("node_ids", &names, |name, out| {
-                hubcast::json::encode_str(name, out);
-            });
+            write_names(body, node, &names);
         });
         self.deliver(node, &init);
     }
@@ -322,8 +323,7 @@ impl<E> Cluster<E> {
 
     /// Queues an event. If its time is past, it is due at once.
     pub fn schedule(&mut self, time: Instant, event: E) {
-        self.queued += 1;
-        self.queue.insert((time, self.queued), event);
+        self.queue.schedule(time, event);
     }
 
     /// Delivers a line to a node, which handles it in a turn of its own. If the node is
@@ -368,11 +368,10 @@ impl<E> Cluster<E> {
 
     /// Pauses a node. It does nothing until the owner [resumes](Cluster::resume) it.
     pub fn pause(&mut self, node: usize) {
-        if self.down.contains(&node) {
-            return;
+        if !self.is_down(node) {
+            self.paused.insert(node);
+            self.set_timer(node, None);
         }
-        self.paused.insert(node);
-        self.set_timer(node, None);
     }
 
     /// Resumes a paused node. It handles all lines that have waited in one turn.
@@ -402,8 +401,7 @@ impl<E> Cluster<E> {
             return Some(self.now);
         }
         let timer = self.timers.first().map(|(at, _)| *at);
-        let event = self.queue.first_key_value().map(|((at, _), _)| *at);
-        timer.into_iter().chain(event).min()
+        timer.into_iter().chain(self.queue.next_time()).min()
     }
 
     /// Moves the clock to the next step, and returns the step.
@@ -418,7 +416,7 @@ impl<E> Cluster<E> {
                 self.run_waiting(node);
                 Some(Step::Timer(node))
             }
-            _ => Some(Step::Event(self.queue.pop_first()?.1)),
+            _ => Some(Step::Event(self.queue.pop()?.1)),
         }
     }
 

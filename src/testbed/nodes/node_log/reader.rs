@@ -52,23 +52,16 @@ impl Excerpt {
     }
 
     /// The lines without control codes, and a note in place of the missing ones.
-    pub fn into_lines(self) -> Vec<(Instant, String)> {
-        let gap = self
-            .tail
-            .front()
-            .filter(|_| self.skipped > 0)
-            .map(|&(at, _)| {
-                (
-                    at,
-                    format!(
-                        "[{} not shown here; see node-logs/]",
-                        plural(self.skipped, "line")
-                    ),
-                )
-            });
+    pub fn into_lines(mut self) -> Vec<(Instant, String)> {
+        if self.skipped > 0
+            && let Some(&(at, _)) = self.tail.front()
+        {
+            let lines = plural(self.skipped, "line");
+            let note = format!("[{lines} not shown here; see node-logs/]");
+            self.head.push((at, note));
+        }
         self.head
             .into_iter()
-            .chain(gap)
             .chain(self.tail)
             .map(|(at, line)| (at, strip_controls(&line)))
             .collect()

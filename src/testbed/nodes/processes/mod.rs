@@ -29,12 +29,13 @@ use std::thread;
 use std::time::Duration;
 
 use super::{Failure, FailureKind, Host, NodeLog, describe_path, locked, log_path, log_warnings};
-use crate::nodes::signals;
 use crate::nodes::stalls::{Stall, Watch, describe_waits};
+use crate::nodes::{is_reply, signals};
+use crate::workloads::plural;
 pub use hints::build_hint;
 use hints::{error_hint, is_plain_script, script_hint};
 use hubcast::json::Json;
-use hubcast::stdio;
+use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
 use log::Log;
 use process::{End, Event, EventKind, OpenLine, Process};
@@ -130,11 +131,10 @@ impl Processes {
             let path = log_path(&self.folder, name);
             Failure::new(format!("{}: {error}", describe_path(&path)))
         })?;
-        let sender = self.sender.clone();
         let log = Log {
             file: log,
             run_began: self.started,
-            shown_as: self.log_stderr.then(|| self.names[index].clone()),
+            shown_as: self.log_stderr.then(|| name.clone()),
         };
         let mut command = Command::new(&self.program);
         if is_plain_script(&self.program) {
@@ -142,7 +142,7 @@ impl Processes {
             command.arg(&self.program);
         }
         command.args(&self.args).current_dir(&self.folder);
-        let process = Process::start((index, incarnation), command, log, sender);
+        let process = Process::start((index, incarnation), command, log, self.sender.clone());
         let process = process.map_err(|error| {
             let mut hint = script_hint(&self.program);
             if hint.is_empty() {
@@ -175,7 +175,7 @@ impl Host for Processes {
         let node = &mut self.nodes[index];
         let mut line = line.to_vec();
         line.push(b'\n');
-        if node.unread.fetch_add(line.len(), Ordering::Relaxed) > MAX_UNREAD {
+        if node.pipes.unread.fetch_add(line.len(), Ordering::Relaxed) > MAX_UNREAD {
             let text = format!("is not reading its stdin: more than {MAX_UNREAD} bytes are queued");
             return Err(Failure::of(index, text));
         }
@@ -193,31 +193,27 @@ impl Host for Processes {
             }
             let time = (until - self.now()).min(SIGNAL_INTERVAL);
             let event = match self.events.recv_timeout(time) {
-                // A node that was killed no longer sends, although its lines were in the channel.
-                Ok(event) if event.incarnation != self.nodes[event.node].incarnation => continue,
-                event => event.map(|event| (event.kind, event.node)),
+                Ok(event) => event,
+                Err(RecvTimeoutError::Timeout) if self.now() < until => continue,
+                // The channel never disconnects, because `self` holds a sender.
+                Err(_) => return Ok(None),
             };
-            match event {
-                Ok((EventKind::Line(line), index)) => return Ok(Some((index, line))),
-                Ok((EventKind::TooLong, index)) => {
-                    let text = format!(
-                        "wrote a malformed line: more than {} bytes",
-                        stdio::MAX_LINE
-                    );
-                    return Err(Failure::of(index, text).with_kind(FailureKind::MalformedLine));
-                }
-                Ok((EventKind::Closed, index)) => {
-                    return Err(match self.nodes[index].end() {
-                        End::Exited(_) => Failure::died(index),
-                        End::Killed => Failure::of(index, "closed its stdout"),
-                    });
-                }
-                Err(RecvTimeoutError::Timeout) if self.now() >= until => return Ok(None),
-                Err(RecvTimeoutError::Timeout) => {}
-                Err(RecvTimeoutError::Disconnected) => {
-                    return Err(Failure::new("all nodes have exited"));
-                }
+            let node = event.node;
+            // Lines from a killed process may still be in the channel.
+            if event.incarnation != self.nodes[node].incarnation {
+                continue;
             }
+            return match event.kind {
+                EventKind::Line(line) => Ok(Some((node, line))),
+                EventKind::TooLong => {
+                    let text = format!("wrote a malformed line: more than {MAX_LINE} bytes");
+                    Err(Failure::of(node, text).with_kind(FailureKind::MalformedLine))
+                }
+                EventKind::Closed => Err(match self.nodes[node].end() {
+                    End::Exited(_) => Failure::died(node),
+                    End::Killed => Failure::of(node, "closed its stdout"),
+                }),
+            };
         }
     }
 
@@ -249,14 +245,14 @@ impl Host for Processes {
     }
 
     fn partial_line(&self, index: usize) -> String {
-        match &*locked(&self.nodes[index].open_line) {
+        match &*locked(&self.nodes[index].pipes.open_line) {
             Some(OpenLine { length: 0, .. }) => String::new(),
             Some(OpenLine { length, text }) => {
-                let bytes = if *length == 1 { "byte" } else { "bytes" };
-                format!("; it wrote {length} {bytes} with no trailing newline: {text}")
+                let bytes = plural(*length, "byte");
+                format!("; it wrote {bytes} with no trailing newline: {text}")
             }
             // If the node has ended, its exit status is the better explanation.
-            None if self.nodes[index].outputs.stdout.load(Ordering::Relaxed) => {
+            None if self.nodes[index].pipes.is_stdout_open() => {
                 "; it wrote nothing to stdout".into()
             }
             None => String::new(),
@@ -272,8 +268,8 @@ impl Host for Processes {
     fn exit_report(&mut self, index: usize, owes: bool) -> String {
         let partial_line = self.partial_line(index);
         let node = &mut self.nodes[index];
-        let has_output = locked(&node.open_line).is_some();
-        if !has_output && node.outputs.stdout.load(Ordering::Relaxed) {
+        let has_output = locked(&node.pipes.open_line).is_some();
+        if !has_output && node.pipes.is_stdout_open() {
             // The testbed reads these lines before it ends the input: an error after that is not
             // the cause.
             let last_lines = node.last_log_lines(false) + &self.log_hint(index);
@@ -284,38 +280,34 @@ impl Host for Processes {
                      (build it before the run) or never reads{waits}{last_lines}"
                 );
             }
-            let cause = match self.has_output_after_input_ends(index) {
-                true => " until its stdin was closed: read line by line, and flush each line",
-                false => ", even after its stdin was closed",
+            let cause = if self.has_output_after_input_ends(index) {
+                " until its stdin was closed: read line by line, and flush each line"
+            } else {
+                ", even after its stdin was closed"
             };
             return format!("the process is still running{partial_line}{cause}{last_lines}");
         }
         let last_lines = node.last_log_lines(false);
-        let is_running = || node.outputs.stdout.load(Ordering::Relaxed);
-        if owes && is_running() {
-            let answer = match self.has_late_answer(index) {
-                true => " and replied only after its stdin was closed: flush each line",
-                false => "",
+        if owes && node.pipes.is_stdout_open() {
+            let answer = if self.has_late_answer(index) {
+                " and replied only after its stdin was closed: flush each line"
+            } else {
+                ""
             };
             let log = self.log_hint(index);
             return format!("the process is still running{answer}{partial_line}{last_lines}{log}");
         }
-        let node = &mut self.nodes[index];
-        let end = node.end();
-        let has_ended = matches!(end, End::Exited(_));
-        let (end, folder_hint) = match end {
-            // Perhaps the node has not found a file.
-            End::Exited(status) if !has_output => {
-                let folder = self.folder.display();
-                let hint = script_hint(&self.program);
-                let folder_hint = format!("\nits working directory was {folder}");
-                (format!("{status}{hint}"), folder_hint)
-            }
-            End::Exited(status) => (status, String::new()),
-            End::Killed => ("the process is still running".into(), String::new()),
+        let (mut end, has_ended) = match self.nodes[index].end() {
+            End::Exited(status) => (status, true),
+            End::Killed => ("the process is still running".into(), false),
         };
-        let last_lines = node.last_log_lines(has_ended);
-        end + &partial_line + &last_lines + &self.log_hint(index) + &folder_hint
+        let mut hints = self.log_hint(index);
+        if has_ended && !has_output {
+            // Perhaps the node could not find a file.
+            end += &script_hint(&self.program);
+            hints += &format!("\nits working directory was {}", self.folder.display());
+        }
+        end + &partial_line + &self.nodes[index].last_log_lines(has_ended) + &hints
     }
 }
 
@@ -337,22 +329,16 @@ impl Processes {
     /// it does, its output or its input was waiting in a buffer.
     fn has_output_after_input_ends(&mut self, index: usize) -> bool {
         self.end_input_of(index..index + 1);
-        locked(&self.nodes[index].open_line).is_some()
+        locked(&self.nodes[index].pipes.open_line).is_some()
     }
 
     /// Ends the input of a node. Returns whether it writes an answer then.
     fn has_late_answer(&mut self, index: usize) -> bool {
-        let lines = self.end_input_of(index..index + 1);
-        let is_answer = |line: &[u8]| {
-            let json = Json::parse(line).ok();
-            json.is_some_and(|json| {
-                json.get("body")
-                    .is_some_and(|body| body.get("in_reply_to").is_some())
-            })
-        };
-        lines
+        self.end_input_of(index..index + 1)
             .iter()
-            .any(|(node, line)| *node == index && is_answer(line))
+            .any(|(node, line)| {
+                *node == index && Json::parse(line).is_ok_and(|json| is_reply(&json))
+            })
     }
 
     /// Ends the input of these nodes, and waits until they have ended, too. Returns the lines that all
@@ -372,7 +358,7 @@ impl Processes {
             }
             !self.nodes[nodes.clone()]
                 .iter()
-                .any(|node| node.outputs.is_any_open())
+                .any(|node| node.pipes.is_any_output_open())
         });
         lines
     }

@@ -12,12 +12,10 @@ use std::thread;
 use std::time::Duration;
 
 use super::hints::is_error;
-use super::log::Log;
-use super::log::MAX_LAST;
+use super::log::{Log, MAX_LAST};
 use super::{EXIT_TIME, EXITING_TIME, wait_for};
-use crate::nodes::is_echo;
-use crate::nodes::locked;
 use crate::nodes::signals::{self, Group};
+use crate::nodes::{is_echo, locked};
 use crate::terminal::strip_controls;
 use hubcast::message::clip;
 use hubcast::stdio::{self, Line, Lines};
@@ -41,18 +39,7 @@ pub struct Process {
     pub input: Option<Sender<Vec<u8>>>,
     /// The node's stdin. The thread that writes to it owns it.
     stdin: Weak<File>,
-    /// How many bytes were written to it.
-    written: Arc<AtomicUsize>,
-    /// How many bytes of `input` the node has not read.
-    pub unread: Arc<AtomicUsize>,
-    /// The end of the node's stderr.
-    stderr_end: Arc<Mutex<Vec<u8>>>,
-    /// The line on stdout that has no line break yet; `None` if the node has written nothing at
-    /// all.
-    pub open_line: Arc<Mutex<Option<OpenLine>>>,
-    /// Which of the node's outputs are open. Both are closed when it has exited, unless a process
-    /// that it has started still has them.
-    pub outputs: Arc<Outputs>,
+    pub pipes: Arc<Pipes>,
     /// Whether the node's stderr was open when it was killed; `None` until then.
     was_running: Option<bool>,
 }
@@ -66,16 +53,33 @@ pub struct OpenLine {
     pub text: String,
 }
 
-/// Which outputs of a node are open, so that a process may still write to them.
-#[derive(Debug)]
-pub struct Outputs {
-    pub stdout: AtomicBool,
-    pub stderr: AtomicBool,
+/// The state of a node's pipes, which their threads keep up to date.
+#[derive(Debug, Default)]
+pub struct Pipes {
+    /// How many bytes were written to stdin.
+    written: AtomicUsize,
+    /// How many bytes are queued for stdin.
+    pub unread: AtomicUsize,
+    /// The end of stderr.
+    stderr_end: Mutex<Vec<u8>>,
+    /// The unfinished line on stdout; `None` if the node has written nothing at all.
+    pub open_line: Mutex<Option<OpenLine>>,
+    /// Both outputs close when the node exits, unless a child process has inherited them.
+    is_stdout_closed: AtomicBool,
+    is_stderr_closed: AtomicBool,
 }
 
-impl Outputs {
-    pub fn is_any_open(&self) -> bool {
-        self.stdout.load(Ordering::Relaxed) || self.stderr.load(Ordering::Relaxed)
+impl Pipes {
+    pub fn is_stdout_open(&self) -> bool {
+        !self.is_stdout_closed.load(Ordering::Relaxed)
+    }
+
+    fn is_stderr_open(&self) -> bool {
+        !self.is_stderr_closed.load(Ordering::Relaxed)
+    }
+
+    pub fn is_any_output_open(&self) -> bool {
+        self.is_stdout_open() || self.is_stderr_open()
     }
 }
 
@@ -108,7 +112,7 @@ impl Process {
     pub fn start(
         (index, incarnation): (usize, u64),
         mut command: Command,
-        log: Log,
+        mut log: Log,
         events: SyncSender<Event>,
     ) -> io::Result<Process> {
         // From here on, dropping the group ends the process if a later step fails.
@@ -118,9 +122,8 @@ impl Process {
                 .stdout(Stdio::piped())
                 .stderr(Stdio::piped()),
         )?;
-        let pipes = group.pipes();
         let (input, lines) = mpsc::channel();
-        let (Some(stdin), Some(stdout), Some(stderr)) = pipes else {
+        let (Some(stdin), Some(stdout), Some(stderr)) = group.pipes() else {
             return Err(io::Error::other("a pipe is missing"));
         };
         let stdin = Arc::new(File::from(OwnedFd::from(stdin)));
@@ -129,23 +132,14 @@ impl Process {
             group,
             input: Some(input),
             stdin: Arc::downgrade(&stdin),
-            written: Arc::default(),
-            unread: Arc::default(),
-            stderr_end: Arc::default(),
-            open_line: Arc::default(),
-            outputs: Arc::new(Outputs {
-                stdout: AtomicBool::new(true),
-                stderr: AtomicBool::new(true),
-            }),
+            pipes: Arc::default(),
             was_running: None,
         };
         // The threads end with the pipes.
         let thread = thread::Builder::new;
-        let unread = Arc::clone(&node.unread);
-        let written = Arc::clone(&node.written);
-        thread().spawn(move || write_lines(&*stdin, &lines, &unread, &written))?;
-        let outputs = Arc::clone(&node.outputs);
-        let open_line = Arc::clone(&node.open_line);
+        let pipes = Arc::clone(&node.pipes);
+        thread().spawn(move || write_lines(&*stdin, &lines, &pipes.unread, &pipes.written))?;
+        let pipes = Arc::clone(&node.pipes);
         thread().spawn(move || {
             let send = |kind| {
                 let event = Event {
@@ -155,17 +149,15 @@ impl Process {
                 };
                 events.send(event).is_ok()
             };
-            read_lines(stdout, &open_line, send);
-            outputs.stdout.store(false, Ordering::Relaxed);
-            // The event comes after the line above, because its receiver reads `outputs`.
+            read_lines(stdout, &pipes.open_line, send);
+            pipes.is_stdout_closed.store(true, Ordering::Relaxed);
+            // The event comes after the line above, because its receiver reads that flag.
             send(EventKind::Closed);
         })?;
-        let stderr_end = Arc::clone(&node.stderr_end);
-        let outputs = Arc::clone(&node.outputs);
-        let mut log = log;
+        let pipes = Arc::clone(&node.pipes);
         thread().spawn(move || {
-            log.copy_from(stderr, &stderr_end);
-            outputs.stderr.store(false, Ordering::Relaxed);
+            log.copy_from(stderr, &pipes.stderr_end);
+            pipes.is_stderr_closed.store(true, Ordering::Relaxed);
         })?;
         Ok(node)
     }
@@ -179,9 +171,9 @@ impl Process {
     /// If the node's stderr was open until now, the testbed has killed it; otherwise another
     /// process has done so before.
     pub fn end(&mut self) -> End {
-        wait_for(FAILED_NODE_TIME, || !self.outputs.is_any_open());
+        wait_for(FAILED_NODE_TIME, || !self.pipes.is_any_output_open());
         thread::sleep(EXITING_TIME);
-        let is_stderr_open = || self.outputs.stderr.load(Ordering::Relaxed);
+        let is_stderr_open = || self.pipes.is_stderr_open();
         let was_running = *self.was_running.get_or_insert_with(is_stderr_open);
         let status = self.group.end();
         // The whole group has ended, so its last log lines are in the pipe. They are read soon,
@@ -197,17 +189,17 @@ impl Process {
     /// Whether the node has read nothing from its stdin although there is something. It is `false`,
     /// too, if the system does not tell.
     pub fn ignores_input(&self) -> bool {
-        let waiting = self
-            .stdin
+        let written = || self.pipes.written.load(Ordering::Relaxed);
+        self.stdin
             .upgrade()
-            .and_then(|pipe| signals::pipe_length(&pipe));
-        waiting.is_some_and(|length| length > 0 && length == self.written.load(Ordering::Relaxed))
+            .and_then(|pipe| signals::pipe_length(&pipe))
+            .is_some_and(|length| length > 0 && length == written())
     }
 
     /// The last stderr lines, for the end of a sentence. If the node has crashed, the text begins
     /// with the error, and has the lines from there on.
     pub fn last_log_lines(&self, has_ended: bool) -> String {
-        let text = locked(&self.stderr_end);
+        let text = locked(&self.pipes.stderr_end);
         let is_partial = text.len() >= MAX_LAST;
         let text = strip_controls(&String::from_utf8_lossy(text.trim_ascii_end()));
         if text.is_empty() {

@@ -41,11 +41,11 @@ impl Engine<'_> {
             self.note_unmatched_reply(client, text);
             return Ok(());
         };
-        if client == self.clients.observer_of(src) && self.is_story() {
-            self.observations.open_polls.remove(&src);
-            return self.record_snapshot(now, src, body);
-        }
         if client == self.clients.observer_of(src) {
+            if self.is_story() {
+                self.observations.open_polls.remove(&src);
+                return self.record_snapshot(now, src, body);
+            }
             self.handle_observation(now, src, in_reply_to, body);
             return Ok(());
         }
@@ -71,16 +71,14 @@ impl Engine<'_> {
             self.note_unmatched_reply(client, text);
             return Ok(());
         }
-        match self.clients.end_request(client, in_reply_to) {
-            Some(request) => self.handle_answer(now, client, request, body),
-            None => {
-                // The client has abandoned the request, or this is a second answer.
-                if let Some(&request_time) = self.clients[client].abandoned.get(&in_reply_to) {
-                    self.handle_late_answer(now, src, client, request_time, body)?;
-                }
-                Ok(())
-            }
+        if let Some(request) = self.clients.end_request(client, in_reply_to) {
+            return self.handle_answer(now, client, request, body);
         }
+        // The client has abandoned the request, or this is a second answer.
+        if let Some(&request_time) = self.clients[client].abandoned.get(&in_reply_to) {
+            self.handle_late_answer(now, src, client, request_time, body)?;
+        }
+        Ok(())
     }
 
     /// Notes a reply that the client cannot match with its request.
@@ -160,13 +158,10 @@ impl Engine<'_> {
     /// Adds the counters of a node's links, if the message is the answer to `stats`.
     fn add_link_counters(&mut self, src: usize, body: &Json<'_>) {
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
-        if in_reply_to
-            .and_then(|id| self.clients.end_request(src, id))
-            .is_none()
+        let request = in_reply_to.and_then(|id| self.clients.end_request(src, id));
+        if request.is_some()
+            && let Some(Json::Object(totals)) = body.get("totals")
         {
-            return;
-        }
-        if let Some(Json::Object(totals)) = body.get("totals") {
             for (field, count) in totals {
                 let sum = self.counts.links.entry(field.to_string()).or_default();
                 *sum = sum.saturating_add(count.as_int().unwrap_or(0));
@@ -311,11 +306,10 @@ impl Engine<'_> {
         let counts = &mut self.counts.kinds[operation.kind];
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
-        if let (Some(spread), Some(value)) = (
-            &mut self.observations.spread,
-            self.load.added_value(operation),
-        ) {
-            spread.add_value(now, client % self.node_ids.len(), value);
+        if let Some(spread) = &mut self.observations.spread
+            && let Some(value) = self.load.added_value(operation)
+        {
+            spread.add_value(now, self.clients.node_of(client), value);
         }
         let is_set = entry(self.options.workload).has_integer_items;
         let shown = is_set.then(|| self.load.shown_values(body)).flatten();

@@ -11,7 +11,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 /// A client's request.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub enum Request {
     Init,
     Topology,

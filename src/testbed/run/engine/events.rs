@@ -1,6 +1,4 @@
-//! The queue of events, and the handling of each event.
-
-use std::collections::BTreeMap;
+//! The events of a run, and how each is handled.
 
 use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::nodes::Failure;
@@ -54,48 +52,6 @@ pub struct Packet {
     pub src: usize,
     pub dest: usize,
     pub line: Vec<u8>,
-}
-
-/// The events to come. Those with the same time happen in the order in which they were scheduled.
-#[derive(Debug, Default)]
-pub struct Queue {
-    events: BTreeMap<(Instant, u64), Event>,
-    scheduled: u64,
-}
-
-impl Queue {
-    pub fn schedule(&mut self, time: Instant, event: Event) {
-        self.scheduled += 1;
-        self.events.insert((time, self.scheduled), event);
-    }
-
-    /// When the first event is due.
-    pub fn next_time(&self) -> Option<Instant> {
-        self.events.keys().next().map(|&(time, _)| time)
-    }
-
-    /// Removes the first event, and returns it with the time when it is due.
-    fn pop(&mut self) -> Option<(Instant, Event)> {
-        self.events
-            .pop_first()
-            .map(|((time, _), event)| (time, event))
-    }
-
-    pub fn iter(&self) -> impl Iterator<Item = &Event> {
-        self.events.values()
-    }
-
-    /// Cancels the delivery of the packet with this `id`, if it is still in flight.
-    pub fn remove_packet(&mut self, id: u64) -> Option<Packet> {
-        let (&key, _) = self
-            .events
-            .iter()
-            .find(|(_, event)| matches!(event, Event::Deliver(packet) if packet.id == id))?;
-        match self.events.remove(&key)? {
-            Event::Deliver(packet) => Some(packet),
-            _ => None,
-        }
-    }
 }
 
 impl Engine<'_> {

@@ -3,11 +3,10 @@
 use std::io;
 
 use super::Engine;
-use super::faults::{NodeSlot, State};
-use crate::nodes::{Failure, FailureKind};
+use super::faults::State;
+use crate::nodes::{Failure, FailureKind, is_reply};
 use crate::recording::event::Event;
-use crate::workloads::Rule;
-use crate::workloads::{MAX_NAMED, Verdict, plural};
+use crate::workloads::{MAX_NAMED, Rule, Verdict, plural};
 use crate::world::services::key_in_words;
 use hubcast::json::Json;
 use hubcast::message::clip;
@@ -31,19 +30,25 @@ impl Engine<'_> {
         if failure.kind == FailureKind::MalformedLine {
             text += "\nMaelstrom stops reading a node's output after a malformed line";
         }
-        let last_line = &self.faults.slots[node].last_line;
+        let slot = &self.faults.slots[node];
+        let (last_line, longest) = (&slot.last_line, slot.longest_line);
         if failure.kind == FailureKind::Died && !last_line.is_empty() {
             let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
         }
-        let longest = self.faults.slots[node].longest_line;
         if failure.kind == FailureKind::Died && longest > COMMON_LINE_LIMIT {
             text += &format!(
                 "\nhint: it was sent a line of {longest} bytes; some line readers, such as Go's \
                  bufio.Scanner, stop at 64 KiB"
             );
         }
-        text += &self.early_requests_hint(node);
+        if slot.state == State::Starting && slot.early_requests > 0 {
+            text += &format!(
+                "\nit was restarted and received {} before init, as it can in Maelstrom: until \
+                 init, a node must ignore messages or reply with error 11, and keep running",
+                plural(slot.early_requests, "message")
+            );
+        }
         let problems = &self.counts.problems;
         let problems = [problems.useless_replies(), problems.select(Rule::STRICT)].concat();
         if let Some(first) = problems.first()
@@ -66,11 +71,7 @@ impl Engine<'_> {
         for (_, line) in lines {
             let message = Json::parse(&line).unwrap_or(Json::Null);
             let dest = message.get("dest").and_then(Json::as_str);
-            let is_answer = message
-                .get("body")
-                .and_then(|body| body.get("in_reply_to"))
-                .is_some();
-            if is_answer && dest.is_some_and(|dest| self.transport.find(dest).is_none()) {
+            if is_reply(&message) && dest.is_some_and(|dest| self.transport.find(dest).is_none()) {
                 self.recording
                     .record_send(now, self.transport.next_id(), &line)?;
             }
@@ -102,23 +103,5 @@ impl Engine<'_> {
                 verdict.notes.push(cause);
             }
         }
-    }
-
-    /// A hint for the end of a failure's text, if a restarted node has not answered its `init`:
-    /// requests before the `init` may be the cause.
-    fn early_requests_hint(&self, node: usize) -> String {
-        let NodeSlot {
-            state,
-            early_requests,
-            ..
-        } = &self.faults.slots[node];
-        if *state != State::Starting || *early_requests == 0 {
-            return String::new();
-        }
-        format!(
-            "\nit was restarted and received {} before init, as it can in Maelstrom: until init, \
-             a node must ignore messages or reply with error 11, and keep running",
-            plural(*early_requests, "message")
-        )
     }
 }

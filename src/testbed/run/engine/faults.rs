@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use super::answers::unexpected;
 use super::events::{Event, Packet};
+use super::requests::no_reply;
 use super::{Engine, INIT_TIMEOUT};
-use crate::nodes::{Failure, FailureKind, cluster};
+use crate::nodes::{Failure, cluster};
 use crate::recording::event::{self, NodeChange};
 use crate::run::options::Options;
 use crate::run::result::Fault;
@@ -19,7 +20,7 @@ use crate::run::spread;
 use crate::world::nemesis::{FaultStart, FaultStep, Nemesis, Tool, separates_nodes};
 use crate::world::network::DropReason;
 use crate::world::rng::Rng;
-use hubcast::json::{Json, encode_str};
+use hubcast::json::Json;
 use hubcast::time::Instant;
 
 /// How many messages are kept for a node that is down or paused, as in Maelstrom.
@@ -32,8 +33,9 @@ const MAX_KEPT: usize = 10;
 const INIT_DELAY: Duration = Duration::from_millis(50);
 
 /// The state of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum State {
+    #[default]
     Up,
     Paused,
     Down,
@@ -42,15 +44,15 @@ pub enum State {
 }
 
 /// The place of a node in the run. It stays the same when the node is restarted.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct NodeSlot {
     pub state: State,
-    /// The number of the present incarnation, from 1 on.
-    incarnation: i64,
+    /// How often the node was restarted.
+    restarts: i64,
     /// When the node was last started or resumed.
     up_since: Instant,
-    /// Whether the present incarnation has got its `init`.
-    has_init: bool,
+    /// Whether the node was restarted and has not been sent its `init` yet.
+    needs_init: bool,
     /// How many requests it got before its `init`.
     pub early_requests: usize,
     /// The last line that it was sent.
@@ -71,18 +73,9 @@ struct KeptLine {
 }
 
 impl NodeSlot {
-    /// The slot of a node that was started with the run.
-    fn new() -> NodeSlot {
-        NodeSlot {
-            state: State::Up,
-            incarnation: 1,
-            up_since: Instant::ZERO,
-            has_init: true,
-            early_requests: 0,
-            last_line: Vec::new(),
-            longest_line: 0,
-            kept: Vec::new(),
-        }
+    /// The number of the current incarnation, starting at 1.
+    fn incarnation(&self) -> i64 {
+        self.restarts + 1
     }
 
     /// Whether the node has run without interruption since `time`.
@@ -92,15 +85,15 @@ impl NodeSlot {
 
     /// Whether this incarnation is still expected to reply to its `init`.
     fn awaits_init_ok(&self, incarnation: i64) -> bool {
-        self.state == State::Starting && self.incarnation == incarnation
+        self.state == State::Starting && self.incarnation() == incarnation
     }
 
     /// Notes that the node was restarted. Returns its new incarnation.
     fn restart(&mut self) -> i64 {
         self.state = State::Starting;
-        (self.has_init, self.early_requests) = (false, 0);
-        self.incarnation += 1;
-        self.incarnation
+        (self.needs_init, self.early_requests) = (true, 0);
+        self.restarts += 1;
+        self.incarnation()
     }
 
     /// Notes that the node is up again. Returns the messages that were kept for it.
@@ -122,7 +115,7 @@ impl Faults {
     pub fn new(options: &Options) -> Faults {
         Faults {
             nemesis: options.create_nemesis(options.seed),
-            slots: (0..options.nodes).map(|_| NodeSlot::new()).collect(),
+            slots: (0..options.nodes).map(|_| NodeSlot::default()).collect(),
             start_rng: Rng::new(options.seed, "starts"),
         }
     }
@@ -164,13 +157,11 @@ impl Engine<'_> {
         let (tool, kind) = (fault.tool(), fault.kind());
         let nodes = match fault {
             FaultStart::Partition(_, directions) => {
-                self.recording.record(
-                    now,
-                    event::Event::Cut {
-                        kind,
-                        directions: directions.clone(),
-                    },
-                )?;
+                let cut = event::Event::Cut {
+                    kind,
+                    directions: directions.clone(),
+                };
+                self.recording.record(now, cut)?;
 
                 self.counts.separations +=
                     usize::from(separates_nodes(self.options.nodes, &directions));
@@ -251,16 +242,14 @@ impl Engine<'_> {
                 }
             }
         }
-        if self.faults.nemesis.is_idle() {
-            if let Some(count) = self.load.require_accepted() {
-                self.observations.begin_recovery(index, count);
-                self.queue
-                    .schedule(now, Event::ObserveRecovery { fault: index });
-            } else {
-                self.counts.faults[index].is_unobservable = true;
-            }
-        } else {
+        if !self.faults.nemesis.is_idle() {
             self.counts.faults[index].was_interrupted = true;
+        } else if let Some(count) = self.load.require_accepted() {
+            self.observations.begin_recovery(index, count);
+            self.queue
+                .schedule(now, Event::ObserveRecovery { fault: index });
+        } else {
+            self.counts.faults[index].is_unobservable = true;
         }
         Ok(())
     }
@@ -290,13 +279,12 @@ impl Engine<'_> {
         if !slot.awaits_init_ok(incarnation) {
             return Ok(());
         }
-        slot.has_init = true;
+        slot.needs_init = false;
         let client = format!("c{}", self.clients.restarter_of(node));
         let line = cluster::line(&client, &self.node_ids[node], |body| {
             body.word("type", "init");
             body.int("msg_id", incarnation);
-            body.text("node_id", &self.node_ids[node]);
-            body.list("node_ids", &self.node_ids, |id, out| encode_str(id, out));
+            cluster::write_names(body, node, &self.node_ids);
         });
         self.queue
             .schedule(now + INIT_TIMEOUT, Event::InitTimeout { node, incarnation });
@@ -309,12 +297,7 @@ impl Engine<'_> {
         if self.faults.slots[node].awaits_init_ok(incarnation) {
             // The node may have answered when its output was no longer read.
             let reason = self.outputs.ignored.get(&node);
-            let reason = reason.map_or(String::new(), |reason| format!(": {reason}"));
-            let text = format!(
-                "did not reply to its second init within {} s{reason}",
-                INIT_TIMEOUT.as_secs()
-            );
-            return Err(Failure::of(node, text).with_kind(FailureKind::NoReply));
+            return Err(no_reply(node, "its second init", INIT_TIMEOUT, reason));
         }
         Ok(())
     }
@@ -355,7 +338,7 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let slot = &mut self.faults.slots[node];
         let is_early = slot.state == State::Starting && packet.is_none();
-        slot.early_requests += usize::from(is_early && !slot.has_init);
+        slot.early_requests += usize::from(is_early && slot.needs_init);
         if slot.state == State::Up || is_early {
             if let Some(id) = packet {
                 self.recording.record(now, event::Event::Receive { id })?;

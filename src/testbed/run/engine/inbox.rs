@@ -8,11 +8,10 @@
 //! With a busy hub and the latency of the challenges, the median is some tens of milliseconds
 //! shorter.
 
-use std::collections::BTreeMap;
-
 use super::Engine;
 use super::events::{Event, Packet};
 use crate::nodes::Failure;
+use crate::nodes::queue::Queue;
 use hubcast::time::Instant;
 
 /// A message for a node or a service.
@@ -27,30 +26,9 @@ pub enum Arrival {
 /// The messages for one node or service.
 #[derive(Debug, Default)]
 pub struct Inbox {
-    /// The waiting messages, sorted by the time when they are due, and then by the order in which
-    /// they were sent.
-    waiting: BTreeMap<(Instant, u64), Arrival>,
+    waiting: Queue<Arrival>,
     /// The message that the thread will deliver when it wakes up.
     next: Option<Arrival>,
-    /// How many messages have entered the inbox.
-    received: u64,
-}
-
-impl Inbox {
-    fn push(&mut self, due: Instant, arrival: Arrival) {
-        self.received += 1;
-        self.waiting.insert((due, self.received), arrival);
-    }
-
-    /// Takes the message that is due first, unless the thread is already waiting for another.
-    fn pop_if_idle(&mut self) -> Option<(Instant, Arrival)> {
-        if self.next.is_some() {
-            return None;
-        }
-        self.waiting
-            .pop_first()
-            .map(|((due, _), arrival)| (due, arrival))
-    }
 }
 
 impl Engine<'_> {
@@ -62,13 +40,16 @@ impl Engine<'_> {
         due: Instant,
         arrival: Arrival,
     ) -> Result<(), Failure> {
-        self.transport.inboxes[server].push(due, arrival);
+        let inbox = &mut self.transport.inboxes[server];
+        inbox.waiting.schedule(due, arrival);
         self.take_next(now, server)
     }
 
     /// Lets the thread of an idle inbox take the next message.
     fn take_next(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
-        while let Some((due, arrival)) = self.transport.inboxes[server].pop_if_idle() {
+        while self.transport.inboxes[server].next.is_none()
+            && let Some((due, arrival)) = self.transport.inboxes[server].waiting.pop()
+        {
             if let Arrival::Packet(packet) = &arrival
                 && self.transport.network.is_cut(packet.src, packet.dest)
             {

@@ -111,26 +111,22 @@ impl Engine<'_> {
         let json = match Json::parse_nested(line, MAX_DEPTH) {
             Ok(json) => json,
             Err(error) => {
-                return match mend(line, &error) {
-                    Some(mended) => {
-                        self.note_rest(src, line, &mended);
-                        self.read_line(now, src, &mended)
-                    }
-                    None => Err(malformed(src, &explain(line, &error), line)),
+                let Some(mended) = mend(line, &error) else {
+                    return Err(malformed(src, &explain(line, &error), line));
                 };
+                self.note_rest(src, line, &mended);
+                return self.read_line(now, src, &mended);
             }
         };
         if self.outputs.blank.remove(&src) {
             let what = "it is blank, but every line must be a message";
             return Err(malformed(src, what, b"\n"));
         }
-        if let Json::Object(members) = &json {
-            let known = ["id", "src", "dest", "body"];
-            if let Some((key, _)) = members.iter().find(|(key, _)| !known.contains(&&**key)) {
-                let what =
-                    format!("it has the key {key}, but only id, src, dest and body are allowed");
-                return Err(malformed(src, &what, line));
-            }
+        let known = ["id", "src", "dest", "body"];
+        let members = json.as_object().unwrap_or_default();
+        if let Some((key, _)) = members.iter().find(|(key, _)| !known.contains(&&**key)) {
+            let what = format!("it has the key {key}, but only id, src, dest and body are allowed");
+            return Err(malformed(src, &what, line));
         }
         if json.get("id").is_some_and(|id| !is_integer(id)) {
             return Err(malformed(src, "id must be an integer if present", line));
@@ -191,19 +187,13 @@ fn replace_half_pairs(line: &[u8]) -> Cow<'_, [u8]> {
         let digits = line.get(at..at + 6)?.strip_prefix(b"\\u")?;
         u16::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
     };
-    let (high, low) = (0xd800..0xdc00, 0xdc00..0xe000);
     let (mut mended, mut at) = (Cow::Borrowed(line), 0);
     while let Some(offset) = line[at..].iter().position(|&byte| byte == b'\\') {
         at += offset;
-        at += match unit(at) {
-            Some(first) if high.contains(&first) => match unit(at + 6) {
-                Some(second) if low.contains(&second) => 12,
-                _ => {
-                    mended.to_mut()[at..at + 6].copy_from_slice(b"\\ufffd");
-                    6
-                }
-            },
-            Some(first) if low.contains(&first) => {
+        at += match (unit(at), unit(at + 6)) {
+            // A high surrogate and a low one make a pair.
+            (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => 12,
+            (Some(0xd800..0xe000), _) => {
                 mended.to_mut()[at..at + 6].copy_from_slice(b"\\ufffd");
                 6
             }

@@ -36,6 +36,7 @@ mod transport;
 
 use std::time::Duration;
 
+use crate::nodes::queue::Queue;
 use crate::nodes::{Failure, Host};
 use crate::recording::event;
 use crate::recording::writer::Recording;
@@ -44,7 +45,7 @@ use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::workloads::Load;
 use crate::workloads::transactions::Consistency;
 use clients::{Clients, Request};
-use events::{Event, Queue};
+use events::Event;
 use faults::Faults;
 use hubcast::time::Instant;
 use lines::Outputs;
@@ -86,7 +87,7 @@ pub struct Engine<'a> {
     host: &'a mut dyn Host,
     recording: Recording,
     node_ids: Vec<String>,
-    queue: Queue,
+    queue: Queue<Event>,
     phase: Phase,
     load: Box<dyn Load>,
     load_start: Instant,
@@ -199,13 +200,12 @@ impl<'a> Engine<'a> {
         if self.progress.is_shown {
             self.queue.schedule(Instant::ZERO, Event::Progress);
         }
-        self.ask_all_nodes(|| Request::Init)?;
+        self.ask_nodes(self.options.nodes, &Request::Init)?;
         while self.phase != Phase::Over {
             self.draw_progress();
-            if !self.is_described
-                && let Err(failure) = self.handle_due_events()
-            {
-                self.check_failure(failure)?;
+            if !self.is_described {
+                self.handle_due_events()
+                    .or_else(|failure| self.check_failure(failure))?;
             }
             self.follow_orders()?;
             if self.is_described && self.is_over() {
@@ -235,10 +235,9 @@ impl<'a> Engine<'a> {
                     .and_then(|()| self.handle_next_event()),
                 None => Ok(()),
             });
-            let handled = handled.and_then(|()| self.record_known_values(self.host.now()));
-            if let Err(failure) = handled {
-                self.check_failure(failure)?;
-            }
+            handled
+                .and_then(|()| self.record_known_values(self.host.now()))
+                .or_else(|failure| self.check_failure(failure))?;
         }
         Ok(())
     }

@@ -3,14 +3,13 @@
 use super::events::{Event, Packet};
 use super::inbox::Arrival;
 use super::lines::malformed;
-use super::requests::write_fields;
+use super::requests::{write_fields, write_members};
 use super::transport::MAX_IN_FLIGHT;
 use super::{Engine, Phase};
 use crate::nodes::{Failure, cluster};
 use crate::recording::event;
 use crate::world::network::DropReason;
 use crate::world::services;
-use hubcast::json;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
@@ -46,14 +45,12 @@ impl Engine<'_> {
             let (writer, src) = (src, sender_index.unwrap_or(src));
             self.count_message(now, src, dest, body);
             self.note_misdirected_reply(src, dest, body);
-            let has_id = json.get("id").is_some();
-            let line = match has_id {
-                true => cluster::line(sender, self.transport.name(dest), |out| {
-                    for (name, value) in body.as_object().unwrap_or_default() {
-                        value.encode(out.any_field(name));
-                    }
-                }),
-                false => line.to_vec(),
+            let line = if json.get("id").is_some() {
+                cluster::line(sender, self.transport.name(dest), |out| {
+                    write_members(body, out)
+                })
+            } else {
+                line.to_vec()
             };
             return self.transmit(now, writer, (src, dest), line);
         }
@@ -70,21 +67,13 @@ impl Engine<'_> {
             self.counts.client_messages += u64::from(is_maelstroms);
             let id = self.transport.next_id();
             let short = self.load.shorten(body).map(|fields| {
-                let mut short = Vec::new();
-                json::object(&mut short, |message| {
-                    message.text("src", name);
-                    message.text("dest", dest);
-                    message.object("body", |out| {
-                        for (name, value) in fields.as_object().unwrap_or_default() {
-                            value.encode(out.any_field(name));
-                        }
-                        // This field shows which request the node has answered.
-                        if let Some(reply) = body.get("in_reply_to") {
-                            out.value("in_reply_to", reply);
-                        }
-                    });
-                });
-                short
+                cluster::line(name, dest, |out| {
+                    write_members(&fields, out);
+                    // This field shows which request the node has answered.
+                    if let Some(reply) = body.get("in_reply_to") {
+                        out.value("in_reply_to", reply);
+                    }
+                })
             });
             self.recording
                 .record_send(now, id, short.as_deref().unwrap_or(line))?;
@@ -154,16 +143,12 @@ impl Engine<'_> {
             // A node put a service's name in `src`, so the reply would reach no node.
             return Ok(());
         }
-        let Ok(json) = Json::parse(&request.line) else {
-            return Ok(());
-        };
+        let json = Json::parse(&request.line).unwrap_or(Json::Null);
         let Some(body) = json.get("body") else {
             return Ok(());
         };
-        let (service, client) = (
-            request.dest - self.node_ids.len(),
-            &self.node_ids[request.src],
-        );
+        let service = request.dest - self.node_ids.len();
+        let client = &self.node_ids[request.src];
         let answer = self.transport.services.answer(service, client, body);
         let line = cluster::line(services::NAMES[service], client, |message| {
             write_fields(&answer, message);

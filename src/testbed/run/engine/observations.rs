@@ -10,7 +10,7 @@ use crate::nodes::{Failure, cluster};
 use crate::run::observer::Observer;
 use crate::run::result::Fault;
 use crate::run::spread::{self, Spread};
-use hubcast::json::Json;
+use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
 /// What the observer is measuring. Faults are identified by their index in the run's list of faults.
@@ -89,10 +89,8 @@ impl Engine<'_> {
             return Ok(());
         }
         self.send_reads(now, |_| true)?;
-        self.queue.schedule(
-            self.observations.observer.next_time(now),
-            Event::ObserveRecovery { fault },
-        );
+        let next = self.observations.observer.next_time(now);
+        self.queue.schedule(next, Event::ObserveRecovery { fault });
         Ok(())
     }
 
@@ -109,17 +107,13 @@ impl Engine<'_> {
             let up = (0..self.node_ids.len()).filter(|&node| self.faults.is_up(node));
             let is_open = |src, dest| !self.transport.network.is_cut(src, dest);
             spread.components = spread::components(up.collect(), is_open);
-            self.observations
-                .observer
-                .begin(self.load.require_accepted().unwrap_or(0));
+            let required = self.load.require_accepted().unwrap_or(0);
+            self.observations.observer.begin(required);
         }
         self.send_reads(now, |node| spread.is_missing_at(node))?;
         self.observations.spread = Some(spread);
-        let next = self
-            .observations
-            .observer
-            .next_time(now)
-            .max(now + spread::MIN_PAUSE);
+        let earliest = now + spread::MIN_PAUSE;
+        let next = self.observations.observer.next_time(now).max(earliest);
         self.queue.schedule(next, Event::ObserveSpread { fault });
         Ok(())
     }
@@ -128,21 +122,28 @@ impl Engine<'_> {
     /// last one.
     fn send_reads(&mut self, now: Instant, wanted: impl Fn(usize) -> bool) -> Result<(), Failure> {
         let (kind, fields) = self.load.recovery_request();
-        let read = |(node, id): (usize, i64)| {
-            let observer = format!("c{}", self.clients.observer_of(node));
-            let line = cluster::line(&observer, &self.node_ids[node], |body| {
-                body.word("type", kind);
-                body.int("msg_id", id);
-                write_fields(&fields, body);
-            });
-            (node, line)
-        };
-        let reads = self.observations.observer.next_reads(wanted).into_iter();
-        for (node, line) in reads.map(read).collect::<Vec<_>>() {
+        for (node, msg_id) in self.observations.observer.next_reads(wanted) {
+            let line = self.observer_line(node, kind, msg_id, |body| write_fields(&fields, body));
             self.log_send(now, &line);
             self.deliver_line(now, node, None, line)?;
         }
         Ok(())
+    }
+
+    /// A request from the observer to a node.
+    pub(super) fn observer_line(
+        &self,
+        node: usize,
+        kind: &'static str,
+        msg_id: i64,
+        fields: impl FnOnce(&mut Object<'_>),
+    ) -> Vec<u8> {
+        let observer = format!("c{}", self.clients.observer_of(node));
+        cluster::line(&observer, &self.node_ids[node], |body| {
+            body.word("type", kind);
+            body.int("msg_id", msg_id);
+            fields(body);
+        })
     }
 
     /// Handles a node's answer to a read of the observer. An error shows no values.
@@ -153,19 +154,15 @@ impl Engine<'_> {
         in_reply_to: i64,
         body: &Json<'_>,
     ) {
+        let observer = &mut self.observations.observer;
         if let Some(spread) = &mut self.observations.spread {
-            self.observations
-                .observer
-                .handle_answer(node, in_reply_to, None);
+            observer.handle_answer(node, in_reply_to, None);
             spread.handle_read(now, node, self.load.shown_values(body).unwrap_or_default());
             return;
         }
         let has_all = self.load.has_required(body);
         if self.observations.recovering.is_some()
-            && self
-                .observations
-                .observer
-                .handle_answer(node, in_reply_to, has_all)
+            && observer.handle_answer(node, in_reply_to, has_all)
             && let Some(fault) = self.observations.recovering.take()
         {
             let fault = &mut self.counts.faults[fault];

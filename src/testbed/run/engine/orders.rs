@@ -3,6 +3,7 @@
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::Duration;
 
+use super::events::Event as Queued;
 use super::{Engine, Phase};
 use crate::nodes::{Failure, FailureKind};
 use crate::recording::event::Event;
@@ -57,9 +58,8 @@ impl Engine<'_> {
                 Order::Lose(_) => {}
                 Order::Read => self.read_from_nodes()?,
                 Order::End => {
-                    return Err(
-                        Failure::new("the session ended").with_kind(FailureKind::SessionEnded)
-                    );
+                    let failure = Failure::new("the session ended");
+                    return Err(failure.with_kind(FailureKind::SessionEnded));
                 }
             }
             // The server reads the recording as soon as it has the answer.
@@ -84,7 +84,9 @@ impl Engine<'_> {
 
     /// Loses a message. Returns whether it was still on its way.
     fn lose(&mut self, now: Instant, id: u64) -> Result<bool, Failure> {
-        let Some(packet) = self.queue.remove_packet(id) else {
+        let is_wanted =
+            |event: &Queued| matches!(event, Queued::Deliver(packet) if packet.id == id);
+        let Some(Queued::Deliver(packet)) = self.queue.remove(is_wanted) else {
             return Ok(false);
         };
         self.transport.release(&packet);

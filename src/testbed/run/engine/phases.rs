@@ -23,7 +23,7 @@ impl Engine<'_> {
         match self.phase {
             Phase::Init if self.load.has_topology() => {
                 self.phase = Phase::Topology;
-                self.ask_all_nodes(|| Request::Topology)
+                self.ask_nodes(self.options.nodes, &Request::Topology)
             }
             Phase::Init | Phase::Topology => {
                 self.begin_load();
@@ -31,7 +31,10 @@ impl Engine<'_> {
             }
             Phase::Final if !self.is_described && !self.is_story() => self.begin_extra_requests(),
             // Only hubcast has the request for its links' counters.
-            Phase::Extra if self.options.bin.is_none() => self.begin_stats(),
+            Phase::Extra if self.options.bin.is_none() => {
+                self.phase = Phase::Stats;
+                self.ask_nodes(self.options.nodes, &Request::Stats)
+            }
             Phase::Final | Phase::Extra | Phase::Stats => {
                 self.phase = Phase::Over;
                 Ok(())
@@ -131,30 +134,18 @@ impl Engine<'_> {
                 // A node without a client made no final requests, and has had no time to learn of
                 // those that the others have just made.
                 let nodes = self.options.nodes.min(self.options.clients());
-                self.ask_running_nodes(nodes, || Request::Extra(operation.clone()))
+                self.ask_nodes(nodes, &Request::Extra(operation))
             }
             None => Ok(()),
         }
     }
 
-    /// Asks the nodes for their links' counters. The data for the verdict are complete now.
-    fn begin_stats(&mut self) -> Result<(), Failure> {
-        self.phase = Phase::Stats;
-        self.ask_running_nodes(self.options.nodes, || Request::Stats)
-    }
-
-    /// Sends this request to the first `nodes` nodes. A node that has exited is not a failure.
-    fn ask_running_nodes(
-        &mut self,
-        nodes: usize,
-        request: impl Fn() -> Request,
-    ) -> Result<(), Failure> {
-        for client in 0..nodes {
-            if let Err(failure) = self.send_request(client, request()) {
-                self.check_failure(failure)?;
-            }
-        }
-        Ok(())
+    /// Sends this request to each of the first `nodes` nodes, from its first client.
+    pub(super) fn ask_nodes(&mut self, nodes: usize, request: &Request) -> Result<(), Failure> {
+        (0..nodes).try_for_each(|client| {
+            self.send_request(client, request.clone())
+                .or_else(|failure| self.check_failure(failure))
+        })
     }
 
     /// Returns the failure if it ends the run. A failure of a node does not, once the data for the

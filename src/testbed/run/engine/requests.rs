@@ -9,18 +9,13 @@ use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::nodes::{Failure, FailureKind, cluster};
 use crate::recording::event::Step;
 use crate::workloads::{LocalEnd, Operation};
-use hubcast::json::{Json, Object, encode_str};
+use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
 /// How long the testbed waits for an answer to `stats`. Not every node answers this request.
 const STATS_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Engine<'_> {
-    /// The first client of each node sends this request.
-    pub(super) fn ask_all_nodes(&mut self, request: impl Fn() -> Request) -> Result<(), Failure> {
-        (0..self.node_ids.len()).try_for_each(|client| self.send_request(client, request()))
-    }
-
     /// A client sends its next final request, if the load has one.
     pub(super) fn begin_final_request(&mut self, client: usize) -> Result<(), Failure> {
         while let Some(operation) = self
@@ -111,8 +106,7 @@ impl Engine<'_> {
 
     /// Begins the operation that has waited for a free client, if there is one.
     pub(super) fn begin_waiting_operation(&mut self) -> Result<(), Failure> {
-        let now = self.host.now();
-        self.begin_due_operation(now)
+        self.begin_due_operation(self.host.now())
     }
 
     /// Sends a request.
@@ -166,10 +160,7 @@ impl Engine<'_> {
             body.word("type", kind);
             body.int("msg_id", msg_id);
             match &request {
-                Request::Init => {
-                    body.text("node_id", &self.node_ids[node]);
-                    body.list("node_ids", &self.node_ids, |id, out| encode_str(id, out));
-                }
+                Request::Init => cluster::write_names(body, node, &self.node_ids),
                 Request::Topology => self.write_topology(body),
                 Request::Operation(operation)
                 | Request::Further(operation, ..)
@@ -239,17 +230,9 @@ impl Engine<'_> {
                 return Ok(());
             }
             Request::Stats => return Ok(()),
-            Request::Init | Request::Topology => {
-                let timeout = match request {
-                    Request::Init => INIT_TIMEOUT,
-                    _ => CLIENT_TIMEOUT,
-                };
-                let why = unmatched.map_or(String::new(), |reply| format!(": {reply}"));
-                let text = format!(
-                    "did not reply to {kind} within {} s{why}",
-                    timeout.as_secs()
-                );
-                return Err(Failure::of(node, text).with_kind(FailureKind::NoReply));
+            Request::Init => return Err(no_reply(node, kind, INIT_TIMEOUT, unmatched.as_ref())),
+            Request::Topology => {
+                return Err(no_reply(node, kind, CLIENT_TIMEOUT, unmatched.as_ref()));
             }
         };
         self.counts.timeouts += 1;
@@ -257,11 +240,10 @@ impl Engine<'_> {
         if counts.unmatched.is_none() {
             counts.unmatched.clone_from(&unmatched);
         }
-        let outcomes = &mut counts.outcomes;
         if operation.is_idempotent {
-            outcomes.failed += 1;
+            counts.outcomes.failed += 1;
         } else {
-            outcomes.indeterminate += 1;
+            counts.outcomes.indeterminate += 1;
             self.abandon(&operation);
         }
         if self.phase == Phase::Final {
@@ -294,6 +276,26 @@ impl Engine<'_> {
             client.abandoned.insert(msg_id, operation.begun.time);
         }
         self.load.handle_replacement(operation.client);
+    }
+}
+
+/// The failure of a node that did not reply to `what` in time, with the likely reason.
+pub(super) fn no_reply(
+    node: usize,
+    what: &str,
+    timeout: Duration,
+    why: Option<&String>,
+) -> Failure {
+    let why = why.map_or(String::new(), |why| format!(": {why}"));
+    let seconds = timeout.as_secs();
+    let text = format!("did not reply to {what} within {seconds} s{why}");
+    Failure::of(node, text).with_kind(FailureKind::NoReply)
+}
+
+/// Copies the members of a JSON object.
+pub(super) fn write_members(source: &Json<'_>, object: &mut Object<'_>) {
+    for (name, value) in source.as_object().unwrap_or_default() {
+        value.encode(object.any_field(name));
     }
 }
 

@@ -11,8 +11,9 @@
 use std::time::Duration;
 
 use super::events::Event;
+use super::requests::write_members;
 use super::{CLIENT_TIMEOUT, Engine, Phase};
-use crate::nodes::{Failure, cluster};
+use crate::nodes::Failure;
 use crate::recording::event;
 use crate::story::Action;
 use hubcast::json::Json;
@@ -89,14 +90,7 @@ impl Engine<'_> {
             return Ok(());
         };
         let msg_id = self.observations.observer.next_msg_id();
-        let observer = format!("c{}", self.clients.observer_of(node));
-        let line = cluster::line(&observer, &self.node_ids[node], |body| {
-            body.word("type", kind);
-            body.int("msg_id", msg_id);
-            for (name, value) in fields.as_object().unwrap_or_default() {
-                value.encode(body.any_field(name));
-            }
-        });
+        let line = self.observer_line(node, kind, msg_id, |body| write_members(&fields, body));
         self.host.send(node, &line)
     }
 

@@ -1,0 +1,50 @@
+//! A queue ordered by time.
+
+use std::collections::BTreeMap;
+
+use hubcast::time::Instant;
+
+/// Items ordered by when they are due. Ties are broken by the order of scheduling.
+#[derive(Debug)]
+pub struct Queue<T> {
+    items: BTreeMap<(Instant, u64), T>,
+    scheduled: u64,
+}
+
+impl<T> Default for Queue<T> {
+    fn default() -> Queue<T> {
+        Queue {
+            items: BTreeMap::new(),
+            scheduled: 0,
+        }
+    }
+}
+
+impl<T> Queue<T> {
+    /// Adds an item that is due at `time`.
+    pub fn schedule(&mut self, time: Instant, item: T) {
+        self.scheduled += 1;
+        self.items.insert((time, self.scheduled), item);
+    }
+
+    /// When the first item is due.
+    pub fn next_time(&self) -> Option<Instant> {
+        self.items.keys().next().map(|&(time, _)| time)
+    }
+
+    /// Removes the first item, and returns it with its due time.
+    pub fn pop(&mut self) -> Option<(Instant, T)> {
+        self.items.pop_first().map(|((time, _), item)| (time, item))
+    }
+
+    /// The items, earliest first.
+    pub fn iter(&self) -> impl Iterator<Item = &T> {
+        self.items.values()
+    }
+
+    /// Removes the first item that matches.
+    pub fn remove(&mut self, is_match: impl Fn(&T) -> bool) -> Option<T> {
+        let (&key, _) = self.items.iter().find(|(_, item)| is_match(item))?;
+        self.items.remove(&key)
+    }
+}
