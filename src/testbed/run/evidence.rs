@@ -7,8 +7,8 @@
 use hubcast::workload::Name;
 
 use super::options::{Job, Options};
-use super::result::{RunResult, Validity, deciding};
-use crate::workloads::{Role, entry};
+use super::result::{RunResult, Validity, deciding, silence};
+use crate::workloads::Role;
 use crate::world::nemesis::Tool;
 
 /// The share of broadcasts that may vanish before messages per operation look too good.
@@ -25,7 +25,8 @@ pub fn require(result: &mut RunResult) {
     gaps.extend(missing_final_reads(result));
     gaps.extend(too_few_successes(result));
     gaps.extend(dropped_broadcasts(result));
-    gaps.extend(missing_replication(result));
+    // Weak consistency models allow nodes that never talk.
+    gaps.extend(silence(options, &result.counts));
     gaps.extend(missing_kills(result));
     if matches!(options.job, Job::Test | Job::Workload) && !options.strict {
         result.verdict.warnings.extend(gaps);
@@ -70,17 +71,16 @@ fn required_share(options: &Options) -> f64 {
 
 /// The kinds of requests that were never sent, or that hardly ever succeeded.
 fn too_few_successes(result: &RunResult) -> Vec<String> {
-    let kinds = &result.counts.kinds;
-    if let Some(first) = kinds.first().filter(|kind| kind.begun == 0) {
+    let counts = &result.counts;
+    if let Some(first) = counts.kinds.first().filter(|kind| kind.begun == 0) {
         return vec![format!(
             "no {} was sent, so nothing was checked; raise --rate or --time-limit",
             first.name
         )];
     }
     let share = required_share(&result.options);
-    kinds
-        .iter()
-        .filter(|kind| kind.role == Role::Required)
+    counts
+        .kinds_with(Role::Required)
         .filter(|kind| (kind.outcomes.ok as f64) < share * kind.outcomes.all() as f64)
         .map(|kind| {
             format!(
@@ -96,24 +96,14 @@ fn too_few_successes(result: &RunResult) -> Vec<String> {
 
 /// Broadcasts that count as operations but cost no messages.
 fn dropped_broadcasts(result: &RunResult) -> Option<String> {
-    let (dropped, sent) = (
-        result.verdict.never_read,
-        result.counts.kinds.first()?.begun,
-    );
+    let dropped = result.verdict.never_read;
+    let sent = result.counts.kinds.first()?.begun;
     let has_limits = !deciding(&result.options).is_empty();
     (has_limits && dropped as f64 > MAX_DROPPED * sent as f64).then(|| {
         format!(
             "{dropped} of {sent} broadcasts were never delivered, which lowers the message count"
         )
     })
-}
-
-/// Nodes that should share their data, but never talk. Weak consistency models allow that.
-fn missing_replication(result: &RunResult) -> Option<String> {
-    let options = &result.options;
-    let must_talk = options.nodes > 1 && entry(options.workload).needs_messages;
-    (must_talk && result.counts.server.total == 0)
-        .then(|| "the nodes sent no messages, so nothing was replicated".into())
 }
 
 /// A run that was meant to kill nodes, but ended first.

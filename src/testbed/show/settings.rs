@@ -2,20 +2,10 @@
 
 use std::time::Duration;
 
-use hubcast::tree;
-
-use super::report::{Layout, join_with_and};
+use super::report::Layout;
 use crate::run::options::{self, Job, Options};
-use crate::workloads::plural;
+use crate::workloads::words::{list, plural};
 use crate::world::network::Distribution;
-
-/// One setting.
-pub struct Setting {
-    /// The setting's name.
-    pub name: &'static str,
-    /// The setting's value.
-    pub value: String,
-}
 
 fn seconds(time: Duration) -> String {
     format!("{} s", time.as_secs_f64())
@@ -29,21 +19,15 @@ fn percent(chance: f64) -> String {
     format!("{}%", chance * 100.0)
 }
 
-/// All settings of this run, for the report page. Faults, losses and stalls are omitted if there are
-/// none.
-pub fn settings(options: &Options) -> Vec<Setting> {
+/// The name and value of each setting, for the report page. Faults, losses and stalls are omitted if
+/// there are none.
+pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     let network = &options.network;
     let mut settings = Vec::new();
-    let mut add = |is_shown: bool, name, value: String| {
-        settings.extend(is_shown.then_some(Setting { name, value }));
-    };
+    let mut add = |is_shown: bool, name, value| settings.extend(is_shown.then_some((name, value)));
     add(true, "nodes", options.nodes.to_string());
-    let latency = format!(
-        "{} {}",
-        millis(network.latency),
-        network.latency_dist.name()
-    );
-    add(true, "latency", latency);
+    let (latency, distribution) = (millis(network.latency), network.latency_dist.name());
+    add(true, "latency", format!("{latency} {distribution}"));
     add(true, "load", load(options));
     add(network.loss > 0.0, "lost", percent(network.loss));
     add(
@@ -79,10 +63,7 @@ pub fn settings(options: &Options) -> Vec<Setting> {
     match (&options.bin, options::node_config(&options.node_args)) {
         (None, Ok(config)) => {
             add(true, "promised within", millis(config.within));
-            let hubs = config
-                .hubs
-                .unwrap_or_else(|| tree::default_hubs(options.nodes));
-            add(true, "hubs", hubs.to_string());
+            add(true, "hubs", options.hubs().to_string());
         }
         (Some(bin), _) => add(true, "node", bin.display().to_string()),
         (None, Err(_)) => {}
@@ -146,7 +127,7 @@ pub fn headline(options: &Options, layout: Layout) -> String {
         .collect();
     add(
         !faults.is_empty() && !matches!(options.job, Job::Partition | Job::Crash),
-        format!("with {}", join_with_and(&faults)),
+        format!("with {}", list(&faults)),
     );
     add(options.volatile, "no journals".into());
     add(

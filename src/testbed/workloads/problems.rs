@@ -227,7 +227,15 @@ impl Problems {
 
     /// The problems that break these rules: each check's first, with the number of the others.
     pub fn select(&self, rules: &[Rule]) -> Vec<String> {
-        self.groups_of(rules).map(Group::summary).collect()
+        self.select_except(rules, &[])
+    }
+
+    /// Like [`select`](Self::select), without the checks whose first problem is among `quoted`.
+    pub fn select_except(&self, rules: &[Rule], quoted: &[String]) -> Vec<String> {
+        self.groups_of(rules)
+            .filter(|group| !quoted.contains(&group.stored[0].text))
+            .map(Group::summary)
+            .collect()
     }
 
     /// The first problem that breaks one of these rules, and the check that found it.

@@ -52,16 +52,23 @@ impl Options {
         has_node_settings || self.nodes != defaults.nodes || self.rate != defaults.rate
     }
 
+    /// The number of hubs in hubcast's tree.
+    pub fn hubs(&self) -> usize {
+        let forced = node_config(&self.node_args)
+            .ok()
+            .and_then(|config| config.hubs);
+        forced.unwrap_or_else(|| tree::default_hubs(self.nodes))
+    }
+
     /// The promise of hubcast; `None` for another program.
     pub fn promise(&self) -> Option<Promise> {
         if self.bin.is_some() {
             return None;
         }
         let config = node_config(&self.node_args).ok()?;
-        let hubs = config.hubs.unwrap_or(tree::default_hubs(self.nodes));
         // The way from leaf to leaf goes over the root. If there are other hubs, it goes over two of
         // them, too.
-        let hops = match hubs.min(self.nodes) {
+        let hops = match self.hubs().min(self.nodes) {
             1 => self.nodes.min(3) as u32 - 1,
             _ => 4,
         };

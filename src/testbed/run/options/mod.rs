@@ -137,7 +137,7 @@ pub struct Options {
     /// The steps of a story, each with its time after the beginning of the load. They replace the
     /// random operations and faults.
     pub steps: Vec<(Duration, Action)>,
-    /// When the story of the story begins, after the beginning of the load. The steps before warm the
+    /// When the story begins, after the beginning of the load. The steps before warm the
     /// cluster up.
     pub warm_up: Duration,
     /// The time without load before the final reads.

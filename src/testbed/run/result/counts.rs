@@ -71,6 +71,13 @@ pub struct KindCounts {
 }
 
 impl KindCounts {
+    /// The latencies of the successful operations, ascending.
+    pub fn sorted_latency(&self) -> Vec<Duration> {
+        let mut sorted = self.latency.clone();
+        sorted.sort_unstable();
+        sorted
+    }
+
     /// The reason why no such operation succeeded. If there are several, this is the one that is
     /// the easiest to fix.
     pub fn cause(&self) -> String {
@@ -143,4 +150,16 @@ pub struct Counts {
     pub unread_nodes: Vec<String>,
     /// The mistakes of the nodes.
     pub problems: Problems,
+}
+
+impl Counts {
+    /// The kinds of operations that have this role.
+    pub fn kinds_with(&self, role: Role) -> impl Iterator<Item = &KindCounts> {
+        self.kinds.iter().filter(move |kind| kind.role == role)
+    }
+
+    /// Whether the load crashes clients on purpose. Each crash counts as an unsuccessful operation.
+    pub fn has_crashes(&self) -> bool {
+        self.kinds_with(Role::Optional).next().is_some()
+    }
 }

@@ -14,8 +14,7 @@ use std::time::Duration;
 
 use super::options::{Job, Options};
 use crate::causes::{Bill, Cause};
-use crate::workloads::Rule;
-use crate::workloads::{CheckId, Problems, Role, Verdict, entry, quantile};
+use crate::workloads::{CheckId, Problems, Role, Rule, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts};
 pub use outcome::{Check, Metric, Outcome};
@@ -105,18 +104,13 @@ impl RunResult {
 
     /// The problems that the [causes](RunResult::causes) do not explain.
     pub fn unexplained_problems(&self) -> Vec<String> {
-        let checked = violations(
-            &self.options,
-            &self.counts,
-            &self.verdict,
-            &self.verdict.problems,
-        );
+        let list =
+            |checked: &Problems| violations(&self.options, &self.counts, &self.verdict, checked);
         // If the checker found nothing, the problems are gaps in the evidence, which have no items.
-        if self.causes.is_empty() || checked.is_empty() {
+        if self.causes.is_empty() || list(&self.verdict.problems).is_empty() {
             return self.problems.clone();
         }
-        let others = self.verdict.problems.without_items();
-        violations(&self.options, &self.counts, &self.verdict, &others)
+        list(&self.verdict.problems.without_items())
     }
 
     /// The checker's first problem, if that is the first reason why the run is invalid.
@@ -134,18 +128,15 @@ impl RunResult {
     /// `is_strict`. Maelstrom requires only the share in `--availability`.
     fn is_available_by(&self, is_strict: bool) -> bool {
         let is_own = self.options.job == Job::Efficient && self.options.availability == 1.0;
-        // A crash of a client is an operation that does not succeed.
-        let has_crashes = || (self.counts.kinds.iter()).any(|kind| kind.role == Role::Optional);
-        let is_required = !is_own || (is_strict && !has_crashes());
+        let is_required = !is_own || (is_strict && !self.counts.has_crashes());
         let share = self.availability.filter(|_| is_required);
         share.is_none_or(|part| part >= self.options.availability)
     }
 
     /// Whether the run fails because too few operations succeeded.
     pub fn lacks_successes(&self) -> bool {
-        let mut kinds = self.counts.kinds.iter();
-        let has_few =
-            kinds.any(|kind| kind.role == Role::Required && kind.outcomes.ok < kind.outcomes.all());
+        let mut required = self.counts.kinds_with(Role::Required);
+        let has_few = required.any(|kind| kind.outcomes.ok < kind.outcomes.all());
         let has_no_witness = self.validity == Validity::NotValid && self.causes.is_empty();
         !self.is_available()
             || (has_few && has_no_witness && self.verdict.problems.items().is_empty())
@@ -160,7 +151,7 @@ impl RunResult {
     pub fn useless_replies(&self) -> Vec<String> {
         match self.validity {
             Validity::NotValid => Vec::new(),
-            _ => useless_replies(&self.counts, &self.verdict),
+            _ => useless_replies(&self.counts, &self.verdict, &[]),
         }
     }
 
@@ -181,8 +172,7 @@ impl RunResult {
     /// The median and the maximum latency of the load's first kind of operation, for clients;
     /// `None` if it is not known.
     pub fn client_latency(&self) -> Option<[Duration; 2]> {
-        let mut sorted = self.counts.kinds.first()?.latency.clone();
-        sorted.sort_unstable();
+        let sorted = self.counts.kinds.first()?.sorted_latency();
         Some([quantile(&sorted, 0.5)?, quantile(&sorted, 1.0)?])
     }
 
@@ -219,9 +209,12 @@ fn violations(
     let useless_kinds = kinds.filter(|kind| kind.outcomes.ok == 0 && kind.outcomes.all() > 0);
     let is_required = |kind: &KindCounts| kind.role == Role::Required;
     let is_valid = broken(&verdict.problems).is_empty() && !useless_kinds.clone().any(is_required);
-    let replies = useless_replies(counts, verdict);
     if is_valid {
-        return if is_strict { replies } else { Vec::new() };
+        return if is_strict {
+            useless_replies(counts, verdict, &[])
+        } else {
+            Vec::new()
+        };
     }
     // A kind of which no operation succeeded may explain the other problems, also if the workload
     // does not need it.
@@ -232,25 +225,26 @@ fn violations(
         problems.push(format!("no {} succeeded, of {all}: {why}", kind.name));
         causes.push(why);
     }
-    let is_named = |reply: &String| causes.iter().any(|cause| reply.starts_with(cause));
-    problems.extend(replies.into_iter().filter(|reply| !is_named(reply)));
-    problems.extend(silence(options, counts));
+    problems.extend(useless_replies(counts, verdict, &causes));
+    problems.extend(silence(options, counts).filter(|_| counts.ops > 0));
     problems.extend(broken(checked));
     problems
 }
 
 /// The problem of nodes that never send each other a message, although clients expect from each node
 /// what the others were given.
-fn silence(options: &Options, counts: &Counts) -> Option<String> {
-    let is_silent = options.nodes > 1 && counts.ops > 0 && counts.server.total == 0;
+pub(super) fn silence(options: &Options, counts: &Counts) -> Option<String> {
+    let is_silent = options.nodes > 1 && counts.server.total == 0;
     let text = "the nodes sent no messages, so nothing was replicated";
     (entry(options.workload).needs_messages && is_silent).then(|| text.into())
 }
 
-/// The replies that clients could not use, one sentence for each mistake.
-fn useless_replies(counts: &Counts, verdict: &Verdict) -> Vec<String> {
-    let all = [&counts.problems, &verdict.problems];
-    all.map(Problems::useless_replies).concat()
+/// The replies that clients could not use, one sentence for each mistake that is not
+/// `quoted` elsewhere.
+fn useless_replies(counts: &Counts, verdict: &Verdict, quoted: &[String]) -> Vec<String> {
+    [&counts.problems, &verdict.problems]
+        .map(|problems| problems.select_except(&[Rule::UselessReply], quoted))
+        .concat()
 }
 
 /// The [`QUANTILES`] of sorted values; `None` if there are no values.

@@ -40,10 +40,8 @@ impl StallEffect {
             .map(StableItem::latency_ms)
             .collect();
         unaffected.sort_unstable();
-        let (all, affected) = (
-            verdict.stable.len(),
-            verdict.stable.len() - unaffected.len(),
-        );
+        let all = verdict.stable.len();
+        let affected = all - unaffected.len();
         let longest = stalls.iter().map(|stall| stall.time).max()?;
         (affected > 0).then(|| StallEffect {
             longest,

@@ -53,62 +53,36 @@ impl Edn {
     /// The value on one line.
     pub fn line(&self) -> String {
         let mut out = String::new();
-        self.write_line(&mut out);
+        self.write(None, &mut out);
         out
-    }
-
-    /// Writes the value on one line.
-    pub fn write_line(&self, out: &mut String) {
-        match self {
-            Edn::Word(word) => out.push_str(word),
-            Edn::List([open, close], elements) => {
-                out.push(*open);
-                for (index, element) in elements.iter().enumerate() {
-                    out.push_str(if index > 0 { " " } else { "" });
-                    element.write_line(out);
-                }
-                out.push(*close);
-            }
-            Edn::Map(pairs) => {
-                out.push('{');
-                for (index, (key, value)) in pairs.iter().enumerate() {
-                    out.push_str(if index > 0 { ", " } else { "" });
-                    key.write_line(out);
-                    out.push(' ');
-                    value.write_line(out);
-                }
-                out.push('}');
-            }
-            Edn::Tagged(tag, value) => {
-                out.push_str(tag);
-                value.write_line(out);
-            }
-        }
     }
 
     /// The value as Maelstrom writes it to a file, with a line break at the end.
     pub fn page(&self) -> String {
         let mut out = String::new();
-        self.write_page(0, &mut out);
+        self.write(Some(0), &mut out);
         out.push('\n');
         out
     }
 
-    /// Writes the value from this column on.
-    fn write_page(&self, column: usize, out: &mut String) {
-        let line = self.line();
-        if column + line.chars().count() <= WIDTH || matches!(self, Edn::Word(_)) {
-            out.push_str(&line);
-            return;
-        }
-        let next_line = format!("\n{}", " ".repeat(column + 1));
+    /// Writes the value starting at this column, and breaks it if it is too wide. Without a column
+    /// it stays on one line.
+    fn write(&self, column: Option<usize>, out: &mut String) {
+        let column = column.filter(|column| column + self.line().chars().count() > WIDTH);
+        let after = |width: usize| column.map(|column| column + width);
+        let separate = |out: &mut String| match after(1) {
+            Some(indent) => *out += &format!("\n{:indent$}", ""),
+            None => out.push(' '),
+        };
         match self {
-            Edn::Word(_) => {}
+            Edn::Word(word) => out.push_str(word),
             Edn::List([open, close], elements) => {
                 out.push(*open);
                 for (index, element) in elements.iter().enumerate() {
-                    out.push_str(if index > 0 { &next_line } else { "" });
-                    element.write_page(column + 1, out);
+                    if index > 0 {
+                        separate(out);
+                    }
+                    element.write(after(1), out);
                 }
                 out.push(*close);
             }
@@ -117,18 +91,17 @@ impl Edn {
                 for (index, (key, value)) in pairs.iter().enumerate() {
                     if index > 0 {
                         out.push(',');
-                        out.push_str(&next_line);
+                        separate(out);
                     }
-                    let key = key.line();
+                    let key = key.line() + " ";
                     out.push_str(&key);
-                    out.push(' ');
-                    value.write_page(column + key.chars().count() + 2, out);
+                    value.write(after(1 + key.chars().count()), out);
                 }
                 out.push('}');
             }
             Edn::Tagged(tag, value) => {
                 out.push_str(tag);
-                value.write_page(column + tag.len(), out);
+                value.write(after(tag.len()), out);
             }
         }
     }

@@ -108,12 +108,7 @@ impl Op {
 
     /// The event as a line of `history.txt`.
     fn line(&self) -> String {
-        let Op {
-            process,
-            kind,
-            operation,
-            ..
-        } = self;
+        let (process, kind, operation) = (self.process, self.kind, &self.operation);
         let value = self.value().line();
         let error = self.error.iter().map(|error| format!("\t{}", error.line()));
         let error: String = error.collect();

@@ -14,10 +14,6 @@ use hubcast::workload::Name;
 /// The results, with Maelstrom's keys in Maelstrom's order. `statistics` cover the history.
 pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {
     let valid = || Edn::map([(":valid?", Edn::word(true))]);
-    let is_valid = match result.validity {
-        Validity::Undecided => Edn::word(":unknown"),
-        _ => Edn::word(result.exits_successfully()),
-    };
     let perf = [
         (":latency-graph", valid()),
         (":rate-graph", valid()),
@@ -35,8 +31,16 @@ pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {
         (":availability", Edn::map(availability)),
         (":net", net(result)),
         (":workload", workload(result, statistics)),
-        (":valid?", is_valid),
+        validity(result, result.exits_successfully()),
     ])
+}
+
+/// The `:valid?` entry, which is `:unknown` if a checker gave up.
+fn validity(result: &RunResult, is_valid: bool) -> (&'static str, Edn) {
+    match result.validity {
+        Validity::Undecided => (":valid?", Edn::word(":unknown")),
+        _ => (":valid?", Edn::word(is_valid)),
+    }
 }
 
 /// A quotient with the fewest digits that a 32-bit number needs, as in Maelstrom.
@@ -71,9 +75,8 @@ fn stats(result: &RunResult) -> Edn {
         (Edn::word(format!(":{name}")), Edn::map(counts))
     });
     // A crash of a client never succeeds, and is no mistake.
-    let required = kinds.iter().filter(|(_, kind)| kind.role == Role::Required);
-    let is_valid =
-        (required.filter(|(_, kind)| kind.outcomes.all() > 0)).all(|(_, kind)| has_success(kind));
+    let mut required = result.counts.kinds_with(Role::Required);
+    let is_valid = required.all(|kind| kind.outcomes.all() == 0 || has_success(kind));
     let mut stats = counts(is_valid, &kinds);
     stats.push((":by-f", Edn::Map(by_kind.collect())));
     Edn::map(stats)
@@ -109,11 +112,9 @@ fn net(result: &RunResult) -> Edn {
         }
         Edn::map(messages)
     };
+    let all = with_quotient(clients + server.total, clients + received);
     Edn::map([
-        (
-            ":all",
-            with_quotient(clients + server.total, clients + received),
-        ),
+        (":all", all),
         (":clients", Edn::map(messages(clients, clients))),
         (":servers", with_quotient(server.total, received)),
         (":valid?", Edn::word(true)),
@@ -146,13 +147,11 @@ fn anomalies(result: &RunResult) -> Pairs {
     }
     let word = |name: &String| Edn::word(format!(":{name}"));
     let names = Edn::list(types.keys().map(word));
-    let anomalies = match types.is_empty() {
-        true => Edn::word("nil"),
-        false => {
-            let types = types.iter();
-            let types = types.map(|(name, texts)| (word(name), Edn::vector(texts.clone())));
-            Edn::Map(types.collect())
-        }
+    let anomalies = if types.is_empty() {
+        Edn::word("nil")
+    } else {
+        let pair = |(name, texts)| (word(&name), Edn::vector(texts));
+        Edn::Map(types.into_iter().map(pair).collect())
     };
     vec![(":anomaly-types", names), (":anomalies", anomalies)]
 }
@@ -161,11 +160,9 @@ fn anomalies(result: &RunResult) -> Pairs {
 fn sums(sums: &PossibleSums) -> Pairs {
     let ranges = sums.ranges.iter();
     let ranges = ranges.map(|(first, last)| Edn::vector([first, last].map(Edn::word)));
+    let reads = sums.final_reads.iter().map(Edn::word);
     vec![
-        (
-            ":final-reads",
-            Edn::list(sums.final_reads.iter().map(Edn::word)),
-        ),
+        (":final-reads", Edn::list(reads)),
         (":acceptable", Edn::list(ranges)),
     ]
 }
@@ -173,11 +170,7 @@ fn sums(sums: &PossibleSums) -> Pairs {
 /// What the checker of the workload has found.
 fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
     let verdict = &result.verdict;
-    let is_valid = match result.validity {
-        Validity::Undecided => Edn::word(":unknown"),
-        validity => Edn::word(validity == Validity::Valid),
-    };
-    let valid = (":valid?", is_valid);
+    let valid = validity(result, result.validity == Validity::Valid);
     let first = result.counts.kinds.first().cloned().unwrap_or_default();
     let problems = result.problems.iter().map(|problem| Edn::text(problem));
     let has_errors = !result.problems.is_empty();

@@ -1,7 +1,9 @@
 //! The places of the nodes: a grid as a grid, a tree as a tree, and a star as a star.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::f64::consts::TAU;
+use std::iter::repeat;
 
 use crate::world::topology::Topology;
 
@@ -29,53 +31,42 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
             .count();
         count as f64 / messages.len().max(1) as f64
     };
-    let neighbours = |topology: Topology| -> Vec<Vec<usize>> {
-        (0..nodes)
-            .map(|node| topology.neighbours(nodes, node))
-            .collect()
-    };
-    let follows = |topology: Topology| {
-        let neighbours = neighbours(topology);
-        share(&|src, dest| neighbours[src].contains(&dest)) >= MIN_SHARE
-    };
-    let edges = |pairs: &mut dyn Iterator<Item = (usize, usize)>| {
-        let pairs = pairs.filter(|(one, other)| one != other);
-        pairs
-            .map(|(one, other)| (one.min(other), one.max(other)))
-            .collect()
-    };
-    let edges_of = |topology: Topology| {
-        let neighbours = neighbours(topology).into_iter().enumerate();
-        edges(
-            &mut neighbours
-                .flat_map(|(node, others)| others.into_iter().map(move |other| (node, other))),
-        )
-    };
     let hub = busiest(nodes, messages);
     if nodes > 2 && share(&|src, dest| src == hub || dest == hub) >= MIN_SHARE {
         return Layout {
             places: star(nodes, hub),
-            edges: edges(&mut (0..nodes).map(|leaf| (hub, leaf))),
+            edges: edges((0..nodes).map(|leaf| (hub, leaf))),
         };
     }
-    let trees = (2..=4).map(Topology::Tree);
-    match [Topology::Grid]
+    for topology in [Topology::Grid]
         .into_iter()
-        .chain(trees)
-        .find(|each| follows(*each))
+        .chain((2..=4).map(Topology::Tree))
     {
-        Some(topology) => Layout {
-            places: match topology {
+        let links: BTreeSet<(usize, usize)> = (0..nodes)
+            .flat_map(|node| repeat(node).zip(topology.neighbours(nodes, node)))
+            .collect();
+        if share(&|src, dest| links.contains(&(src, dest))) >= MIN_SHARE {
+            let places = match topology {
                 Topology::Tree(fan) => tree(nodes, fan),
                 _ => grid(nodes),
-            },
-            edges: edges_of(topology),
-        },
-        None => Layout {
-            places: circle(nodes),
-            edges: edges(&mut messages.iter().copied()),
-        },
+            };
+            let edges = edges(links);
+            return Layout { places, edges };
+        }
     }
+    Layout {
+        places: circle(nodes),
+        edges: edges(messages.iter().copied()),
+    }
+}
+
+/// The undirected edges of these links, without loops.
+fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> BTreeSet<(usize, usize)> {
+    links
+        .into_iter()
+        .filter(|(one, other)| one != other)
+        .map(|(one, other)| (one.min(other), one.max(other)))
+        .collect()
 }
 
 /// The node with most messages.
@@ -85,10 +76,8 @@ fn busiest(nodes: usize, messages: &[(usize, usize)]) -> usize {
         counts[*src] += 1;
         counts[*dest] += 1;
     }
-    let most = counts.iter().copied().max().unwrap_or_default();
-    counts
-        .iter()
-        .position(|count| *count == most)
+    (0..nodes)
+        .min_by_key(|&node| Reverse(counts[node]))
         .unwrap_or_default()
 }
 

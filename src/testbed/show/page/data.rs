@@ -4,12 +4,12 @@ use std::io;
 use std::path::Path;
 
 use super::lines::pack_lines;
-use super::settings;
 use crate::run::options::Options;
 use crate::run::result::{RunResult, compared, limits};
+use crate::show::settings::settings;
 use crate::terminal::strip_controls;
 use crate::workloads;
-use hubcast::json;
+use hubcast::{json, tree};
 
 /// The maximum number of stable latencies in the page's chart.
 const MAX_STABLE: usize = 25_000;
@@ -20,18 +20,12 @@ const MAX_SAFE: i64 = (1 << 53) - 1;
 /// A member of the page's data: its name, and its value as JSON.
 pub type Member = (&'static str, String);
 
-/// All data of the page, as a JSON object. `parents` has the parent of each node in the tree. `others`
-/// are the members that only some pages have.
+/// All data of the page, as a JSON object. `others` are the members that only some pages have.
 ///
 /// # Errors
 ///
 /// An error of the file system.
-pub fn data(
-    result: &RunResult,
-    folder: &Path,
-    parents: &[i64],
-    others: Vec<Member>,
-) -> io::Result<String> {
+pub fn data(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
     let names = options.node_ids();
     let workload = workloads::entry(options.workload);
@@ -43,10 +37,15 @@ pub fn data(
         let [known, latency] = [item.known.as_micros().into(), item.latency.as_micros()];
         format!("[{value},{known},{latency}]")
     });
+    let hubs = options.hubs();
+    let parents = (0..options.nodes).map(|node| {
+        let parent = tree::place(options.nodes, hubs, node).parent;
+        parent.map_or("-1".into(), |parent| parent.to_string())
+    });
     let mut members = run_members(result);
     members.extend([
-        ("parent", list(parents.iter().map(i64::to_string))),
-        ("names", list(names.iter().map(|name| string(name)))),
+        ("parent", list(parents)),
+        ("names", texts(&names)),
         ("old_answers", list(old_answers)),
         ("item", string(workload.item)),
         ("has_integers", workload.has_integer_items.to_string()),
@@ -68,6 +67,9 @@ fn run_members(result: &RunResult) -> Vec<Member> {
         let (per_op, median, maximum) = (limits.messages_per_op, limits.median, limits.maximum);
         format!("[{},{per_op},{median},{maximum}]", string(limits.name))
     });
+    let settings = settings(options)
+        .into_iter()
+        .map(|(name, value)| texts(&[name.into(), value]));
     vec![
         ("results", result.to_json().to_string()),
         ("outcome", string(result.outcome().label())),
@@ -75,7 +77,7 @@ fn run_members(result: &RunResult) -> Vec<Member> {
         ("stalls", string(&result.stalls_text().unwrap_or_default())),
         ("other_problems", texts(&result.unexplained_problems())),
         ("command", string(&options.command_line())),
-        ("settings", settings(options)),
+        ("settings", list(settings)),
         ("limits", list(bounds)),
         ("limits_apply", (!limits(options).is_empty()).to_string()),
         ("foreign", options.bin.is_some().to_string()),

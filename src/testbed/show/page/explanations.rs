@@ -6,7 +6,7 @@ use std::path::Path;
 use super::data::{Member, list, string, texts};
 use super::lines::MAX_LINES;
 use super::pack::pack;
-use super::sentence_json;
+use crate::causes::diagram::Sentence;
 use crate::causes::{self, Explainer};
 use crate::recording::reader::{Files, Recorded};
 use crate::run::result::RunResult;
@@ -93,10 +93,10 @@ fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
         }
         explanation.sentences.sort_by_key(|sentence| sentence.at);
         let start = explanation.sentences.first().map(|sentence| sentence.at);
-        let sentences = explanation.sentences.iter().map(|sentence| {
-            let message = sentence.message.map(|index| line_of(run, index));
-            sentence_json(sentence, message)
-        });
+        let sentences = explanation
+            .sentences
+            .iter()
+            .map(|sentence| sentence_json(run, sentence));
         let texts = [
             &explanation.item,
             &explanation.title,
@@ -113,6 +113,19 @@ fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
     // In the order of time, numbers differ less, so the packed text is shorter.
     told.sort();
     list(told.into_iter().map(|(_, explanation)| explanation))
+}
+
+fn sentence_json(run: &Recorded<'_>, sentence: &Sentence) -> String {
+    format!(
+        "[{},{},{},{},{}]",
+        sentence.at.as_micros(),
+        sentence.node().map_or(-1, |node| node as i64),
+        sentence
+            .message
+            .map_or(-1, |index| line_of(run, index) as i64),
+        u8::from(sentence.is_arrival()),
+        string(&sentence.words)
+    )
 }
 
 /// For each item its text, and the messages on the page that carry it. Also returns whether there

@@ -28,18 +28,16 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use crate::causes::diagram::Sentence;
 use crate::recording::MESSAGES;
 use crate::recording::event::Event;
 use crate::recording::stream::Stream;
-use crate::run::options::{self, Options};
+use crate::run::options::Options;
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::style;
 use crate::style::in_html;
 use crate::workloads::{Verdict, plural};
 use data::{Member, data};
 use hubcast::json::Json;
-use hubcast::tree;
 
 /// The page without its stylesheet, its program and its data.
 const TEMPLATE: &str = include_str!("page.html");
@@ -119,32 +117,6 @@ fn empty_counts(options: &Options) -> Counts {
     }
 }
 
-fn sentence_json(sentence: &Sentence, message: Option<usize>) -> String {
-    format!(
-        "[{},{},{},{},{}]",
-        sentence.at.as_micros(),
-        sentence.node().map_or(-1, |node| node as i64),
-        message.map_or(-1, |message| message as i64),
-        u8::from(sentence.is_arrival()),
-        string(&sentence.words)
-    )
-}
-
-/// The parent of each node in the tree; -1 for the root.
-fn parents(options: &Options) -> Vec<i64> {
-    let forced = options::node_config(&options.node_args)
-        .ok()
-        .and_then(|config| config.hubs);
-    let hubs = forced.unwrap_or_else(|| tree::default_hubs(options.nodes));
-    (0..options.nodes)
-        .map(|index| {
-            tree::place(options.nodes, hubs, index)
-                .parent
-                .map_or(-1, |parent| parent as i64)
-        })
-        .collect()
-}
-
 /// The page of a run. `others` are the members of its data that only some pages have.
 fn page(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
@@ -154,7 +126,7 @@ fn page(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Result<St
         plural(options.nodes, "node"),
         options.seed
     );
-    let data = data(result, folder, &parents(options), others)?;
+    let data = data(result, folder, others)?;
     let program = data::program(options);
     Ok(fill(&program, &title, &result.text(), &data))
 }
@@ -190,14 +162,6 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
 /// can be an escape. Without it, there is no `</script>` and no `<!--`.
 fn in_script(json: &str) -> String {
     json.replace('<', "\\u003c")
-}
-
-/// The settings of the run, as an array of names and values.
-fn settings(options: &Options) -> String {
-    let settings = super::settings::settings(options).into_iter();
-    let pairs =
-        settings.map(|setting| format!("[{},{}]", string(setting.name), string(&setting.value)));
-    format!("[{}]", pairs.collect::<Vec<_>>().join(","))
 }
 
 #[cfg(test)]

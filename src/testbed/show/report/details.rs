@@ -2,7 +2,7 @@
 
 use super::Layout;
 use super::text::{nonzero, plural_name};
-use crate::run::result::{KindCounts, RunResult};
+use crate::run::result::RunResult;
 use crate::workloads::{Role, plural, quantile};
 
 impl RunResult {
@@ -24,26 +24,18 @@ impl RunResult {
             "median reply",
             "slowest reply",
         ]);
-        for KindCounts {
-            name,
-            role,
-            outcomes,
-            latency,
-            ..
-        } in &self.counts.kinds
-        {
-            if *role == Role::Optional {
+        for kind in &self.counts.kinds {
+            if kind.role == Role::Optional {
                 continue;
             }
-            let mut sorted = latency.clone();
-            sorted.sort_unstable();
+            let (outcomes, sorted) = (kind.outcomes, kind.sorted_latency());
             let time = |p| {
                 quantile(&sorted, p).map_or("-".into(), |time| {
                     format!("{:.1} ms", time.as_secs_f64() * 1e3)
                 })
             };
             text += &row([
-                &plural_name(name),
+                &plural_name(kind.name),
                 &outcomes.ok.to_string(),
                 &outcomes.failed.to_string(),
                 &outcomes.indeterminate.to_string(),
@@ -87,9 +79,7 @@ impl RunResult {
         }
         // The testbed crashes these clients on purpose, so they are not the node's failures.
         let replaced: u64 = counts
-            .kinds
-            .iter()
-            .filter(|kind| kind.role == Role::Optional)
+            .kinds_with(Role::Optional)
             .map(|kind| kind.outcomes.all())
             .sum();
         if replaced > 0 {

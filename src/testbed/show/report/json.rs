@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::floor;
 use crate::causes::Bill;
-use crate::run::result::{Metric, Outcome, QUANTILES, RunResult, Validity, compared};
+use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, RunResult, Validity, compared};
 use crate::workloads::quantile;
 use crate::world::nemesis::Tool;
 use hubcast::json::Json;
@@ -28,14 +28,15 @@ impl RunResult {
         let limits = compared(options)
             .iter()
             .map(|each| (each.name, is_met(self.outcome_by(each))));
+        let stricter = [self.useless_replies(), self.stricter_notes()].concat();
         object([
             ("valid", Json::Bool(self.validity == Validity::Valid)),
-            ("command", Json::String(options.job.name().into())),
+            ("command", text(options.job.name())),
             ("seed", Json::Number(options.seed.to_string().into())),
-            ("workload", Json::String(options.workload.name().into())),
+            ("workload", text(options.workload.name())),
             ("virtual", Json::Bool(options.virtual_time)),
             ("nodes", int(options.nodes as u64)),
-            ("node_args", strings(options.node_args.clone())),
+            ("node_args", strings(&options.node_args)),
             ("ops", int(counts.ops)),
             ("broadcasts", int(self.begun("broadcast"))),
             ("timeouts", int(counts.timeouts)),
@@ -44,37 +45,31 @@ impl RunResult {
             ("msgs_per_op", or_null(self.messages_per_op.map(float))),
             ("server_messages", self.server_json()),
             ("links", Json::Object(links)),
-            ("quiet_after_ms", or_null(self.quiet_after().map(ms))),
+            ("quiet_after_ms", ms(self.quiet_after())),
             ("stable_latency_ms", or_null(stable)),
             (
                 "client_latency_ms",
-                object((counts.kinds.iter()).map(|kind| (kind.name, latency(&kind.latency)))),
+                object(counts.kinds.iter().map(latency)),
             ),
-            ("item", Json::String(self.verdict.item.into())),
+            ("item", text(self.verdict.item)),
             ("lost", Json::Array(lost.collect())),
             ("stale", int(self.verdict.stale() as u64)),
             ("never_read", int(self.verdict.never_read as u64)),
             ("faults", self.faults_json(None)),
             ("partitions", self.faults_json(Some(Tool::Partition))),
-            (
-                "median_recovery_ms",
-                or_null(self.median_recovery().map(ms)),
-            ),
+            ("median_recovery_ms", ms(self.median_recovery())),
             ("promise", self.promise_json()),
             ("limits", object(limits)),
             ("stalls", self.stalls_json()),
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
-            ("problems", strings(self.problems.clone())),
+            ("problems", strings(&self.problems)),
             ("causes", self.causes_json()),
             ("bill", or_null(self.bill.as_ref().map(Bill::to_json))),
-            ("warnings", strings(self.warnings())),
-            (
-                "stricter",
-                strings([self.useless_replies(), self.stricter_notes()].concat()),
-            ),
+            ("warnings", strings(&self.warnings())),
+            ("stricter", strings(&stricter)),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
             ("disorders", self.disorders_json()),
-            ("verdict", Json::String(self.outcome().label().into())),
+            ("verdict", text(self.outcome().label())),
         ])
     }
 
@@ -89,7 +84,6 @@ impl RunResult {
 
     /// The causes of the problems.
     fn causes_json(&self) -> Json<'static> {
-        let text = |text: &str| Json::String(text.to_owned().into());
         let causes = self.causes.iter().map(|cause| {
             object([
                 ("mistake", text(cause.mistake)),
@@ -109,20 +103,17 @@ impl RunResult {
         let disorders = self.verdict.disorders.iter().map(|disorder| {
             let operations = disorder.operations.iter().map(|shown| {
                 object([
-                    (
-                        "client",
-                        Json::String(format!("c{}", shown.id.client).into()),
-                    ),
-                    ("node", Json::String(shown.node.clone().into())),
+                    ("client", text(&format!("c{}", shown.id.client))),
+                    ("node", text(&shown.node)),
                     ("start_s", seconds(shown.id.begun.time)),
                     ("end_s", or_null(shown.ended.map(seconds))),
-                    ("did", Json::String(shown.text().into())),
+                    ("did", text(&shown.text())),
                 ])
             });
             object([
                 ("key", Json::Int(disorder.key)),
                 ("operations", Json::Array(operations.collect())),
-                ("why", Json::String(disorder.why().into())),
+                ("why", text(&disorder.why())),
             ])
         });
         Json::Array(disorders.collect())
@@ -145,18 +136,16 @@ impl RunResult {
     /// The promise, or `null` if the node has none. `kept` is `null` if it is unchecked or
     /// inconclusive.
     fn promise_json(&self) -> Json<'static> {
-        let promise = self.options.promise().map(|promise| {
-            object([
-                ("within_ms", ms(promise.within)),
-                ("network_ms", ms(promise.network)),
-                ("allowed_ms", or_null(promise.allowed.map(ms))),
-                (
-                    "kept",
-                    or_null(self.check_target().map(|check| is_met(check.outcome))),
-                ),
-            ])
-        });
-        or_null(promise)
+        let Some(promise) = self.options.promise() else {
+            return Json::Null;
+        };
+        let kept = self.check_target().map(|check| is_met(check.outcome));
+        object([
+            ("within_ms", ms(promise.within)),
+            ("network_ms", ms(promise.network)),
+            ("allowed_ms", ms(promise.allowed)),
+            ("kept", or_null(kept)),
+        ])
     }
 
     /// How many operations of this kind began; 0 if the load has no such kind.
@@ -200,24 +189,18 @@ impl RunResult {
             let end = fault.end.map(|end| float(end.as_secs_f64()));
             let nodes = fault.nodes.iter().map(|&node| int(node as u64));
             let target = [
-                ("fault", Json::String(fault.tool.name().into())),
+                ("fault", text(fault.tool.name())),
                 ("nodes", Json::Array(nodes.collect())),
             ];
             let row = [
-                ("kind", Json::String(fault.kind.into())),
+                ("kind", text(fault.kind)),
                 ("start_s", float(fault.start.as_secs_f64())),
                 ("end_s", or_null(end)),
-                ("recovery_ms", or_null(fault.recovery.map(ms))),
+                ("recovery_ms", ms(fault.recovery)),
                 ("given", int(fault.accepted as u64)),
                 ("reached", int(fault.spread_times.len() as u64)),
-                (
-                    "spread_median_ms",
-                    or_null(quantile(&fault.spread_times, 0.5).map(ms)),
-                ),
-                (
-                    "spread_max_ms",
-                    or_null(quantile(&fault.spread_times, 1.0).map(ms)),
-                ),
+                ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
+                ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
             ];
             let target = target.into_iter().filter(|_| only.is_none());
             object(target.chain(row))
@@ -245,26 +228,28 @@ fn float(number: f64) -> Json<'static> {
     Json::Number(format!("{number:.3}").into())
 }
 
-/// A time in milliseconds.
-fn ms(time: Duration) -> Json<'static> {
-    float(time.as_secs_f64() * 1000.0)
+/// A time in milliseconds, or `null` if there is none.
+fn ms(time: impl Into<Option<Duration>>) -> Json<'static> {
+    or_null(time.into().map(|time| float(time.as_secs_f64() * 1000.0)))
 }
 
 fn or_null(value: Option<Json<'static>>) -> Json<'static> {
     value.unwrap_or(Json::Null)
 }
 
-fn strings(texts: Vec<String>) -> Json<'static> {
-    let texts = texts.into_iter().map(|text| Json::String(text.into()));
-    Json::Array(texts.collect())
+fn text(text: &str) -> Json<'static> {
+    Json::String(text.to_owned().into())
 }
 
-/// The quantiles of clients' latencies.
-fn latency(times: &[Duration]) -> Json<'static> {
-    let mut sorted = times.to_vec();
-    sorted.sort_unstable();
-    let part = |p| or_null(quantile(&sorted, p).map(ms));
-    object(QUANTILES.map(|(name, p)| (name, part(p))))
+fn strings(texts: &[String]) -> Json<'static> {
+    Json::Array(texts.iter().map(|each| text(each)).collect())
+}
+
+/// A kind of operation, with the quantiles of its latency.
+fn latency(kind: &KindCounts) -> (&str, Json<'static>) {
+    let sorted = kind.sorted_latency();
+    let quantiles = QUANTILES.map(|(name, p)| (name, ms(quantile(&sorted, p))));
+    (kind.name, object(quantiles))
 }
 
 fn object<'a>(members: impl IntoIterator<Item = (&'a str, Json<'static>)>) -> Json<'static> {

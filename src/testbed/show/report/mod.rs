@@ -29,12 +29,3 @@ fn percent(part: f64) -> String {
 fn millis(time: Duration) -> String {
     format!("{} ms", time.as_micros() as f64 / 1e3)
 }
-
-/// Joins words as in a sentence: "a, b and c".
-pub(super) fn join_with_and(words: &[impl AsRef<str>]) -> String {
-    let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
-    match words.split_last() {
-        Some((last, rest @ [_, ..])) => format!("{} and {last}", rest.join(", ")),
-        _ => words.concat(),
-    }
-}

@@ -81,14 +81,9 @@ impl RunResult {
             }
         }
         // Clients that the testbed crashes on purpose lower the figure, through no fault of the node.
-        let has_crashes = self
-            .counts
-            .kinds
-            .iter()
-            .any(|kind| kind.role == Role::Optional);
         if let Some(share) = self.availability
             && !self.options.nemesis.is_empty()
-            && !has_crashes
+            && !self.counts.has_crashes()
         {
             text += &row("availability", &percent(share), "");
         }
@@ -139,11 +134,8 @@ impl RunResult {
         let stricter = self.stricter_notes();
         // A passing run already has the first one among its warnings.
         if stricter.len() > 1 || self.fails() {
-            notes.extend(
-                stricter
-                    .iter()
-                    .map(|note| format!("stricter than Maelstrom: {note}")),
-            );
+            let label = |note| format!("stricter than Maelstrom: {note}");
+            notes.extend(stricter.iter().map(label));
         }
         notes.extend(self.verdict.notes.iter().cloned());
         notes.iter().map(|note| layout.sentence(note)).collect()

@@ -2,11 +2,11 @@
 
 use hubcast::workload::Name;
 
-use super::{Layout, join_with_and, millis, percent};
-use crate::causes::Cause;
+use super::{Layout, millis, percent};
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, deciding, limits};
 use crate::terminal::Style;
+use crate::workloads::words::list;
 use crate::workloads::{Rule, plural};
 use crate::world::nemesis::Tool;
 
@@ -33,11 +33,8 @@ impl RunResult {
             }
             Outcome::Fail => {
                 let mut failures = self.failures().into_iter();
-                let first = failures.next();
-                (
-                    first.unwrap_or("the run is invalid".into()),
-                    failures.collect(),
-                )
+                let first = failures.next().unwrap_or("the run is invalid".into());
+                (first, failures.collect())
             }
         }
     }
@@ -75,9 +72,9 @@ impl RunResult {
     fn explanations(&self, layout: Layout) -> String {
         let indented = |text: &str| layout.paragraph(2, 2, text);
         let mut paragraphs: Vec<String> = Vec::new();
-        let (headline, _) = self.reasons();
-        for cause in &self.causes {
-            if !cause.rule().is_some_and(|rule| headline.starts_with(rule)) {
+        let (_, headline) = self.ranked_problems();
+        for (index, cause) in self.causes.iter().enumerate() {
+            if headline != Some(index) {
                 paragraphs.push(indented(&cause.to_string()));
             }
             let timeline = cause.timeline.as_ref();
@@ -85,13 +82,8 @@ impl RunResult {
             paragraphs.extend(timeline.filter(|text| !text.is_empty()));
         }
         for disorder in &self.verdict.disorders {
-            paragraphs.push(
-                disorder
-                    .text()
-                    .lines()
-                    .map(|line| format!("  {line}\n"))
-                    .collect(),
-            );
+            let text = disorder.text();
+            paragraphs.push(text.lines().map(|line| format!("  {line}\n")).collect());
         }
         if let Some(bill) = self.bill.as_ref().filter(|_| self.sends_too_much()) {
             paragraphs.push(indented(&bill.to_string()));
@@ -115,10 +107,7 @@ impl RunResult {
     /// The reasons why the run fails, most important first. Problems that a cause explains are
     /// omitted, unless there are no others.
     fn failures(&self) -> Vec<String> {
-        let mut failures = self.unexplained_problems();
-        if self.validity == Validity::NotValid {
-            self.lead_with_witness(&mut failures);
-        }
+        let (mut failures, _) = self.ranked_problems();
         if failures.is_empty() && self.validity != Validity::Valid {
             failures.extend(self.problems.first().cloned());
         }
@@ -141,20 +130,29 @@ impl RunResult {
         failures
     }
 
-    /// Puts the rule whose witness is shown before the other broken rules. Only a failure that may
-    /// explain them all, such as rejected replies, stays ahead of it.
-    fn lead_with_witness(&self, failures: &mut Vec<String>) {
-        let witness = |cause: &Cause| Some((cause.rule()?.to_owned(), cause.others.clone()));
-        let Some((rule, others)) = self.causes.iter().find_map(witness) else {
-            return;
+    /// The unexplained problems, with the rule whose witness is shown before the other broken rules.
+    /// Only a problem that may explain them all, such as rejected replies, stays ahead of it. If none
+    /// does, also returns the index of the cause whose rule comes first.
+    fn ranked_problems(&self) -> (Vec<String>, Option<usize>) {
+        let mut problems = self.unexplained_problems();
+        let mut causes = self.causes.iter().enumerate();
+        let witness = causes.find_map(|(index, cause)| Some((index, cause.rule()?)));
+        let Some((index, rule)) = witness.filter(|_| self.validity == Validity::NotValid) else {
+            return (problems, None);
         };
         let broken = [&self.verdict.problems, &self.counts.problems]
             .map(|problems| problems.select(Rule::STRICT))
             .concat();
-        let same = failures.iter().position(|each| each.starts_with(&rule));
-        let text = same.map_or(rule + &others, |at| failures.remove(at));
-        let at = failures.iter().position(|each| broken.contains(each));
-        failures.insert(at.unwrap_or(failures.len()), text);
+        let text = match problems.iter().position(|each| each.starts_with(rule)) {
+            Some(same) => problems.remove(same),
+            None => format!("{rule}{}", self.causes[index].others),
+        };
+        let at = problems
+            .iter()
+            .take_while(|each| !broken.contains(each))
+            .count();
+        problems.insert(at, text);
+        (problems, (at == 0).then_some(index))
     }
 
     /// One sentence for each figure that is over its limit with this outcome.
@@ -198,7 +196,7 @@ impl RunResult {
                 .filter(|limits| (self.outcome_by(limits) == Outcome::Pass) == are_met)
                 .map(|limits| limits.name)
                 .collect();
-            (!names.is_empty()).then(|| join_with_and(&names))
+            (!names.is_empty()).then(|| list(&names))
         };
         let mut parts = Vec::new();
         parts.extend(limits_that(true).map(|names| format!("meets {names}")));
@@ -257,7 +255,7 @@ impl RunResult {
             .collect();
         match counts[..] {
             [] => String::new(),
-            _ => format!(" despite {}", join_with_and(&counts)),
+            _ => format!(" despite {}", list(&counts)),
         }
     }
 

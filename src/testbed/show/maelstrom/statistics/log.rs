@@ -62,10 +62,11 @@ impl Log {
         match (event.kind, event.operation.as_str()) {
             ("invoke", _) => self.processes.entry(event.process).or_default().begun = time,
             ("info", "send" | "poll") => {
-                let causes = event.error.iter();
-                let new = causes.filter(|cause| !self.info_causes.contains(cause));
-                let new: Vec<Edn> = new.cloned().collect();
-                self.info_causes.extend(new);
+                if let Some(cause) = &event.error
+                    && !self.info_causes.contains(cause)
+                {
+                    self.info_causes.push(cause.clone());
+                }
             }
             ("ok", "assign") => {
                 let process = self.processes.entry(event.process).or_default();
@@ -188,11 +189,9 @@ impl Topic {
     /// An answer has shown this offset.
     fn extend(&mut self, offset: Option<i64>, time: i64) {
         let end = self.ends.last().map_or(-1, |(end, _)| *end);
-        self.ends.extend(
-            offset
-                .filter(|offset| *offset > end)
-                .map(|offset| (offset, time)),
-        );
+        if let Some(offset) = offset.filter(|offset| *offset > end) {
+            self.ends.push((offset, time));
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::Pairs;
+use crate::run::result::QUANTILES;
 use crate::show::maelstrom::Edn;
 use crate::show::maelstrom::history::Op;
 use crate::workloads::broadcast::element::{Element, Fate};
@@ -14,9 +15,6 @@ use crate::workloads::{OperationId, Verdict, quantile};
 
 /// How many of the stalest values are described.
 const MAX_WORST: usize = 8;
-
-/// The quantiles of latencies.
-const QUANTILES: [f64; 5] = [0.0, 0.5, 0.95, 0.99, 1.0];
 
 /// The stalest values, whose descriptions quote the history.
 #[derive(Debug)]
@@ -33,12 +31,11 @@ fn millis(element: &Element) -> u128 {
 
 /// The values with this fate, ascending.
 fn select(verdict: &Verdict, fate: Fate) -> Vec<(i64, Element)> {
-    let elements = verdict
+    verdict
         .elements
         .iter()
-        .map(|(value, element)| (*value, *element));
-    elements
         .filter(|(_, element)| element.fate() == fate)
+        .map(|(value, element)| (*value, *element))
         .collect()
 }
 
@@ -111,13 +108,8 @@ impl Stalest {
     /// Describes a stale value. An op is `nil` if the history was truncated before it.
     fn describe(&self, value: i64, element: &Element) -> Edn {
         let op = |key| {
-            (
-                key,
-                self.ops
-                    .get(&(value, key))
-                    .cloned()
-                    .unwrap_or(Edn::word("nil")),
-            )
+            let quoted = self.ops.get(&(value, key)).cloned();
+            (key, quoted.unwrap_or(Edn::word("nil")))
         };
         Edn::map([
             (":element", Edn::word(value)),
@@ -134,7 +126,7 @@ impl Stalest {
 fn quantiles(values: &[(i64, Element)]) -> Option<Edn> {
     let mut latencies: Vec<u128> = values.iter().map(|(_, element)| millis(element)).collect();
     latencies.sort_unstable();
-    let pairs = QUANTILES.map(|p| Some((Edn::word(p), Edn::word(quantile(&latencies, p)?))));
+    let pairs = QUANTILES.map(|(_, p)| Some((Edn::word(p), Edn::word(quantile(&latencies, p)?))));
     pairs.into_iter().collect::<Option<_>>().map(Edn::Map)
 }
 
