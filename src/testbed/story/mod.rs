@@ -14,6 +14,7 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::iter::Peekable;
 use std::str::{FromStr, SplitWhitespace};
 use std::time::Duration;
 
@@ -117,37 +118,28 @@ impl Action {
     /// The type and the fields of a client's request, as the history of a run has them. `None` for other
     /// steps.
     pub fn request(&self, workload: Name) -> Option<(&'static str, Json<'static>)> {
-        let object = |fields: &[(&'static str, Json<'static>)]| {
-            let fields = fields.iter().cloned();
-            Json::Object(fields.map(|(name, value)| (name.into(), value)).collect())
-        };
+        let object = |name: &'static str, value| Json::Object(vec![(name.into(), value)]);
         Some(match self {
-            Action::Broadcast(_, value) => ("broadcast", object(&[("value", Json::Int(*value))])),
+            Action::Broadcast(_, value) => ("broadcast", object("value", Json::Int(*value))),
             Action::Send(_, message) => {
-                let key = Json::String(KEY.into());
-                (
-                    "send",
-                    object(&[("key", key), ("msg", Json::Int(*message))]),
-                )
+                let key = ("key".into(), Json::String(KEY.into()));
+                let message = ("msg".into(), Json::Int(*message));
+                ("send", Json::Object(vec![key, message]))
             }
-            Action::Add(_, delta) => ("add", object(&[("delta", Json::Int(*delta))])),
+            Action::Add(_, delta) => ("add", object("delta", Json::Int(*delta))),
             Action::Read(_) if workload == Name::Kafka => {
-                let offsets = object(&[(KEY, Json::Int(0))]);
-                ("poll", object(&[("offsets", offsets)]))
+                ("poll", object("offsets", object(KEY, Json::Int(0))))
             }
             // A transaction is the only way to read a register.
             Action::Read(_) if workload == Name::Txn => return None,
-            Action::Read(_) => ("read", object(&[])),
+            Action::Read(_) => ("read", Json::Object(Vec::new())),
             Action::Txn(_, parts) => {
-                let part = |(key, written): &(i64, Option<i64>)| {
+                let parts = parts.iter().map(|(key, written)| {
                     let kind = if written.is_some() { "w" } else { "r" };
                     let written = written.map_or(Json::Null, Json::Int);
                     Json::Array(vec![Json::String(kind.into()), Json::Int(*key), written])
-                };
-                (
-                    "txn",
-                    object(&[("txn", Json::Array(parts.iter().map(part).collect()))]),
-                )
+                });
+                ("txn", object("txn", Json::Array(parts.collect())))
             }
             _ => return None,
         })
@@ -284,13 +276,10 @@ fn strip_comment(line: &str) -> &str {
     let event = line.split_whitespace().nth(1);
     let is_say = event.is_some_and(|word| word.eq_ignore_ascii_case("say"))
         && !line.trim_start().starts_with('#');
-    let start = line.match_indices('#').find(|(at, _)| {
-        !is_say
-            || line[at + 1..]
-                .chars()
-                .next()
-                .is_none_or(char::is_whitespace)
-    });
+    let stands_alone = |at: usize| !line[at + 1..].starts_with(|c: char| !c.is_whitespace());
+    let start = line
+        .match_indices('#')
+        .find(|(at, _)| !is_say || stands_alone(*at));
     start.map_or(line, |(at, _)| &line[..at])
 }
 
@@ -338,23 +327,25 @@ impl Story {
         let text = strip_comment(text).trim();
         // Telephones and word processors begin a line with a capital letter.
         let lowercase = text.to_ascii_lowercase();
-        let mut words = Words(lowercase.split_whitespace());
-        let Some(first) = words.0.next() else {
-            return Ok(());
+        let mut words = Words {
+            rest: lowercase.split_whitespace().peekable(),
+            nodes: self.nodes,
         };
-        let is_time = first.starts_with(|c: char| c.is_ascii_digit());
+        let first = words.word();
+        if first.is_empty() {
+            return Ok(());
+        }
         if first == "expect" {
-            match words.0.next().unwrap_or_default() {
-                "all" => self.expects_all = true,
-                other => {
-                    return Err(format!(
-                        "unknown expectation '{other}'; only 'expect all' is supported"
-                    ));
-                }
+            let what = words.word();
+            if what != "all" {
+                return Err(format!(
+                    "unknown expectation '{what}'; only 'expect all' is supported"
+                ));
             }
+            self.expects_all = true;
             return words.end();
         }
-        if !is_time {
+        if !first.starts_with(|c: char| c.is_ascii_digit()) {
             self.read_setting(first, &mut words, state)?;
             state.has_settings = true;
             return words.end();
@@ -370,7 +361,7 @@ impl Story {
         if state.is_over {
             return Err("no event may follow 'end'".into());
         }
-        let action = self.read_action(&mut words, text)?;
+        let action = words.action(text)?;
         words.end()?;
         state.apply(&action, self.nodes)?;
         self.actions.push((at, action));
@@ -408,84 +399,6 @@ impl Story {
             _ => self.is_warm = true,
         }
         Ok(())
-    }
-
-    /// Reads the action of a line. `text` is the whole line.
-    fn read_action(&self, words: &mut Words<'_>, text: &str) -> Result<Action, String> {
-        Ok(match words.0.next().unwrap_or_default() {
-            request @ ("broadcast" | "send" | "add") => {
-                let node = words.node(self.nodes)?;
-                let value = words.0.next().unwrap_or_default();
-                let value = value.parse().map_err(|_| {
-                    format!(
-                        "a value must be an integer, not '{value}'; for example: {request} \
-                             n{node} 11"
-                    )
-                })?;
-                match request {
-                    "send" => Action::Send(node, value),
-                    "add" => Action::Add(node, value),
-                    _ => Action::Broadcast(node, value),
-                }
-            }
-            "read" => Action::Read(words.node(self.nodes)?),
-            "txn" => Action::Txn(words.node(self.nodes)?, words.txn()?),
-            "lose" => {
-                let (src, dest) = (words.node(self.nodes)?, words.node(self.nodes)?);
-                let dest = check_different(src, dest)?;
-                let number = match words.0.clone().next() {
-                    None => 1,
-                    Some(_) => words.number("the message number", 1, 10_000)?,
-                };
-                Action::Lose(src, dest, number)
-            }
-            "cut" => {
-                let src = words.node(self.nodes)?;
-                if words.0.clone().next().is_none() {
-                    return Ok(Action::Isolate(src));
-                }
-                let dest = check_different(src, words.node(self.nodes)?)?;
-                match words.0.clone().next() {
-                    Some("both") => {
-                        words.0.next();
-                        Action::CutLink(src, dest)
-                    }
-                    _ => Action::Cut(src, dest),
-                }
-            }
-            "heal" => {
-                if words.0.clone().next().is_none() {
-                    return Ok(Action::Heal);
-                }
-                let node = words.node(self.nodes)?;
-                match words.0.clone().next() {
-                    None => Action::HealNode(node),
-                    Some(_) => {
-                        Action::HealLink(node, check_different(node, words.node(self.nodes)?)?)
-                    }
-                }
-            }
-            "kill" => Action::Kill(words.node(self.nodes)?),
-            "start" => Action::Start(words.node(self.nodes)?),
-            "say" => {
-                let place = text.to_ascii_lowercase().find("say");
-                let sentence = place.map_or("", |at| &text[at + "say".len()..]);
-                words.0.by_ref().for_each(drop);
-                match sentence.trim() {
-                    "" => {
-                        return Err("'say' needs a caption, such as: 0 say The hub crashes.".into());
-                    }
-                    sentence => Action::Say(sentence.into()),
-                }
-            }
-            "end" => Action::End,
-            other => {
-                return Err(format!(
-                    "unknown event '{other}'; expected broadcast, send, add, read, txn, lose, \
-                     cut, heal, kill, start, say or end"
-                ));
-            }
-        })
     }
 }
 
@@ -542,24 +455,102 @@ fn names(workloads: &[Name]) -> String {
     join_with_or(&names.collect::<Vec<_>>())
 }
 
-/// The words of a line that are not read yet.
-struct Words<'a>(SplitWhitespace<'a>);
+/// The unread words of a line.
+struct Words<'a> {
+    rest: Peekable<SplitWhitespace<'a>>,
+    /// The number of nodes in the story.
+    nodes: usize,
+}
 
-impl Words<'_> {
-    fn number(&mut self, name: &str, min: u64, max: u64) -> Result<u64, String> {
-        number(name, self.0.next().unwrap_or_default(), min, max)
+impl<'a> Words<'a> {
+    /// Reads the next word; empty at the end of the line.
+    fn word(&mut self) -> &'a str {
+        self.rest.next().unwrap_or_default()
     }
 
-    fn node(&mut self, nodes: usize) -> Result<usize, String> {
-        let name = self.0.next().unwrap_or_default();
+    fn is_empty(&mut self) -> bool {
+        self.rest.peek().is_none()
+    }
+
+    /// Reads what follows the time of a step. `line` is the whole line, in its original case.
+    fn action(&mut self, line: &str) -> Result<Action, String> {
+        Ok(match self.word() {
+            "broadcast" => self.request("broadcast", Action::Broadcast)?,
+            "send" => self.request("send", Action::Send)?,
+            "add" => self.request("add", Action::Add)?,
+            "read" => Action::Read(self.node()?),
+            "txn" => Action::Txn(self.node()?, self.txn()?),
+            "lose" => {
+                let src = self.node()?;
+                let dest = self.other_node(src)?;
+                let word = self.rest.next().unwrap_or("1");
+                Action::Lose(src, dest, number("the message number", word, 1, 10_000)?)
+            }
+            "cut" => {
+                let src = self.node()?;
+                if self.is_empty() {
+                    return Ok(Action::Isolate(src));
+                }
+                let dest = self.other_node(src)?;
+                match self.rest.next_if_eq(&"both") {
+                    Some(_) => Action::CutLink(src, dest),
+                    None => Action::Cut(src, dest),
+                }
+            }
+            "heal" if self.is_empty() => Action::Heal,
+            "heal" => match self.node()? {
+                node if self.is_empty() => Action::HealNode(node),
+                node => Action::HealLink(node, self.other_node(node)?),
+            },
+            "kill" => Action::Kill(self.node()?),
+            "start" => Action::Start(self.node()?),
+            "say" if self.is_empty() => {
+                return Err("'say' needs a caption, such as: 0 say The hub crashes.".into());
+            }
+            "say" => {
+                self.rest.by_ref().for_each(drop);
+                let at = line.to_ascii_lowercase().find("say").unwrap_or_default();
+                Action::Say(line[at + "say".len()..].trim().into())
+            }
+            "end" => Action::End,
+            other => {
+                return Err(format!(
+                    "unknown event '{other}'; expected broadcast, send, add, read, txn, lose, \
+                     cut, heal, kill, start, say or end"
+                ));
+            }
+        })
+    }
+
+    /// Reads the node and the value of the request called `name`.
+    fn request(&mut self, name: &str, action: fn(usize, i64) -> Action) -> Result<Action, String> {
+        let (node, word) = (self.node()?, self.word());
+        word.parse().map(|value| action(node, value)).map_err(|_| {
+            format!("a value must be an integer, not '{word}'; for example: {name} n{node} 11")
+        })
+    }
+
+    fn number(&mut self, name: &str, min: u64, max: u64) -> Result<u64, String> {
+        number(name, self.word(), min, max)
+    }
+
+    fn node(&mut self) -> Result<usize, String> {
+        let (name, last) = (self.word(), self.nodes - 1);
         let index = name.strip_prefix('n').and_then(|index| index.parse().ok());
         index
-            .filter(|index| *index < nodes)
-            .ok_or_else(|| format!("expected a node from n0 to n{}, not '{name}'", nodes - 1))
+            .filter(|index| *index <= last)
+            .ok_or_else(|| format!("expected a node from n0 to n{last}, not '{name}'"))
+    }
+
+    /// Reads a node that must differ from `src`.
+    fn other_node(&mut self, src: usize) -> Result<usize, String> {
+        Some(self.node()?)
+            .filter(|dest| *dest != src)
+            .ok_or_else(|| format!("n{src} cannot send to itself: name two different nodes"))
     }
 
     fn workload(&mut self) -> Result<Name, String> {
-        let word = self.0.next().unwrap_or_default();
+        let word = self.word();
         let mut known = WORKLOADS.into_iter();
         known.find(|known| known.name() == word).ok_or_else(|| {
             let names = names(&WORKLOADS);
@@ -570,26 +561,21 @@ impl Words<'_> {
     /// Reads the parts of a transaction, such as `r 1 w 1 6`.
     fn txn(&mut self) -> Result<Vec<(i64, Option<i64>)>, String> {
         let mut parts = Vec::new();
-        while let Some(kind) = self.0.next() {
-            let mut number = || self.0.next()?.parse().ok();
-            let part = match kind {
-                "r" => number().map(|key| (key, None)),
-                "w" => number()
-                    .zip(number())
-                    .map(|(key, value)| (key, Some(value))),
-                _ => None,
-            };
-            parts.push(part.ok_or(TXN_FORM)?);
+        while parts.is_empty() || !self.is_empty() {
+            let kind = self.word();
+            let mut number = || self.word().parse::<i64>().map_err(|_| TXN_FORM);
+            parts.push(match kind {
+                "r" => (number()?, None),
+                "w" => (number()?, Some(number()?)),
+                _ => return Err(TXN_FORM.into()),
+            });
         }
-        match parts.is_empty() {
-            true => Err(TXN_FORM.into()),
-            false => Ok(parts),
-        }
+        Ok(parts)
     }
 
     /// Returns an error if there is another word.
     fn end(&mut self) -> Result<(), String> {
-        match self.0.next() {
+        match self.rest.next() {
             None => Ok(()),
             Some(word) => Err(format!("unexpected '{word}'; comments begin with #")),
         }
@@ -602,16 +588,6 @@ fn number(name: &str, word: &str, min: u64, max: u64) -> Result<u64, String> {
         Ok(number) if (min..=max).contains(&number) => Ok(number),
         _ => Err(format!(
             "{name} must be an integer from {min} to {max}, not '{word}'"
-        )),
-    }
-}
-
-/// Returns `dest`, or an error if both nodes are the same.
-fn check_different(src: usize, dest: usize) -> Result<usize, String> {
-    match src == dest {
-        false => Ok(dest),
-        true => Err(format!(
-            "n{src} cannot send to itself: name two different nodes"
         )),
     }
 }
