@@ -70,7 +70,7 @@ impl Host for Tracer<'_> {
     }
 
     fn handle_step(&mut self, step: &Action) {
-        (self.cause, self.last_event) = (Cause::Script, self.now());
+        (self.cause, self.last_event) = (Cause::Story, self.now());
         self.describe_step(step);
     }
 
@@ -122,7 +122,7 @@ impl Tracer<'_> {
         let int = |name| message.body.get(name).and_then(Json::as_int);
         let id = int("msg_id").unwrap_or_default();
         if let Some(value) = int("message").or(int("msg")) {
-            (self.cause, self.last_event) = (Cause::Script, self.now());
+            (self.cause, self.last_event) = (Cause::Story, self.now());
             self.requests.insert((message.src.into(), id), value);
             if self.late_values.remove(&value) {
                 let item = self.item();

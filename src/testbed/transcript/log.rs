@@ -3,13 +3,11 @@
 //!
 //! The links' own messages, which have only acks or digests, are sent but not described.
 
-use std::fmt::Write;
-
 use hubcast::event::Event;
 use hubcast::json::Json;
 use hubcast::workload::log::Log;
 
-use super::{Tone, Tracer, cluster};
+use super::{Tone, Tracer, spaced};
 use crate::story::KEY;
 
 impl Tracer<'_> {
@@ -20,12 +18,9 @@ impl Tracer<'_> {
                 Event::Suspect(..) | Event::Healthy(_) | Event::StandIn(_) => {
                     self.describe_event(node, event, events)
                 }
-                Event::Restored(..) => {
-                    let name = cluster::name(node);
-                    Some(format!(
-                        "{name} reads its log and its term from its journal"
-                    ))
-                }
+                Event::Restored(..) => Some(format!(
+                    "n{node} reads its log and its term from its journal"
+                )),
                 _ => None,
             };
             if let Some(words) = words {
@@ -42,49 +37,30 @@ impl Tracer<'_> {
 
     /// Describes the logs of all nodes, for the last sentence.
     pub(super) fn logs(&self) -> String {
-        let running: Vec<usize> = (0..self.story.nodes)
+        let logs: Vec<(usize, String)> = (0..self.story.nodes)
             .filter(|node| !self.is_down(*node))
+            .map(|node| (node, spaced(self.log(node))))
             .collect();
-        let logs = running
-            .iter()
-            .map(|&node| self.log(node).collect::<Vec<_>>().join(" "));
-        let logs: Vec<String> = logs.collect();
-        if logs.windows(2).all(|pair| pair[0] == pair[1]) {
-            let nodes = match running.len() == self.story.nodes {
-                true => "all nodes",
-                false => "all running nodes",
-            };
-            return format!(
-                "{nodes} have the log {}",
-                logs.first().map_or("", |log| log)
-            );
+        let first = logs.first().map_or("", |(_, log)| log);
+        if logs.iter().any(|(_, log)| log != first) {
+            let logs = logs.iter().map(|(node, log)| format!("n{node} has {log}"));
+            logs.collect::<Vec<_>>().join(", ")
+        } else if logs.len() == self.story.nodes {
+            format!("all nodes have the log {first}")
+        } else {
+            format!("all running nodes have the log {first}")
         }
-        let logs = running.iter().zip(&logs);
-        let logs: Vec<String> = logs
-            .map(|(node, log)| format!("n{node} has {log}"))
-            .collect();
-        logs.join(", ")
     }
 }
 
-/// Describes the items of a message from one node to another; empty if it has none. If the final
-/// destination of an item is another node than `hop`, the text names it.
-pub fn describe(message: &Json<'_>, hop: Option<&str>) -> String {
-    let items = message.get("body").and_then(|body| body.get("values"));
-    let items = items.and_then(Json::as_array).unwrap_or_default().iter();
-    let words = items.map(|item| {
-        let mut words = describe_item(item);
-        let to = item.get("to").and_then(Json::as_int);
-        if let Some(to) = to
-            .map(|to| format!("n{to}"))
-            .filter(|to| Some(&**to) != hop)
-        {
-            let _ = write!(words, " (for {to})");
-        }
-        words
-    });
-    let words: Vec<String> = words.collect();
-    words.join("; ")
+/// Describes the items of a message to the node `hop`. The text names an item's final destination if
+/// that is another node.
+pub fn describe(items: &[Json<'_>], hop: usize) -> String {
+    let describe = |item: &Json<'_>| match item.get("to").and_then(Json::as_int) {
+        Some(to) if to != hop as i64 => format!("{} (for n{to})", describe_item(item)),
+        _ => describe_item(item),
+    };
+    items.iter().map(describe).collect::<Vec<_>>().join("; ")
 }
 
 fn describe_item(item: &Json<'_>) -> String {
@@ -128,10 +104,8 @@ fn describe_item(item: &Json<'_>) -> String {
 fn entries(part: &Json<'_>) -> (i64, String) {
     let start = part.get("start").and_then(Json::as_int);
     let entries = part.get("entries").and_then(Json::as_array);
-    (
-        start.unwrap_or_default(),
-        values(entries.unwrap_or_default()),
-    )
+    let entries = values(entries.unwrap_or_default());
+    (start.unwrap_or_default(), entries)
 }
 
 /// The messages of these commands. An admission has no message.
@@ -140,6 +114,5 @@ fn values(commands: &[Json<'_>]) -> String {
         Some(value) => value.to_string(),
         None => "admission".into(),
     };
-    let values: Vec<String> = commands.iter().map(value).collect();
-    values.join(" ")
+    spaced(commands.iter().map(value))
 }

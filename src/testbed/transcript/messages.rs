@@ -57,9 +57,8 @@ impl Tracer<'_> {
     /// Adds a sentence about a message at its destination, unless the message has no description.
     fn describe_arrival(&mut self, packet: &Packet, tone: Tone, mark: char, words: &str) {
         if !packet.description.is_empty() {
-            self.subject = Some(packet.index);
-            self.line(tone, &[(packet.src, '|'), (packet.dest, mark)], words);
-            self.subject = None;
+            let marks = [(packet.src, '|'), (packet.dest, mark)];
+            self.line_about(Some(packet.index), tone, &marks, words);
         }
     }
 
@@ -157,7 +156,6 @@ impl Tracer<'_> {
         };
         let dest = packet.dest;
         packet.index = self.transcript.messages.len();
-        self.subject = Some(packet.index);
         if packet.kind == Kind::Delta && !self.has_new_items(&packet) {
             packet.kind = Kind::Retransmission;
         }
@@ -187,9 +185,8 @@ impl Tracer<'_> {
             words += "; the network drops it";
         }
         if !packet.description.is_empty() {
-            self.line(tone, &[(src, 'o')], &words);
+            self.line_about(Some(packet.index), tone, &[(src, 'o')], &words);
         }
-        self.subject = None;
         match is_lost {
             true => self.end_transfer(&packet, false),
             false => drop(self.packets.insert(id, packet)),

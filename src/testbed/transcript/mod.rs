@@ -8,12 +8,12 @@
 //! from the nodes' messages and log events.
 //!
 //! **Forecasts.** Some sentences are about the future: when a node will send its batch, or when it
-//! will probe again. Nodes have no I/O, so the trace copies the node and moves the copy's clock
+//! will probe again. Nodes have no I/O, so the tracer copies the node and moves the copy's clock
 //! forward. The forecast is right as long as the node receives nothing else. If a message changes
 //! it, another sentence reports the new time, with the reason.
 //!
 //! **The run.** The [engine](crate::run::engine) carries out the story, as it does with any program.
-//! The trace is the [`Host`] of the nodes, and describes what they do. So it can look into each node
+//! The tracer is the [`Host`] of the nodes, and describes what they do. So it can look into each node
 //! before and after a turn.
 
 mod events;
@@ -72,7 +72,7 @@ const LEGEND: &str = "\
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Cause {
     /// A client's request, or a step of the story.
-    Script,
+    Story,
     Timer,
     /// A neighbour's message.
     Message {
@@ -158,8 +158,6 @@ struct Tracer<'a> {
     requests: BTreeMap<(String, i64), i64>,
     /// The values that nodes have accepted.
     accepted: BTreeSet<i64>,
-    /// The message that is the subject of the next sentence.
-    subject: Option<usize>,
     /// The time of the last event.
     last_event: Instant,
     transcript: Transcript,
@@ -209,7 +207,7 @@ pub fn run_story(story: &Story, folder: &Path) -> Result<Transcript, Failure> {
         story,
         arrivals: VecDeque::new(),
         cut: BTreeSet::new(),
-        cause: Cause::Script,
+        cause: Cause::Story,
         watching: BTreeSet::new(),
         next_probes: BTreeMap::new(),
         stream_ends: BTreeMap::new(),
@@ -218,7 +216,6 @@ pub fn run_story(story: &Story, folder: &Path) -> Result<Transcript, Failure> {
         late_values: BTreeSet::new(),
         requests: BTreeMap::new(),
         accepted: BTreeSet::new(),
-        subject: None,
         last_event: Instant::ZERO,
         transcript: Transcript::default(),
     };
@@ -300,6 +297,12 @@ pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     }
 }
 
+/// The items, separated by spaces.
+fn spaced(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
+    items.join(" ")
+}
+
 impl Tracer<'_> {
     /// Adds the legend and the head of the diagram.
     fn describe_beginning(&mut self) {
@@ -333,44 +336,38 @@ impl Tracer<'_> {
             _ => "the nodes are still active",
         };
         let messages = self.transcript.messages.len();
-        if self.story.is_log() {
-            let words = format!("{reason} after {messages} messages: {}", self.logs());
-            return self.line(Tone::Bold, &[], &words);
-        }
-        let list = |values: &[i64]| {
-            let values: Vec<String> = values.iter().map(i64::to_string).collect();
-            values.join(" ")
+        let result = if self.story.is_log() {
+            self.logs()
+        } else {
+            self.describe_values()
         };
-        let accepted: Vec<i64> = self.accepted.iter().copied().collect();
-        let (mut incomplete, mut lost) = (Vec::new(), accepted.clone());
+        let words = format!("{reason} after {messages} messages: {result}");
+        self.line(Tone::Bold, &[], &words);
+    }
+
+    /// Describes which of the accepted values the nodes have, for the last sentence.
+    fn describe_values(&self) -> String {
+        let (mut incomplete, mut lost) = (Vec::new(), self.accepted.clone());
         for node in 0..self.story.nodes {
             if self.is_down(node) {
                 incomplete.push(format!("n{node} is down"));
                 continue;
             }
-            let values = self.values(node);
-            lost.retain(|value| !values.contains(*value));
-            let mut missing = accepted.clone();
-            missing.retain(|value| !values.contains(*value));
+            let is_missing = |value: &i64| !self.values(node).contains(*value);
+            lost.retain(is_missing);
+            let missing = spaced(self.accepted.iter().copied().filter(is_missing));
             if !missing.is_empty() {
-                incomplete.push(format!("n{node} is missing {}", list(&missing)));
+                incomplete.push(format!("n{node} is missing {missing}"));
             }
         }
-        let result = if accepted.is_empty() {
-            "no node has accepted a value".into()
-        } else if !lost.is_empty() {
-            match lost[..] {
-                [value] => format!("the acknowledged value {value} was lost"),
-                _ => format!("the acknowledged values {} were lost", list(&lost)),
-            }
-        } else if incomplete.is_empty() {
-            format!("all nodes have {}", list(&accepted))
-        } else {
-            let incomplete = incomplete.join(", ");
-            format!("of the values {}, {incomplete}", list(&accepted))
-        };
-        let words = format!("{reason} after {messages} messages: {result}");
-        self.line(Tone::Bold, &[], &words);
+        let accepted = spaced(&self.accepted);
+        match lost.len() {
+            _ if accepted.is_empty() => "no node has accepted a value".into(),
+            0 if incomplete.is_empty() => format!("all nodes have {accepted}"),
+            0 => format!("of the values {accepted}, {}", incomplete.join(", ")),
+            1 => format!("the acknowledged value {} was lost", spaced(lost)),
+            _ => format!("the acknowledged values {} were lost", spaced(lost)),
+        }
     }
 
     fn values(&self, node: usize) -> &IntervalSet {
@@ -388,10 +385,21 @@ impl Tracer<'_> {
 
     /// Adds a sentence to the transcript.
     fn line(&mut self, tone: Tone, marks: &[(usize, char)], words: &str) {
+        self.line_about(None, tone, marks, words);
+    }
+
+    /// Adds a sentence, which may be about the message with this index in [`Transcript::messages`].
+    fn line_about(
+        &mut self,
+        message: Option<usize>,
+        tone: Tone,
+        marks: &[(usize, char)],
+        words: &str,
+    ) {
         let sentence = Sentence {
             at: self.last_event,
             marks: marks.to_vec(),
-            message: self.subject,
+            message,
             words: words.into(),
         };
         self.transcript.text += &match self.story.nodes {

@@ -7,7 +7,7 @@ use hubcast::link::Segment;
 use hubcast::message::{Fields, Message};
 
 use super::log::describe;
-use super::{Kind, Tone, cluster};
+use super::{Kind, Tone, cluster, spaced};
 
 /// A message in transit between two nodes, with its description.
 #[derive(Debug, Default)]
@@ -44,15 +44,13 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     let dest = cluster::index(message.dest).ok_or("its destination is not a node")?;
     // The version number of the need is odd while the sender needs the link.
     let is_needed = |version: u64| version % 2 == 1;
-    let items = message.body.get("values").and_then(Json::as_array);
-    let items = items.unwrap_or_default().len() as u64;
+    let values = message.body.get("values").and_then(Json::as_array);
+    let values = values.unwrap_or_default();
+    let items = values.len() as u64;
     let mut packet = Packet {
         src,
         dest,
-        tone: match items {
-            0 => Tone::Ack,
-            _ => Tone::Delta,
-        },
+        tone: if items == 0 { Tone::Ack } else { Tone::Delta },
         kind: match kind {
             "sync" => Kind::Digest,
             _ if items > 0 => Kind::Delta,
@@ -66,19 +64,15 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         ..Packet::default()
     };
     if is_log {
-        packet.description = describe(&json, Some(message.dest));
+        packet.description = describe(values, dest);
     } else if kind == "sync" {
         packet.is_probe = message.body.flag("probe")?;
         let need = message.body.optional("need", Fields::count)?;
         packet.needs_link = need.is_some_and(is_needed);
         let have = message.body.list("have", "a range", |range| {
             let ends = range.as_array()?.iter().map(Json::as_int);
-            let ends: Option<Vec<i64>> = ends.collect();
-            Some(format!(
-                "{}-{}",
-                ends.as_ref()?.first()?,
-                ends.as_ref()?.last()?
-            ))
+            let ends: Vec<i64> = ends.collect::<Option<_>>()?;
+            Some(format!("{}-{}", ends.first()?, ends.last()?))
         })?;
         packet.description = format!("sync [{}]", have.join(" "));
     } else {
@@ -105,13 +99,10 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
 
 /// Describes a segment: the first offset, the items, the ack and the reported holes.
 fn describe_segment(segment: &Segment<i64>) -> String {
-    let Segment {
-        offset, items, ack, ..
-    } = segment;
-    let mut text = format!("ack {ack}");
-    if !items.is_empty() {
-        let values: Vec<String> = items.iter().map(i64::to_string).collect();
-        text = format!("delta {offset}:[{}], ack {ack}", values.join(" "));
+    let mut text = format!("ack {}", segment.ack);
+    if !segment.items.is_empty() {
+        let items = spaced(&segment.items);
+        text = format!("delta {}:[{items}], {text}", segment.offset);
     }
     if let Some((next, _)) = segment.next {
         let _ = write!(text, ", next {next}");

@@ -5,15 +5,14 @@
 //! without events are left out. The picture has its own background, which is dark for readers who
 //! prefer that.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::ops::Range;
 
 use crate::causes::diagram::{Sentence, wrap};
 use crate::story::{Action, Story};
 use crate::style::in_html;
-use crate::transcript::{Transcript, Transfer};
+use crate::transcript::{Transcript, Transfer, spaced};
 use hubcast::time::Instant;
 
 /// The width of the picture. Unit: pixels, as for all sizes here. A README shows this width at full
@@ -92,22 +91,13 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     };
     let mut y = 40 + LINE * title.len() as u64;
     for (index, line) in title.iter().enumerate() {
-        picture.text(
-            20,
-            30 + LINE * index as u64,
-            "font-weight=\"600\" font-size=\"17\"",
-            line,
-        );
+        let look = "font-weight=\"600\" font-size=\"17\"";
+        picture.text(20, 30 + LINE * index as u64, look, line);
     }
     let top = y;
     for node in 0..story.nodes {
-        let name = format!("n{node}");
-        picture.text(
-            picture.lane(node),
-            y,
-            "text-anchor=\"middle\" font-weight=\"600\"",
-            &name,
-        );
+        let look = "text-anchor=\"middle\" font-weight=\"600\"";
+        picture.text(picture.lane(node), y, look, &format!("n{node}"));
     }
     y += LINE + 4;
     let latency = (story.latency.as_micros() as u64).max(20_000);
@@ -134,7 +124,11 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     picture.draw_batch_waits(transcript);
     let labels = picture.draw_messages(messages, latency);
     picture.draw_marks(sentences);
-    for ((node, y), text) in labels {
+    for ((node, y), values) in labels {
+        let mut text = spaced(&values);
+        if text.len() > 8 {
+            text = format!("{} values", values.len());
+        }
         let (x, anchor) = match node {
             0 => (picture.lane(0) - 13, "end"),
             _ => (picture.lane(node) + 13, "start"),
@@ -175,11 +169,8 @@ impl Picture {
     }
 
     fn bar(&mut self, node: usize, rows: Range<u64>, width: usize, colour: &str) {
-        let (x, y, height) = (
-            self.lane(node) - width / 2,
-            rows.start,
-            rows.end - rows.start,
-        );
+        let x = self.lane(node) - width / 2;
+        let (y, height) = (rows.start, rows.end - rows.start);
         let _ = writeln!(
             self.out,
             "<rect x=\"{x}\" y=\"{y}\" width=\"{width}\" height=\"{height}\" fill=\"{colour}\"/>"
@@ -250,12 +241,12 @@ impl Picture {
         }
     }
 
-    /// Draws the messages. Returns labels with the values that arrive, by node and height.
+    /// Draws the messages. Returns the values that arrive, by node and height.
     fn draw_messages(
         &mut self,
         messages: &[Transfer],
         latency: u64,
-    ) -> BTreeMap<(usize, u64), String> {
+    ) -> BTreeMap<(usize, u64), Vec<i64>> {
         let mut labels: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
         let ended = messages.iter().filter_map(|each| Some((each, each.end?)));
         let mut ended: Vec<(&Transfer, (Instant, bool))> = ended.collect();
@@ -284,18 +275,8 @@ impl Picture {
             self.line((x1, y1), (x2, y2), &look);
             self.cross(x2, y2);
         }
-        let text = |values: Vec<i64>| {
-            let listed: Vec<String> = values.iter().map(i64::to_string).collect();
-            let listed = listed.join(" ");
-            if listed.len() > 8 {
-                return format!("{} values", values.len());
-            }
-            listed
-        };
-        let labels = labels.into_iter().filter(|(_, values)| !values.is_empty());
+        labels.retain(|_, values| !values.is_empty());
         labels
-            .map(|(place, values)| (place, text(values)))
-            .collect()
     }
 
     fn cross(&mut self, x: usize, y: u64) {
@@ -326,10 +307,7 @@ impl Picture {
     fn draw_legend(&mut self, messages: &[Transfer], mut y: u64) -> u64 {
         let mut x = 20;
         for (index, (name, colour, dashes)) in KINDS.iter().enumerate() {
-            if !messages
-                .iter()
-                .any(|message| message.kind as usize == index)
-            {
+            if messages.iter().all(|each| each.kind as usize != index) {
                 continue;
             }
             let look =

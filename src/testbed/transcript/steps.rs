@@ -11,7 +11,7 @@ impl Tracer<'_> {
                 return self.describe_request(*node, *value);
             }
             Action::Say(text) => return self.line(Tone::Bold, &[], text),
-            // Scripts with other requests have no transcript.
+            // Stories with other requests have no transcript.
             Action::Add(..) | Action::Read(_) | Action::Txn(..) => return,
             Action::Lose(..) | Action::End => return,
             Action::Isolate(node) => {
