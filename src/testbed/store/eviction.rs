@@ -46,12 +46,7 @@ pub fn listed_runs<'a>(store: &Path, list: &'a str) -> Vec<&'a str> {
             let parts: Vec<_> = Path::new(run).components().collect();
             matches!(parts[..], [Component::Normal(_), Component::Normal(_)])
         })
-        .filter(|run| {
-            store
-                .join(run)
-                .symlink_metadata()
-                .is_ok_and(|file| file.is_dir())
-        })
+        .filter(|run| store.join(run).is_dir() && !store.join(run).is_symlink())
         .collect()
 }
 
@@ -66,11 +61,8 @@ pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> 
     let mut text = String::new();
     list.read_to_string(&mut text)?;
     let mut runs = listed_runs(store, &text);
-    let rivals: Vec<&str> = runs
-        .iter()
-        .copied()
-        .filter(|run| Kind::of(name_of(run)) == kind)
-        .collect();
+    let mut rivals = runs.clone();
+    rivals.retain(|run| Kind::of(name_of(run)) == kind);
     let latest = store.join("latest").canonicalize().ok();
     for (index, run) in rivals.iter().enumerate().rev().skip(MAX_RUNS - 1) {
         let is_superseded = rivals[index + 1..]

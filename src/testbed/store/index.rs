@@ -11,8 +11,7 @@ use std::path::Path;
 use hubcast::json::Json;
 
 use super::listing::{self, Listed};
-use crate::style::in_html;
-use crate::style::{STYLESHEET, header};
+use crate::style::{STYLESHEET, header, in_html};
 use crate::workloads::plural;
 
 /// The maximum number of runs in the list.
@@ -45,8 +44,7 @@ pub(super) fn write(store: &Path) -> io::Result<()> {
         return Ok(());
     };
     // Concurrent runs recognise the file by its title, so it is never emptied.
-    let mut options = File::options();
-    let mut file = options
+    let mut file = File::options()
         .write(true)
         .create(true)
         .truncate(false)
@@ -232,16 +230,8 @@ fn readable_time(name: &str) -> String {
     if !is_time {
         return name.to_owned();
     }
-    let part = |start: usize| &name[start..start + 2];
-    format!(
-        "{}-{}-{} {}:{}:{} UTC",
-        &name[..4],
-        part(4),
-        part(6),
-        part(9),
-        part(11),
-        part(13)
-    )
+    let [month, day, hour, minute, second] = [4, 6, 9, 11, 13].map(|at| &name[at..at + 2]);
+    format!("{}-{month}-{day} {hour}:{minute}:{second} UTC", &name[..4])
 }
 
 /// The verdict of a run: the last `:valid?` of its results. They may be long, and this is at their

@@ -21,7 +21,7 @@ use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use crate::args::caller;
 use crate::nodes::{Failure, with_path};
@@ -74,8 +74,7 @@ impl RunFolder {
 
     fn new_in_store(store: &Path, name: &str) -> io::Result<RunFolder> {
         fs::create_dir_all(store)?;
-        let mut options = File::options();
-        let mut list = options
+        let mut list = File::options()
             .read(true)
             .append(true)
             .create(true)
@@ -96,18 +95,18 @@ impl RunFolder {
         // Some file systems have no locks. There the user must not start two runs at the same time.
         let _ = list.lock_shared();
         fs::create_dir_all(store.join(name))?;
-        let run = loop {
-            let run = format!("{name}/{}", time_name(std::time::UNIX_EPOCH.elapsed()));
+        let (run, time) = loop {
+            let time = time_name(UNIX_EPOCH.elapsed().unwrap_or_default());
+            let run = format!("{name}/{time}");
             match fs::create_dir(store.join(&run)) {
-                Ok(()) => break run,
+                Ok(()) => break (run, time),
                 Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
                 Err(_) => std::thread::sleep(Duration::from_millis(1)),
             }
         };
         writeln!(list, "{RUN}{run}\");")?;
         index::write(store)?;
-        let time = run.split('/').next_back().unwrap_or_default();
-        let mut links = vec![(store.join(name).join("latest"), time)];
+        let mut links = vec![(store.join(name).join("latest"), time.as_str())];
         // After a story or a session, `store/latest` is still the run that the user is investigating.
         let text = fs::read_to_string(store.join("runs.js"))?;
         let is_test = Kind::of(name) == Kind::Test;
@@ -272,8 +271,7 @@ fn move_aside(folder: &Path) -> io::Result<PathBuf> {
 }
 
 /// The name of a folder for this time since 1970, in UTC: `20261218T051822.123Z`.
-fn time_name(since_1970: Result<Duration, std::time::SystemTimeError>) -> String {
-    let since_1970 = since_1970.unwrap_or_default();
+fn time_name(since_1970: Duration) -> String {
     let (seconds, millis) = (since_1970.as_secs(), since_1970.subsec_millis());
     let (mut days, second) = (seconds / 86_400, seconds % 86_400);
     let is_leap = |year: u64| {
@@ -307,7 +305,7 @@ mod tests {
 
     #[test]
     fn the_name_of_a_folder_is_the_date_and_time_in_utc() {
-        let name = |seconds| time_name(Ok(Duration::from_secs(seconds)));
+        let name = |seconds| time_name(Duration::from_secs(seconds));
         assert_eq!(name(0), "19700101T000000.000Z");
         assert_eq!(name(951_782_400), "20000229T000000.000Z");
         assert_eq!(name(1_767_225_599), "20251231T235959.000Z");
