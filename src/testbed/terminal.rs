@@ -176,15 +176,21 @@ fn keep_only_styles(text: &str, is_colored: bool) -> String {
     kept + &strip_controls(&text[from..])
 }
 
-/// Redraws the progress line on stderr: a label, a bar filled to `fraction` (0 to 1), and details.
+/// Redraws the progress line if stderr is interactive: a label, a bar filled to `fraction` (0 to 1),
+/// and details.
 pub fn draw_progress(label: &str, fraction: f64, details: &str) {
-    let line = format_progress(label, fraction, details, stderr_width());
-    let _ = write!(io::stderr(), "\r{line}\x1b[K");
+    replace_line(&format_progress(label, fraction, details, stderr_width()));
 }
 
-/// Erases the progress line.
+/// Erases the progress line if stderr is interactive.
 pub fn clear_progress() {
-    let _ = write!(io::stderr(), "\r\x1b[K");
+    replace_line("");
+}
+
+fn replace_line(line: &str) {
+    if is_interactive(&io::stderr()) {
+        let _ = write!(io::stderr(), "\r{line}\x1b[K");
+    }
 }
 
 fn format_progress(label: &str, fraction: f64, details: &str, width: usize) -> String {

@@ -106,6 +106,11 @@ pub fn quote(argument: &str) -> String {
     }
 }
 
+/// A path as a shell takes it: in quotes if it needs them.
+pub fn quote_path(path: &Path) -> String {
+    quote(&path.to_string_lossy())
+}
+
 /// The folder in which all runs leave their files.
 pub fn runs_folder() -> PathBuf {
     if is_hubcast() {

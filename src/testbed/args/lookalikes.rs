@@ -5,79 +5,68 @@
 //! these two words are no option, but arguments of the node.
 
 use super::caller::quote;
-use crate::args::{LAST_CHARACTER, find_head, has_value};
+use crate::args::{LAST_CHARACTER, find_head, split_node_args, takes_value};
 
-/// A character that replaces a plain one.
-#[derive(Debug)]
-struct Lookalike {
-    found: char,
-    name: &'static str,
-    /// The plain text that it replaces; empty for an invisible character.
-    plain: &'static str,
-}
-
-const fn lookalike(found: char, name: &'static str, plain: &'static str) -> Lookalike {
-    Lookalike { found, name, plain }
-}
+/// A character, its name, and the plain text that it replaces, which is empty if it is invisible.
+type Lookalike = (char, &'static str, &'static str);
 
 const LOOKALIKES: [Lookalike; 36] = [
-    lookalike('\u{2010}', "a typographic hyphen", "-"),
-    lookalike('\u{2011}', "a non-breaking hyphen", "-"),
-    lookalike('\u{2012}', "a figure dash", "-"),
-    lookalike('\u{2013}', "an en dash", "-"),
-    lookalike('\u{2014}', "an em dash", "-"),
-    lookalike('\u{2015}', "a horizontal bar", "-"),
-    lookalike('\u{2212}', "a minus sign", "-"),
-    lookalike('\u{fe58}', "a small em dash", "-"),
-    lookalike('\u{fe63}', "a small hyphen", "-"),
-    lookalike('\u{ff0d}', "a wide hyphen", "-"),
-    lookalike('\u{201c}', "a curly quote", "\""),
-    lookalike('\u{201d}', "a curly quote", "\""),
-    lookalike('\u{201e}', "a curly quote", "\""),
-    lookalike('\u{2033}', "a double prime", "\""),
-    lookalike('\u{ab}', "an angle quote", "\""),
-    lookalike('\u{bb}', "an angle quote", "\""),
-    lookalike('\u{2018}', "a curly quote", "'"),
-    lookalike('\u{2019}', "a curly quote", "'"),
-    lookalike('\u{201a}', "a curly quote", "'"),
-    lookalike('\u{2032}', "a prime", "'"),
-    lookalike('\u{b4}', "an acute accent", "'"),
-    lookalike('\u{a0}', "a non-breaking space", " "),
-    lookalike('\u{2002}', "an en space", " "),
-    lookalike('\u{2003}', "an em space", " "),
-    lookalike('\u{2009}', "a thin space", " "),
-    lookalike('\u{202f}', "a narrow non-breaking space", " "),
-    lookalike('\u{3000}', "a wide space", " "),
-    lookalike('\u{ad}', "a soft hyphen", ""),
-    lookalike('\u{200b}', "a zero width space", ""),
-    lookalike('\u{200c}', "a zero width non-joiner", ""),
-    lookalike('\u{200d}', "a zero width joiner", ""),
-    lookalike('\u{200e}', "a left-to-right mark", ""),
-    lookalike('\u{200f}', "a right-to-left mark", ""),
-    lookalike('\u{2060}', "a word joiner", ""),
-    lookalike('\u{feff}', "a byte-order mark", ""),
-    lookalike('\r', "a Windows line ending", ""),
+    ('\u{2010}', "a typographic hyphen", "-"),
+    ('\u{2011}', "a non-breaking hyphen", "-"),
+    ('\u{2012}', "a figure dash", "-"),
+    ('\u{2013}', "an en dash", "-"),
+    ('\u{2014}', "an em dash", "-"),
+    ('\u{2015}', "a horizontal bar", "-"),
+    ('\u{2212}', "a minus sign", "-"),
+    ('\u{fe58}', "a small em dash", "-"),
+    ('\u{fe63}', "a small hyphen", "-"),
+    ('\u{ff0d}', "a wide hyphen", "-"),
+    ('\u{201c}', "a curly quote", "\""),
+    ('\u{201d}', "a curly quote", "\""),
+    ('\u{201e}', "a curly quote", "\""),
+    ('\u{2033}', "a double prime", "\""),
+    ('\u{ab}', "an angle quote", "\""),
+    ('\u{bb}', "an angle quote", "\""),
+    ('\u{2018}', "a curly quote", "'"),
+    ('\u{2019}', "a curly quote", "'"),
+    ('\u{201a}', "a curly quote", "'"),
+    ('\u{2032}', "a prime", "'"),
+    ('\u{b4}', "an acute accent", "'"),
+    ('\u{a0}', "a non-breaking space", " "),
+    ('\u{2002}', "an en space", " "),
+    ('\u{2003}', "an em space", " "),
+    ('\u{2009}', "a thin space", " "),
+    ('\u{202f}', "a narrow non-breaking space", " "),
+    ('\u{3000}', "a wide space", " "),
+    ('\u{ad}', "a soft hyphen", ""),
+    ('\u{200b}', "a zero width space", ""),
+    ('\u{200c}', "a zero width non-joiner", ""),
+    ('\u{200d}', "a zero width joiner", ""),
+    ('\u{200e}', "a left-to-right mark", ""),
+    ('\u{200f}', "a right-to-left mark", ""),
+    ('\u{2060}', "a word joiner", ""),
+    ('\u{feff}', "a byte-order mark", ""),
+    ('\r', "a Windows line ending", ""),
 ];
 
-fn find(text: &str) -> Option<&'static Lookalike> {
-    let of = |c| LOOKALIKES.iter().find(|each| each.found == c);
-    text.chars().find_map(of)
+fn find(text: &str) -> Option<Lookalike> {
+    text.chars()
+        .find_map(|c| LOOKALIKES.into_iter().find(|each| each.0 == c))
 }
 
 /// The text with plain characters.
 fn plain(text: &str) -> String {
-    LOOKALIKES.iter().fold(text.to_owned(), |text, each| {
-        text.replace(each.found, each.plain)
-    })
+    let replace = |text: String, (found, _, plain): Lookalike| text.replace(found, plain);
+    LOOKALIKES.into_iter().fold(text.to_owned(), replace)
 }
 
 /// Names the first such character in a text, for the end of a sentence; empty if there is none.
 pub fn explain(text: &str) -> String {
-    let Some(Lookalike { found, name, plain }) = find(text) else {
+    let Some((found, name, plain)) = find(text) else {
         return String::new();
     };
-    let code = u32::from(*found);
-    match *plain {
+    let code = u32::from(found);
+    match plain {
         "" => format!("; it contains an invisible character, {name} (U+{code:04X})"),
         " " => format!("; it contains {name} (U+{code:04X}), which the shell does not split on"),
         plain => format!("; {found} is {name} (U+{code:04X}), not {plain}"),
@@ -87,20 +76,14 @@ pub fn explain(text: &str) -> String {
 /// The line about the words that the nodes get as arguments, although no `--` is before them.
 pub fn describe_words(help: &str, words: &[String]) -> String {
     let quoted: Vec<String> = words.iter().map(|word| quote(word)).collect();
-    let mut options = words
-        .iter()
-        .filter_map(|word| Some((word, plain_option(help, word)?.remove(0))));
-    let reason = match options.next() {
+    let with_option = |word| Some((word, plain_option(help, word)?.remove(0)));
+    let is_blank = |word: &String| !word.is_empty() && word.trim().is_empty();
+    let reason = match words.iter().map(String::as_str).find_map(with_option) {
         Some((word, option)) => format!(
             ", as in Maelstrom. This is not the option {option}{}",
             explain(word)
         ),
-        None if words
-            .iter()
-            .any(|word| !word.is_empty() && word.trim().is_empty()) =>
-        {
-            LAST_CHARACTER.into()
-        }
+        None if words.iter().any(is_blank) => LAST_CHARACTER.into(),
         None => String::new(),
     };
     let words = quoted.join(" ").replace('\r', "\\r");
@@ -113,8 +96,7 @@ pub fn describe_words(help: &str, words: &[String]) -> String {
 /// With `--bin`, a word that does not begin with `-` is an argument of the node, as in Maelstrom. So
 /// it stays as it is.
 pub fn with_plain_names(help: &str, args: &[String]) -> (Vec<String>, String) {
-    let own = args.iter().take_while(|arg| *arg != "--").count();
-    let (own, for_nodes) = args.split_at(own);
+    let (own, for_nodes) = split_node_args(args);
     let has_program = own
         .iter()
         .any(|arg| arg == "--bin" || arg.starts_with("--bin="));
@@ -133,8 +115,7 @@ pub fn with_plain_names(help: &str, args: &[String]) -> (Vec<String>, String) {
             typed.push(format!("'{arg}'"));
             read.extend(words.clone());
         }
-        let needs_value =
-            words.len() == 1 && find_head(help, &words[0]).is_some_and(|head| has_value(&head));
+        let needs_value = words.len() == 1 && takes_value(help, &words[0]);
         names.extend(words);
         if needs_value {
             // The value stays as it is: a file may have any name.
@@ -247,10 +228,10 @@ mod tests {
 
     #[test]
     fn each_such_character_is_named() {
-        for each in &LOOKALIKES {
-            let explained = explain(&format!("'{}x'", each.found));
-            assert!(explained.contains(each.name), "{explained}");
-            assert!(plain(&each.found.to_string()).is_ascii());
+        for (found, name, _) in LOOKALIKES {
+            let explained = explain(&format!("'{found}x'"));
+            assert!(explained.contains(name), "{explained}");
+            assert!(plain(&found.to_string()).is_ascii());
         }
         for (text, part) in [
             ("not '“echo”'", "; “ is a curly quote (U+201C), not \""),

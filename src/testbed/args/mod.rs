@@ -51,14 +51,11 @@ pub fn parse_with_words<'a>(
         let (name, given) = split_option(help, arg);
         let Some(head) = find_head(help, name) else {
             let options = heads(help).flatten().filter(|word| word.starts_with("--"));
-            return refuse(
-                match find_similar(&format!("--{}", name.trim_start_matches('-')), options) {
-                    Some(similar) => format!("unknown option '{name}'; did you mean {similar}?"),
-                    None => format!("unknown option '{name}'; see --help"),
-                },
-            );
+            let similar = find_similar(&format!("--{}", name.trim_start_matches('-')), options);
+            let hint = similar.map_or("see --help".into(), |name| format!("did you mean {name}?"));
+            return refuse(format!("unknown option '{name}'; {hint}"));
         };
-        let value = match (given, has_value(&head), rest.split_first()) {
+        let value = match (given, takes_value(help, name), rest.split_first()) {
             (Some(value), true, _) => value,
             // Maelstrom takes this, too.
             (Some("true"), false, _) => "",
@@ -96,6 +93,11 @@ pub fn parse_with_words<'a>(
     Ok((words, rest))
 }
 
+/// Splits a command line before `--`, which starts the nodes' arguments.
+pub fn split_node_args(args: &[String]) -> (&[String], &[String]) {
+    args.split_at(args.iter().take_while(|arg| *arg != "--").count())
+}
+
 /// Splits an argument into an option's name and its attached value: `--rate=5`, `-wecho` or
 /// `-w=echo`. A long option that lacks a dash, such as `-nemesis`, stays whole, so that it is
 /// reported as a typo instead of being read as `-n emesis`.
@@ -104,11 +106,10 @@ fn split_option<'a>(help: &str, arg: &'a str) -> (&'a str, Option<&'a str>) {
         Some((name, value)) => (name, Some(value)),
         None => (arg, None),
     };
-    let takes_value = |short| find_head(help, short).is_some_and(|head| has_value(&head));
     match arg.split_at_checked(2) {
         Some((short, attached))
             if name != short
-                && takes_value(short)
+                && takes_value(help, short)
                 && find_head(help, &format!("-{name}")).is_none() =>
         {
             (short, Some(attached))
@@ -140,9 +141,9 @@ pub fn find_head<'a>(help: &'a str, name: &str) -> Option<Vec<&'a str>> {
     heads(help).find(|words| is_option && words.contains(&name))
 }
 
-/// Whether an option has a value. `head` is that of [`find_head`].
-pub fn has_value(head: &[&str]) -> bool {
-    head.iter().any(|word| !word.starts_with('-'))
+/// Whether the help text has this option, and gives it a value.
+pub fn takes_value(help: &str, name: &str) -> bool {
+    find_head(help, name).is_some_and(|head| head.iter().any(|word| !word.starts_with('-')))
 }
 
 /// Returns the words before each explanation in a help text: the names of an option, and the word for
@@ -176,11 +177,8 @@ impl<'a> Given<'a> {
     /// A number within these limits. As in Maelstrom, it may be a ratio such as `99/100`.
     pub fn number(self, min: f64, max: f64) -> Result<f64, UsageError> {
         let (top, bottom) = self.value.split_once('/').unwrap_or((self.value, "1"));
-        match top
-            .parse()
-            .and_then(|top: f64| Ok(top / bottom.parse::<f64>()?))
-        {
-            Ok(number) if (min..=max).contains(&number) => Ok(number),
+        match (top.parse::<f64>(), bottom.parse::<f64>()) {
+            (Ok(top), Ok(bottom)) if (min..=max).contains(&(top / bottom)) => Ok(top / bottom),
             _ => Err(UsageError(format!(
                 "{} takes a number from {min} to {max}, not '{}'",
                 self.name, self.value

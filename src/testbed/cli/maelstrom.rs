@@ -2,6 +2,7 @@
 
 use hubcast::workload::Name;
 
+use crate::args::split_node_args;
 use crate::run::options::Options;
 
 /// Options that may have the value `true` in Maelstrom.
@@ -23,8 +24,7 @@ const WITHOUT_EFFECT: [(&str, bool); 7] = [
 /// are dropped. `options` records their names, and gets Maelstrom's default workload.
 pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
     options.workload = Name::LinKv;
-    let own = args.iter().take_while(|arg| *arg != "--").count();
-    let (own, for_nodes) = args.split_at(own);
+    let (own, for_nodes) = split_node_args(args);
     let mut own = own.iter().peekable();
     let mut adapted = Vec::new();
     while let Some(arg) = own.next() {

@@ -18,6 +18,8 @@ use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
 use crate::run::options::{self, DEFAULT_SEED, Job, Options};
 use help::{accepted_options, command_names, help};
+#[cfg(test)]
+pub use tests::parse_line;
 
 /// What `--version` prints.
 const VERSION: &str = concat!("hubcast ", env!("CARGO_PKG_VERSION"), "\n");
@@ -85,7 +87,9 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         "workload" => parse_workload(args),
         "test" => parse_test(args),
         "challenges" => parse_challenges(args),
-        "torture" => parse_torture(args),
+        "torture" => {
+            parse_with_shorthand(command, args, Torture::set, |_| "-w").map(Command::Torture)
+        }
         "trace" => parse_trace(args),
         "frontier" => parse_no_options(command, args, Command::Frontier),
         "scale" => parse_no_options(command, args, Command::Scale),
@@ -97,8 +101,8 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         }
         "--version" | "-V" | "version" => Ok(Command::Help(VERSION.into())),
         "picture" => parse_picture(args),
-        "play" => parse_play(args),
-        "serve" => parse_serve(args),
+        "play" => parse_with_shorthand(command, args, Play::set, play_option).map(Command::Play),
+        "serve" => parse_with_shorthand(command, args, Serve::set, |_| "-p").map(Command::Serve),
         other => refuse_command(other),
     }
 }
@@ -122,23 +126,18 @@ fn parse_run(defaults: Options, args: &[String]) -> Result<Command, UsageError> 
 
 /// Parses `workload NAME` or `workload -w NAME`, and the options of the run.
 fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
+    let names = Name::ALL.map(|(name, _)| name).join(", ");
     let (name, args) = match args {
         [flag, name, args @ ..] if flag == "-w" || flag == "--workload" => (name, args),
         [name, args @ ..] if !name.starts_with('-') => (name, args),
-        _ => {
-            let names = workload_names();
-            return refuse(format!("workload needs a name first; choose from {names}"));
-        }
+        _ => return refuse(format!("workload needs a name first; choose from {names}")),
     };
     let Some((_, workload)) = Name::ALL.into_iter().find(|(known, _)| known == name) else {
-        let names = workload_names();
         return refuse(format!("unknown workload '{name}'; choose from {names}"));
     };
-    let options = Options {
-        workload,
-        ..Options::new(Job::Workload)
-    };
-    let options = options.with(args)?;
+    let mut defaults = Options::new(Job::Workload);
+    defaults.workload = workload;
+    let options = defaults.with(args)?;
     if options.workload != workload {
         return refuse(format!(
             "workload {name} conflicts with -w {}",
@@ -153,10 +152,6 @@ fn parse_test(args: &[String]) -> Result<Command, UsageError> {
     let mut defaults = Options::new(Job::Test);
     let args = maelstrom::adapt(args, &mut defaults);
     parse_run(defaults, &args)
-}
-
-fn workload_names() -> String {
-    Name::ALL.map(|(name, _)| name).join(", ")
 }
 
 /// Calls `set` for each option of a command that takes no node options. Returns the positional
@@ -181,9 +176,8 @@ fn parse_options(
 /// Parses `challenges [ID]...` and its options. The IDs add to those of `--only`.
 fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     let mut challenges = Challenges::default();
-    for word in parse_options("challenges", args, usize::MAX, |given| {
-        challenges.set(given)
-    })? {
+    let set = |given: Given<'_>| challenges.set(given);
+    for word in parse_options("challenges", args, usize::MAX, set)? {
         if !word.starts_with(|c: char| c.is_ascii_digit()) {
             let help = accepted_options("challenges");
             return Err(args::unexpected_word(&help, &word));
@@ -199,18 +193,25 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Challenges(challenges))
 }
 
-/// Parses `torture [WORKLOAD]` and its options.
-fn parse_torture(args: &[String]) -> Result<Command, UsageError> {
-    let mut test = Torture::default();
-    if let [value] = &parse_options("torture", args, 1, |given| test.set(given))?[..] {
-        test.set(Given { name: "-w", value })?;
+/// Parses the options of a command that takes one positional argument, as in `serve 8000`.
+/// `option_for` names the option that this argument is short for.
+fn parse_with_shorthand<T: Default>(
+    command: &str,
+    args: &[String],
+    set: fn(&mut T, Given<'_>) -> Result<(), UsageError>,
+    option_for: fn(&str) -> &'static str,
+) -> Result<T, UsageError> {
+    let mut options = T::default();
+    if let [value] = &parse_options(command, args, 1, |given| set(&mut options, given))?[..] {
+        let name = option_for(value);
+        set(&mut options, Given { name, value })?;
     }
-    Ok(Command::Torture(test))
+    Ok(options)
 }
 
 /// Parses `picture RUN [RUN]` and its options.
 fn parse_picture(args: &[String]) -> Result<Command, UsageError> {
-    let mut picture = Picture::new(&[]);
+    let mut picture = Picture::default();
     let runs = parse_options("picture", args, usize::MAX, |given| picture.set(given))?;
     if !(1..=2).contains(&runs.len()) {
         return refuse(format!(
@@ -222,24 +223,10 @@ fn parse_picture(args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Picture(picture))
 }
 
-/// Parses `play [FILE | WORKLOAD]` and its options.
-fn parse_play(args: &[String]) -> Result<Command, UsageError> {
-    let mut play = Play::default();
-    if let [value] = &parse_options("play", args, 1, |given| play.set(given))?[..] {
-        let is_workload = Name::ALL.iter().any(|(name, _)| name == value);
-        let name = if is_workload { "-w" } else { "--story" };
-        play.set(Given { name, value })?;
-    }
-    Ok(Command::Play(play))
-}
-
-/// Parses `serve [PORT]` and its options.
-fn parse_serve(args: &[String]) -> Result<Command, UsageError> {
-    let mut serve = Serve::default();
-    if let [value] = &parse_options("serve", args, 1, |given| serve.set(given))?[..] {
-        serve.set(Given { name: "-p", value })?;
-    }
-    Ok(Command::Serve(serve))
+/// The option that the argument of `play [FILE | WORKLOAD]` is short for.
+fn play_option(word: &str) -> &'static str {
+    let is_workload = Name::ALL.iter().any(|(name, _)| *name == word);
+    if is_workload { "-w" } else { "--story" }
 }
 
 /// Parses what `trace` shows: a story, or an item of a run.
@@ -271,16 +258,15 @@ fn refuse<T>(text: String) -> Result<T, UsageError> {
     Err(UsageError(text))
 }
 
-/// Reads a command line, for tests.
-#[cfg(test)]
-pub fn parse_line(line: &str) -> Result<Command, UsageError> {
-    let args: Vec<String> = line.split_whitespace().map(String::from).collect();
-    parse(&args)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Parses a command line whose arguments are separated by spaces.
+    pub fn parse_line(line: &str) -> Result<Command, UsageError> {
+        let args: Vec<String> = line.split_whitespace().map(String::from).collect();
+        parse(&args)
+    }
 
     #[test]
     fn natural_guesses_mean_the_same_as_the_full_form() {

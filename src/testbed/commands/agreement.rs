@@ -1,14 +1,10 @@
 //! Checks that runs in virtual time have the same results as runs with real processes.
 
-use std::fmt::Write;
-use std::path::Path;
 use std::time::Duration;
 
-use super::open_folder;
-use super::own_program;
 use super::series::{efficient, measure, metrics};
+use super::{job, open_folder, own_program, print};
 use crate::nodes::Failure;
-use crate::nodes::processes::Processes;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::run;
@@ -28,23 +24,15 @@ const MAX_MESSAGE_DIFFERENCE: f64 = 0.05;
 /// Unit: milliseconds. Real processes on a busy machine are a little late.
 const MAX_LATENCY_DIFFERENCE: u64 = 30;
 
-/// Returns the table, and whether the results agree.
-///
-/// # Errors
-///
-/// [`Failure`] if a run or its files fail.
-pub fn main() -> Result<(String, bool), Failure> {
-    let folder = open_folder("agreement", "agreement")?;
-    compare(&own_program()?, &folder.path)
-}
-
-/// Runs the same settings with real processes and in virtual time. Returns the table, and whether
-/// the results agree.
+/// Runs the same settings with real processes and in virtual time, and prints the table. Returns
+/// whether the results agree.
 ///
 /// # Errors
 ///
 /// [`Failure`] if a node dies or files cannot be written.
-fn compare(program: &Path, folder: &Path) -> Result<(String, bool), Failure> {
+pub fn main() -> Result<bool, Failure> {
+    let folder = open_folder("agreement", "agreement")?;
+    let (folder, program) = (&folder.path, own_program()?);
     let mut text = format!(
         "{:<10}{:>9}{:>24}{:>10}{:>10}\n",
         "settings", "clock", "messages per operation", "median", "maximum"
@@ -56,29 +44,18 @@ fn compare(program: &Path, folder: &Path) -> Result<(String, bool), Failure> {
             ..efficient(args)
         };
         let recording = Recording::create(folder)?;
-        let mut nodes = Processes::start(
-            &options.node_ids(),
-            program,
-            options.program_args(),
-            folder,
-            false,
-        )?;
+        let mut nodes = job::start_nodes(&options, &program, folder)?;
         let (result, _) = run(&options, &mut nodes, recording, false)?;
         nodes.stop();
         let in_memory = measure(&options, folder)?;
         // Two broken runs could agree, too.
         if let Some(problem) = result.problems.iter().chain(&in_memory.problems).next() {
-            return Ok((
-                format!("{text}\nFAIL: a run is invalid: {problem}\n"),
-                false,
-            ));
+            print(&format!("{text}\nFAIL: a run is invalid: {problem}\n"));
+            return Ok(false);
         }
         let (real, simulated) = (metrics(&result), metrics(&in_memory));
         for (time, (messages, [median, _, max])) in [("real", real), ("virtual", simulated)] {
-            let _ = writeln!(
-                text,
-                "{name:<10}{time:>9}{messages:>24.3}{median:>7} ms{max:>7} ms"
-            );
+            text += &format!("{name:<10}{time:>9}{messages:>24.3}{median:>7} ms{max:>7} ms\n");
         }
         let (messages, [median, _, max]) = real;
         let (other_messages, [other_median, _, other_max]) = simulated;
@@ -92,9 +69,8 @@ fn compare(program: &Path, folder: &Path) -> Result<(String, bool), Failure> {
         ("FAIL: real and virtual runs differ by more than", "or")
     };
     let percent = MAX_MESSAGE_DIFFERENCE * 100.0;
-    let _ = writeln!(
-        text,
-        "\n{verdict} {percent:.0}% of messages {joiner} {MAX_LATENCY_DIFFERENCE} ms"
-    );
-    Ok((text, is_similar))
+    print(&format!(
+        "{text}\n{verdict} {percent:.0}% of messages {joiner} {MAX_LATENCY_DIFFERENCE} ms\n"
+    ));
+    Ok(is_similar)
 }

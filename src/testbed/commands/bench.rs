@@ -58,12 +58,8 @@ struct Node {
 }
 
 impl Node {
-    fn start(program: &Path) -> Result<Node, Failure> {
-        Node::start_with(program, None)
-    }
-
     /// Starts a node. With a `folder` it has a journal there. Any previous journal is deleted.
-    fn start_with(program: &Path, folder: Option<&Path>) -> Result<Node, Failure> {
+    fn start(program: &Path, folder: Option<&Path>) -> Result<Node, Failure> {
         let mut command = Command::new(program);
         command.args(["--log", "error"]);
         if let Some(folder) = folder {
@@ -95,14 +91,10 @@ impl Node {
             let mut buffer = vec![0; 1 << 20];
             let mut bytes = 0;
             loop {
-                match stdout.read(&mut buffer) {
-                    Ok(0) | Err(_) => return None,
-                    Ok(count) => {
-                        bytes += count;
-                        if is_end(&buffer[..count]) {
-                            return Some(bytes);
-                        }
-                    }
+                let count = stdout.read(&mut buffer).ok().filter(|&count| count > 0)?;
+                bytes += count;
+                if is_end(&buffer[..count]) {
+                    return Some(bytes);
                 }
             }
         });
@@ -111,11 +103,11 @@ impl Node {
         Ok((time, bytes))
     }
 
-    /// Writes `input`, and reads this many lines.
-    fn exchange(&mut self, input: &[u8], replies: usize) -> Result<(Duration, usize), Failure> {
-        let mut lines = 0;
+    /// Writes the requests in `input`, and reads a reply to each.
+    fn exchange(&mut self, input: &[u8]) -> Result<(Duration, usize), Failure> {
+        let (replies, mut lines) = (count_lines(input), 0);
         self.exchange_until(input, |piece| {
-            lines += piece.iter().filter(|&&byte| byte == b'\n').count();
+            lines += count_lines(piece);
             lines >= replies
         })
     }
@@ -136,6 +128,10 @@ impl Node {
         let line = status.lines().find(|line| line.starts_with("VmHWM:"))?;
         line.split_whitespace().nth(1)?.parse().ok()
     }
+}
+
+fn count_lines(bytes: &[u8]) -> usize {
+    bytes.iter().filter(|&&byte| byte == b'\n').count()
 }
 
 fn write_line(
@@ -219,18 +215,19 @@ fn median(mut results: Vec<f64>) -> f64 {
 }
 
 /// How many requests a new node answers in a second. Before the measurement it answers the `first`
-/// requests. Each list of requests comes with its length.
+/// requests.
 fn measure_rate(
-    (program, journal): (&Path, Option<&Path>),
-    (first, first_count): (&[u8], usize),
-    (requests, count): (&[u8], usize),
+    program: &Path,
+    journal: Option<&Path>,
+    first: &[u8],
+    requests: &[u8],
 ) -> Result<f64, Failure> {
     let mut rates = Vec::new();
     for _ in 0..ROUNDS {
-        let mut node = Node::start_with(program, journal)?;
-        node.exchange(first, first_count)?;
-        let (time, _) = node.exchange(requests, count)?;
-        rates.push(count as f64 / time.as_secs_f64());
+        let mut node = Node::start(program, journal)?;
+        node.exchange(first)?;
+        let (time, _) = node.exchange(requests)?;
+        rates.push(count_lines(requests) as f64 / time.as_secs_f64());
     }
     Ok(median(rates))
 }
@@ -292,35 +289,25 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     let alone = create_init(&["n1"]);
     let requests = broadcasts(0..REQUESTS as i64);
-    let folder = caller::runs_folder().join("bench");
-    let folder = folder.as_path();
-    for (name, journal) in [
-        ("broadcasts, in memory", None),
-        ("broadcasts, with a journal", Some(folder)),
-    ] {
-        let node = (program, journal);
-        let broadcast_rate = measure_rate(node, (&alone, 1), (&requests, REQUESTS))?;
-        text += &row(name, per_second(broadcast_rate));
+    let folder = &*caller::runs_folder().join("bench");
+    for (name, journal) in [("in memory", None), ("with a journal", Some(folder))] {
+        let rate = measure_rate(program, journal, &alone, &requests)?;
+        text += &row(&format!("broadcasts, {name}"), per_second(rate));
     }
 
-    let mut first = alone;
-    first.extend(broadcasts(0..READ_VALUES));
+    let first = [alone, broadcasts(0..READ_VALUES)].concat();
     for (name, journal) in [("", None), (", with a journal", Some(folder))] {
-        let node = (program, journal);
-        let first = (&first[..], 1 + READ_VALUES as usize);
-        let read_rate = measure_rate(node, first, (&reads(READS), READS))?;
-        text += &row(
-            &format!("reads of {READ_VALUES} values{name}"),
-            format!("{:.0} k/s", read_rate / 1e3),
-        );
+        let rate = measure_rate(program, journal, &first, &reads(READS))?;
+        let name = format!("reads of {READ_VALUES} values{name}");
+        text += &row(&name, format!("{:.0} k/s", rate / 1e3));
     }
     cleanup::delete_journal(folder, "n1");
 
     let deltas = deltas();
     let mut delta_rates = Vec::new();
     for _ in 0..ROUNDS {
-        let mut node = Node::start(program)?;
-        node.exchange(&create_init(&["n0", "n1"]), 1)?;
+        let mut node = Node::start(program, None)?;
+        node.exchange(&create_init(&["n0", "n1"]))?;
         // The output also has acks, so counting lines would not work.
         let mut output = Vec::new();
         let (time, _) = node.exchange_until(&deltas, |piece| {
@@ -329,12 +316,8 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
         })?;
         delta_rates.push(DELTAS as f64 / time.as_secs_f64());
     }
-    text += &row(
-        &format!("deltas of {DELTA_VALUES} values"),
-        per_second(median(delta_rates)),
-    );
-
-    Ok(text)
+    let name = format!("deltas of {DELTA_VALUES} values");
+    Ok(text + &row(&name, per_second(median(delta_rates))))
 }
 
 /// Measures the processor time of a read that follows a broadcast, and compares it with the time to
@@ -344,16 +327,16 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
     for (count, reads) in SETS {
         for (name, distance) in [("", 1), (", sparse", 9_973)] {
             let values = |from: i64, to: i64| (from..to).map(move |value| value * distance);
-            let mut node = Node::start(program)?;
-            node.exchange(&create_init(&["n1"]), 1)?;
-            node.exchange(&broadcasts(values(0, count)), count as usize)?;
+            let mut node = Node::start(program, None)?;
+            node.exchange(&create_init(&["n1"]))?;
+            node.exchange(&broadcasts(values(0, count)))?;
             let (mut set, mut anew) = (values(0, count).collect::<IntervalSet>(), Duration::ZERO);
             let (mut list, before) = (Vec::new(), node.processor_time());
             for read in 0..reads as i64 {
                 let value = count + read;
                 let mut requests = broadcasts(values(value, value + 1));
                 requests.extend(self::reads(1));
-                node.exchange(&requests, 2)?;
+                node.exchange(&requests)?;
                 set.insert(value * distance);
                 let started = Instant::now();
                 list.clear();
@@ -459,18 +442,17 @@ fn measure_worst_lines() -> String {
 /// Measures how much memory a node needs for a million values.
 fn measure_memory(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
-    let alone = create_init(&["n1"]);
-    let million: Vec<u8> = [alone.clone(), broadcasts(0..1_000_000)].concat();
-    let sparse: Vec<u8> = [alone, broadcasts((0..1_000_000).map(|value| value * 1000))].concat();
     let shown = |kib: Option<u64>| kib.map_or("-".into(), |kib| format!("{kib} KiB"));
-    for (name, input) in [("dense", million), ("sparse", sparse)] {
-        let mut node = Node::start(program)?;
-        node.exchange(&input, 1_000_001)?;
+    for (name, distance) in [("dense", 1), ("sparse", 1000)] {
+        let values = (0..1_000_000).map(|value| value * distance);
+        let input = [create_init(&["n1"]), broadcasts(values)].concat();
+        let mut node = Node::start(program, None)?;
+        node.exchange(&input)?;
         text += &row(
             &format!("peak memory, a million {name} values"),
             shown(node.peak_memory()),
         );
-        let (_, reply) = node.exchange(&reads(1), 1)?;
+        let (_, reply) = node.exchange(&reads(1))?;
         let reply = reply as u64 / 1024;
         let without = node.peak_memory().map(|kib| kib.saturating_sub(reply));
         text += &row(

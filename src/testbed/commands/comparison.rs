@@ -32,17 +32,12 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
     }
     let seed = options.seed;
     let run = |options: Options| measure(&Options { seed, ..options }, folder);
-    let both = |options: Options| {
-        let star = Options {
-            bin: Some(Program::built_in_star()),
-            ..options.clone()
-        };
-        Ok::<_, Failure>([run(star)?, run(options)?])
+    let run_star = |options: Options| {
+        let bin = Some(Program::built_in_star());
+        run(Options { bin, ..options })
     };
-    let star = run(Options {
-        bin: Some(Program::built_in_star()),
-        ..efficient("")
-    })?;
+    let both = |options: Options| Ok::<_, Failure>([run_star(options.clone())?, run(options)?]);
+    let star = run_star(efficient(""))?;
     let cuts = both(with_faults(Tool::Partition, "majority"))?;
     let kills = both(with_faults(Tool::Kill, "one"))?;
     let patient = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
@@ -58,30 +53,19 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
         None => "-".into(),
     };
     let lost = |result: &RunResult| result.verdict.lost.len().to_string();
-    let row = |name: &str, [star, own]: [String; 2]| format!("{name:<47}{star:>11}{own:>11}\n");
-    Ok(Some(
-        [
-            row(
-                "hubcast compared with the minimal node",
-                ["star".into(), "hubcast".into()],
-            ),
-            row("messages per op", [messages(&star), messages(result)]),
-            // The star always waits for the same time.
-            row(
-                &format!("messages per op, {LONG_TARGET} ms latency target"),
-                [messages(&star), messages(&patient)],
-            ),
-            row(
-                "median recovery from a majority partition",
-                cuts.each_ref().map(recovery),
-            ),
-            row(
-                "values lost in two kills (no journals)",
-                kills.each_ref().map(lost),
-            ),
-        ]
-        .concat(),
-    ))
+    let heading = ["star".into(), "hubcast".into()];
+    let long_target = format!("messages per op, {LONG_TARGET} ms latency target");
+    let (cuts, kills) = (cuts.each_ref().map(recovery), kills.each_ref().map(lost));
+    let rows = [
+        ("hubcast compared with the minimal node", heading),
+        ("messages per op", [messages(&star), messages(result)]),
+        // The star always waits for the same time.
+        (&long_target, [messages(&star), messages(&patient)]),
+        ("median recovery from a majority partition", cuts),
+        ("values lost in two kills (no journals)", kills),
+    ];
+    let rows = rows.map(|(name, [star, own])| format!("{name:<47}{star:>11}{own:>11}\n"));
+    Ok(Some(rows.concat()))
 }
 
 /// A short run with faults of this kind.

@@ -19,19 +19,6 @@ use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::run::options::Options;
 
-/// Measures the frontier. Returns the tables, and writes the plot to a file.
-///
-/// # Errors
-///
-/// [`Failure`] if a run or its files fail.
-pub fn main() -> Result<String, Failure> {
-    let folder = open_folder("frontier", "frontier")?;
-    let (text, svg) = measure_all(&folder.path)?;
-    let path = folder.path.join("frontier.svg");
-    std::fs::write(&path, svg)?;
-    Ok(format!("{text}plot: {}\n", path.display()))
-}
-
 /// The latency targets of the first table, with the default rate. Unit: milliseconds.
 const TARGETS: [u64; 12] = [
     250, 300, 350, 400, 500, 600, 800, 1000, 1250, 1500, 2000, 2500,
@@ -69,12 +56,13 @@ impl Point {
     }
 }
 
-/// Measures all latency targets and rates. Returns the tables, and the plots as SVG.
+/// Measures all latency targets and rates. Returns the tables, and writes the plots to a file.
 ///
 /// # Errors
 ///
-/// [`Failure`] if the run's files cannot be written.
-fn measure_all(folder: &Path) -> Result<(String, String), Failure> {
+/// [`Failure`] if a run or its files fail.
+pub fn main() -> Result<String, Failure> {
+    let folder = open_folder("frontier", "frontier")?;
     let head = |name: &str| {
         format!(
             "{name:>11}{:>24}{:>8}{:>9}{:>9}{:>9}{:>10}\n",
@@ -85,7 +73,7 @@ fn measure_all(folder: &Path) -> Result<(String, String), Failure> {
     let mut text = head("target");
     for within in TARGETS {
         let options = efficient(&format!("--within-ms {within}"));
-        let point = measure_point(within as f64, &options, folder)?;
+        let point = measure_point(within as f64, &options, &folder.path)?;
         text += &format!("{within:>8} ms{}", point.row());
         by_target.push(point);
     }
@@ -96,14 +84,16 @@ fn measure_all(folder: &Path) -> Result<(String, String), Failure> {
             time_limit: Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0)),
             ..efficient("")
         };
-        let point = measure_point(rate, &options, folder)?;
+        let point = measure_point(rate, &options, &folder.path)?;
         text += &format!("{rate:>11}{}", point.row());
         by_rate.push(point);
     }
     text += "\nbound: the fewest messages with which any single-hub protocol can meet the\n\
              latency target, not counting acks\n\
              ratio: messages per operation divided by the bound\n";
-    Ok((text, draw_plots(&by_target, &by_rate)))
+    let path = folder.path.join("frontier.svg");
+    std::fs::write(&path, draw_plots(&by_target, &by_rate))?;
+    Ok(format!("{text}plot: {}\n", path.display()))
 }
 
 /// Runs these options. `at` is the latency target or the rate.
@@ -267,7 +257,7 @@ fn draw_plots(by_target: &[Point], by_rate: &[Point]) -> String {
         left: 520.0,
         name: "ops/s, at a latency target of 400 ms",
         range: [0.8, 1250.0],
-        marks: &[1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0],
+        marks: &RATES,
     };
     rate.draw(by_rate, &mut svg);
     svg + "</svg>\n"

@@ -4,9 +4,8 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::open_folder;
-use super::{comparison, is_interactive, maelstrom, own_program, print, print_error};
-use crate::args::caller::quote;
+use super::{comparison, is_interactive, maelstrom, open_folder, own_program};
+use super::{print, print_error, programs_on_path};
 use crate::args::{caller, lookalikes};
 use crate::nodes::processes::{Processes, build_hint};
 use crate::nodes::{Failure, describe_path, log_warnings, signals};
@@ -62,7 +61,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         true => open_folder("maelstrom", "maelstrom")?,
         false => open_folder(&options.folder(), options.workload.name())?,
     };
-    let result = match carry_out(options, &folder, "") {
+    let result = match carry_out(options, &folder) {
         Ok(result) => result,
         Err(failure) => return report_abort(options, failure, &folder.path, layout),
     };
@@ -95,10 +94,7 @@ fn report_abort(
     folder: &Path,
     layout: Layout,
 ) -> Result<bool, Failure> {
-    let Some(node) = failure
-        .node
-        .filter(|_| signals::signal_received().is_none())
-    else {
+    let (Some(node), None) = (failure.node, signals::signal_received()) else {
         return Err(failure);
     };
     let summary = format!("{} aborted the run", options.node_ids()[node]);
@@ -127,14 +123,9 @@ pub fn with_maelstrom(mut options: Options) -> Options {
     options
 }
 
-/// Carries out a run, with its files in this `part` of the folder, and links its page with those of
-/// the other runs.
-pub fn carry_out(options: &Options, folder: &RunFolder, part: &str) -> Result<RunResult, Failure> {
-    let path = match part {
-        "" => folder.path.clone(),
-        part => folder.path.join(part),
-    };
-    let result = carry_out_in(options, &path);
+/// Carries out a run with its files in `folder`, and lists it among the other runs.
+pub fn carry_out(options: &Options, folder: &RunFolder) -> Result<RunResult, Failure> {
+    let result = carry_out_in(options, &folder.path);
     let verdict = result
         .as_ref()
         .map_or("FAIL", |result| result.outcome().label());
@@ -142,7 +133,7 @@ pub fn carry_out(options: &Options, folder: &RunFolder, part: &str) -> Result<Ru
         verdict: verdict.into(),
         program: describe_program(options.bin.as_deref()),
     };
-    let linked = folder.link_page(part, &listed);
+    let linked = folder.link_page("", &listed);
     let result = result?;
     linked.map(|()| result)
 }
@@ -171,13 +162,7 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
     } else {
         super::handle_signals();
         let _node_files = NodeFiles::watch(folder);
-        let mut nodes = Processes::start(
-            &options.node_ids(),
-            &program,
-            options.program_args(),
-            folder,
-            options.log_stderr,
-        )?;
+        let mut nodes = start_nodes(options, &program, folder)?;
         let finished = run(options, &mut nodes, recording, show_progress).map_err(|failure| {
             // Scripts show the end of this log. There are no results, as in Maelstrom.
             let _ = std::fs::write(folder.join("jepsen.log"), format!("{failure}\n"));
@@ -194,10 +179,8 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
         nodes.stop();
         finished
     };
-    result
-        .verdict
-        .warnings
-        .extend(log_warnings(folder, &options.node_ids()));
+    let warnings = log_warnings(folder, &options.node_ids());
+    result.verdict.warnings.extend(warnings);
     recording.write_file("results.json", &format!("{}\n", result.to_json()))?;
     page::write(&result, folder)?;
     show::maelstrom::write(&result, &report(&result, folder, Layout::FILE), folder)?;
@@ -205,6 +188,12 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
         Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
         None => Ok(result),
     }
+}
+
+/// Starts the nodes of a run as processes of `program`, with their logs in `folder`.
+pub fn start_nodes(options: &Options, program: &Path, folder: &Path) -> Result<Processes, Failure> {
+    let (ids, args) = (options.node_ids(), options.program_args());
+    Processes::start(&ids, program, args, folder, options.log_stderr)
 }
 
 /// The report, followed by where to find the run's files.
@@ -239,27 +228,15 @@ fn run_on_maelstrom(mut options: Options, folder: &Path) -> Result<RunResult, Fa
 
 /// Where a shell would find a program with this name, or with the first word of it. Like Maelstrom,
 /// the testbed takes only paths.
-fn path_hint(name: &Path) -> String {
-    let find = |name: &str| {
-        let folders = std::env::var_os("PATH").unwrap_or_default();
-        let mut paths = std::env::split_paths(&folders).map(|folder| folder.join(name));
-        let path = paths.find(|path| path.is_file())?;
-        Some(path.display().to_string())
-    };
+fn path_hint(name: &Path) -> Option<String> {
+    let find = |name: &str| Some(caller::quote_path(programs_on_path(name.as_ref()).first()?));
     let name = name.to_string_lossy();
     match name.split_once(' ') {
         // `--bin "python3 node.py"` is one word.
-        Some((program, args)) => match find(program) {
-            Some(path) => format!(
-                "; the arguments follow the program: --bin {} {args}",
-                quote(&path)
-            ),
-            None => String::new(),
-        },
-        None if name.contains('/') => String::new(),
-        None => find(&name).map_or(String::new(), |path| {
-            format!("; --bin needs a path, such as {}", quote(&path))
-        }),
+        Some((program, args)) => find(program)
+            .map(|path| format!("; the arguments follow the program: --bin {path} {args}")),
+        None if name.contains('/') => None,
+        None => find(&name).map(|path| format!("; --bin needs a path, such as {path}")),
     }
 }
 
@@ -287,14 +264,11 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
         Some(path) => path.to_owned(),
         None => own_program()?,
     };
-    let no_program = |why: &str| {
-        Failure::usage(format!(
-            "no node program at {}: {why}",
-            describe_path(&path)
-        ))
-    };
-    let metadata = std::fs::metadata(&path)
-        .map_err(|error| no_program(&format!("{error}{}", path_hint(&path))))?;
+    let place = describe_path(&path);
+    let no_program = |why: &str| Failure::usage(format!("no node program at {place}: {why}"));
+    let metadata = std::fs::metadata(&path).map_err(|error| {
+        no_program(&(error.to_string() + &path_hint(&path).unwrap_or_default()))
+    })?;
     if metadata.is_dir() {
         return Err(no_program("it is a directory"));
     }

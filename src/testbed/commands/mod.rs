@@ -18,13 +18,14 @@ mod stories;
 pub mod torture;
 pub mod trace;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use crate::args::caller;
 use crate::nodes::{Failure, signals};
 use crate::recording::cleanup::NodeFiles;
 use crate::store::RunFolder;
-use crate::terminal::is_interactive;
 pub use crate::terminal::print;
+use crate::terminal::{clear_progress, is_interactive};
 pub use stderr::print_error;
 
 /// The path of the program `hubcast`, which is in the testbed's own folder.
@@ -40,13 +41,24 @@ pub fn own_program() -> Result<PathBuf, Failure> {
     })
 }
 
+/// The option ` --bin PATH`, to append to a command line; empty without a program.
+fn bin_option(program: Option<&Path>) -> String {
+    let path = program.map(caller::quote_path);
+    path.map_or(String::new(), |path| format!(" --bin {path}"))
+}
+
+/// The programs with this name in the directories of `PATH`, in order.
+fn programs_on_path(name: &Path) -> Vec<PathBuf> {
+    let folders = std::env::var_os("PATH").unwrap_or_default();
+    let paths = std::env::split_paths(&folders).map(|folder| folder.join(name));
+    paths.filter(|path| path.is_file()).collect()
+}
+
 /// From now on Ctrl-C lets a run stop its nodes, and ends the testbed within a second in any case.
 fn handle_signals() {
     signals::store_signals_with_watchdog(|number| {
         NodeFiles::finish_all();
-        if is_interactive(&std::io::stderr()) {
-            crate::terminal::clear_progress();
-        }
+        clear_progress();
         print_error(&format!("interrupted by signal {number}"));
     });
 }

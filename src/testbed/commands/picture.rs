@@ -29,11 +29,10 @@ pub struct Picture {
     pub out: PathBuf,
 }
 
-impl Picture {
-    /// A picture of these runs, with the defaults.
-    pub fn new(runs: &[String]) -> Picture {
+impl Default for Picture {
+    fn default() -> Picture {
         Picture {
-            runs: runs.iter().map(PathBuf::from).collect(),
+            runs: Vec::new(),
             titles: Vec::new(),
             values: 10,
             until: None,
@@ -41,7 +40,9 @@ impl Picture {
             out: "picture.svg".into(),
         }
     }
+}
 
+impl Picture {
     /// Sets one option.
     ///
     /// # Errors

@@ -12,10 +12,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
-use crate::args::Given;
-use crate::args::caller;
-use crate::nodes::Failure;
+use crate::args::{Given, caller};
 use crate::nodes::program::Program;
+use crate::nodes::{Failure, locked};
 use crate::terminal::{self, Style};
 use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
@@ -36,17 +35,6 @@ pub struct Torture {
     bin: Option<Program>,
     /// An option that was given, and that only applies to random runs.
     random_option: Option<String>,
-}
-
-impl Torture {
-    /// The command that repeats the run with this seed.
-    fn repeat_command(&self, seed: u64) -> String {
-        let workload = self.workload.map(|workload| workload.name());
-        let workload = workload.map_or(String::new(), |name| format!(" --workload {name}"));
-        caller::adapt_text(&format!(
-            "./run.sh torture --runs 1 --seed {seed}{workload}"
-        ))
-    }
 }
 
 impl Default for Torture {
@@ -98,57 +86,37 @@ pub fn main(test: &Torture) -> Result<bool, Failure> {
 /// Runs the torture test on all processors, and prints the result. Returns whether all runs have
 /// passed.
 fn run_random_plans(test: &Torture) -> bool {
-    let Torture {
-        runs,
-        seed,
-        workload,
-        ..
-    } = *test;
+    let Torture { runs, seed, .. } = *test;
     let started = std::time::Instant::now();
     let next = AtomicU64::new(0);
-    let total = Mutex::new((Statistics::default(), 0u64));
-    let failures: Mutex<BTreeMap<u64, String>> = Mutex::new(BTreeMap::new());
-    let workers = std::thread::available_parallelism().map_or(1, usize::from);
-    let show_progress = terminal::is_interactive(&io::stderr());
-    std::thread::scope(|scope| {
-        for _ in 0..workers {
-            scope.spawn(|| {
-                loop {
-                    let run_number = next.fetch_add(1, Ordering::Relaxed);
-                    // After a failure no further run begins.
-                    let has_failed = failures.lock().is_ok_and(|failures| !failures.is_empty());
-                    if run_number >= runs || has_failed {
-                        return;
-                    }
-                    let run_seed = seed.wrapping_add(run_number);
-                    match run_and_catch_panics(&Plan::draw_for(workload, run_seed)) {
-                        Ok(statistics) => {
-                            let Ok(mut total) = total.lock() else { return };
-                            total.0.add(&statistics);
-                            total.1 += 1;
-                            if show_progress && total.1 % 100 == 0 {
-                                let details = format!("{}/{runs} runs", total.1);
-                                let fraction = total.1 as f64 / runs as f64;
-                                terminal::draw_progress("running", fraction, &details);
-                            }
-                        }
-                        Err(text) => {
-                            let Ok(mut failures) = failures.lock() else {
-                                return;
-                            };
-                            failures.insert(run_number, text);
-                        }
+    let passed = Mutex::new((Statistics::default(), 0u64));
+    let failures = Mutex::new(BTreeMap::new());
+    let work = || {
+        let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
+        // After a failure no further run begins.
+        for number in numbers.take_while(|&number| number < runs && locked(&failures).is_empty()) {
+            match run_and_catch_panics(&Plan::draw_for(test.workload, seed.wrapping_add(number))) {
+                Ok(statistics) => {
+                    let (total, done) = &mut *locked(&passed);
+                    total.add(&statistics);
+                    *done += 1;
+                    if *done % 100 == 0 {
+                        let details = format!("{done}/{runs} runs");
+                        terminal::draw_progress("running", *done as f64 / runs as f64, &details);
                     }
                 }
-            });
+                Err(text) => drop(locked(&failures).insert(number, text)),
+            }
+        }
+    };
+    let workers = std::thread::available_parallelism().map_or(1, usize::from);
+    std::thread::scope(|scope| {
+        for _ in 0..workers {
+            scope.spawn(work);
         }
     });
-    if show_progress {
-        terminal::clear_progress();
-    }
-    let (Ok((total, done)), Ok(failures)) = (total.into_inner(), failures.into_inner()) else {
-        return false;
-    };
+    terminal::clear_progress();
+    let ((total, done), failures) = (&*locked(&passed), locked(&failures));
     let text = match failures.first_key_value() {
         Some((number, failure)) => failure_text(test, *number, failure),
         None => {
@@ -167,7 +135,10 @@ fn run_random_plans(test: &Torture) -> bool {
 fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
     let (runs, seed) = (test.runs, test.seed.wrapping_add(number));
     let plan = Plan::draw_for(test.workload, seed);
-    let repeat = test.repeat_command(seed);
+    let mut repeat = caller::adapt_text(&format!("./run.sh torture --runs 1 --seed {seed}"));
+    if let Some(workload) = test.workload {
+        repeat += &format!(" --workload {}", workload.name());
+    }
     let mut text = format!(
         "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {repeat}\n",
         terminal::paint(Style::Fail, "FAIL:"),

@@ -1,4 +1,4 @@
-//! Runs a story with a few nodes, or tells the trace of an item of an earlier run.
+//! Runs a story with a few nodes, or traces an item of an earlier run.
 //!
 //! The transcript of a story is printed, and is also a page.
 
@@ -10,12 +10,10 @@ use hubcast::config::UsageError;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use super::job;
-use super::open_folder;
 use super::play::saved_page;
 use super::stories::{items, read_story, story_options};
-use crate::args::Given;
-use crate::args::caller;
+use super::{bin_option, job, open_folder, print};
+use crate::args::{Given, caller};
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{Findings, describe_read, judge};
@@ -26,8 +24,7 @@ use crate::store::RunFolder;
 use crate::store::listing::Listed;
 use crate::story::{Action, Story};
 use crate::terminal::{Style, paint};
-use crate::transcript;
-use crate::transcript::picture;
+use crate::transcript::{self, picture};
 use crate::workloads::plural;
 
 /// The built-in story's events for a counter.
@@ -57,15 +54,6 @@ pub struct Trace {
     workload: Option<(Name, Option<&'static str>)>,
 }
 
-/// What `trace` shows.
-#[derive(Debug)]
-pub enum Subject {
-    /// The events of a story: the one in this file, or the default one.
-    Step(Story, Option<PathBuf>),
-    /// The story of an item, as text.
-    Story(String),
-}
-
 impl Trace {
     /// Sets one option.
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
@@ -77,86 +65,95 @@ impl Trace {
         Ok(())
     }
 
-    /// Finds out what the words mean.
-    ///
-    /// # Errors
-    ///
-    /// If there is no such file and no such item.
-    pub fn find_subject(&self) -> Result<Subject, String> {
-        if let Some((workload, events)) = self.workload {
-            let name = workload.name();
-            if let Some(word) = self.words.first() {
-                return Err(format!(
-                    "-w selects a built-in story, and '{word}' has its own workload; \
-                     remove -w {name}"
-                ));
+    /// The story to run: that of `-w`, the one in the named file, or the default one.
+    fn story(&self) -> Result<Story, String> {
+        match (self.workload, self.words.first()) {
+            (Some((workload, _)), Some(word)) => Err(format!(
+                "-w selects a built-in story, and '{word}' has its own workload; remove -w {}",
+                workload.name()
+            )),
+            (Some((workload, Some(events))), None) => {
+                let story = format!("workload {}\nnodes 3\n{events}", workload.name()).parse();
+                story.map_err(|bad| format!("the built-in story's {bad}"))
             }
-            if let Some(events) = events {
-                let story = format!("workload {name}\nnodes 3\n{events}").parse();
-                let story = story.map_err(|bad| format!("the built-in story's {bad}"))?;
-                return Ok(Subject::Step(story, None));
-            }
-        }
-        match (&self.bin, &self.words[..]) {
-            (None, words) => find_subject(words),
-            (Some(_), words) => {
-                let file = words.first().map(PathBuf::from);
-                Ok(Subject::Step(read_story(file.as_deref())?, file))
-            }
+            (_, file) => read_story(file.map(Path::new)),
         }
     }
 
-    /// Returns the text, and whether the nodes have all that the story expects. A story is run first.
-    ///
-    /// # Errors
-    ///
-    /// [`Failure`] if the run of the story ends early, or if a file cannot be written.
-    pub fn show(&self, subject: Subject) -> Result<(String, bool), Failure> {
-        match (subject, &self.bin) {
-            (Subject::Story(text), _) => Ok((text, true)),
-            (Subject::Step(story, file), program) => {
-                let quote = |path: &Path| caller::quote(&path.to_string_lossy());
-                let file = file
-                    .as_deref()
-                    .map_or(String::new(), |path| format!(" {}", quote(path)));
-                let bin = program.as_deref();
-                let bin = bin.map_or(String::new(), |path| format!(" --bin {}", quote(path)));
-                let workload = self
-                    .workload
-                    .map(|(name, _)| format!(" -w {}", name.name()));
-                let workload = workload.unwrap_or_default();
-                let command = caller::adapt_text("./run.sh trace") + &workload + &file + &bin;
-                match program {
-                    None if transcript::can_describe(&story) => main(&story, &command),
-                    program => run_with(&story, program.as_ref(), &command),
-                }
-            }
+    /// The command line that runs the story again.
+    fn command(&self) -> String {
+        let mut command = caller::adapt_text("./run.sh trace");
+        if let Some((workload, _)) = self.workload {
+            command += &format!(" -w {}", workload.name());
         }
+        if let Some(file) = self.words.first() {
+            command += &format!(" {}", caller::quote(file));
+        }
+        command + &bin_option(self.bin.as_deref())
     }
 }
 
-/// Runs a story with the nodes of any program, and traces its items.
+/// Traces an item or runs a story, and prints the result. Returns whether the nodes have all that
+/// the story expects.
+///
+/// # Errors
+///
+/// [`Failure`] if there is no such file and no such item, if the story's run ends early, or if a
+/// file cannot be written.
+pub fn main(trace: &Trace) -> Result<bool, Failure> {
+    if let (None, None, [first, rest @ ..]) = (&trace.bin, trace.workload, &trace.words[..])
+        && let Some(text) = trace_item(first, rest.first()).map_err(Failure::usage)?
+    {
+        print(&text);
+        return Ok(true);
+    }
+    let (story, command) = (trace.story().map_err(Failure::usage)?, trace.command());
+    let folder = open_folder("trace", "trace")?;
+    let (text, passed) = match &trace.bin {
+        None if transcript::can_describe(&story) => transcribe(&story, &command, &folder)?,
+        program => run_with(&story, program.as_ref(), &command, &folder)?,
+    };
+    let page = folder.path.join("report.html");
+    print(&format!("{text}report: {}\n", page.display()));
+    Ok(passed)
+}
+
+/// Runs a story with hubcast's nodes, and writes its page. Returns the transcript, and whether the
+/// story passes.
+fn transcribe(story: &Story, command: &str, folder: &RunFolder) -> Result<(String, bool), Failure> {
+    let transcript = transcript::run_story(story, &folder.path)?;
+    let picture = picture::picture(story, &transcript);
+    fs::write(folder.path.join("story.svg"), picture)?;
+    let files = Files::read(&folder.path).map_err(Failure::new)?;
+    let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
+    write_page(story, None, command, "", folder, &transcript.sentences)?;
+    folder.list_page("", &Listed::default())?;
+    Ok((transcript.text + &verdict, passed))
+}
+
+/// Runs a story with the nodes of any program, and writes its page. Returns the traces of its items,
+/// and whether the story passes.
 fn run_with(
     story: &Story,
     program: Option<&Program>,
     command: &str,
+    folder: &RunFolder,
 ) -> Result<(String, bool), Failure> {
-    let folder = open_folder("trace", "trace")?;
     let options = story_options(story, program, &folder.path).map_err(Failure::usage)?;
-    let ended = job::carry_out(&options, &folder, "");
+    let ended = job::carry_out(&options, folder);
     if let Err(failure) = &ended
         && failure.node.is_some()
     {
         // The page shows the story until a node has ended it.
-        write_page(story, program, command, &failure.text, &folder, Vec::new())?;
+        write_page(story, program, command, &failure.text, folder, &[])?;
         for (at, action) in &story.actions {
             if let Action::Say(text) = action {
-                super::print(&describe_caption(*at, text));
+                print(&describe_caption(*at, text));
             }
         }
     }
     let findings = transcript::findings(&ended?);
-    write_page(story, program, command, "", &folder, Vec::new())?;
+    write_page(story, program, command, "", folder, &[])?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let run = files.parse();
     let (mut text, mut explanations) = (String::new(), Vec::new());
@@ -173,7 +170,7 @@ fn run_with(
     }
     if more > 0 {
         let command = caller::adapt_text("./run.sh trace");
-        let folder = caller::quote(&folder.path.to_string_lossy());
+        let folder = caller::quote_path(&folder.path);
         text += &fill(&format!("Not shown: {more} more traces. To see one:"));
         text += &format!("  {command} {folder} ITEM\n");
     }
@@ -190,9 +187,7 @@ fn run_with(
     };
     text += &format!("The nodes sent {messages}{requests}.\n");
     let (verdict, passed) = check_expectation(story, &run, findings);
-    let page = folder.path.join("report.html");
-    let text = format!("{text}{verdict}report: {}\n", page.display());
-    Ok((text, passed))
+    Ok((text + &verdict, passed))
 }
 
 /// Writes the page of a story, whose recording is in the folder.
@@ -202,10 +197,10 @@ fn write_page(
     command: &str,
     note: &str,
     folder: &RunFolder,
-    sentences: Vec<Sentence>,
+    sentences: &[Sentence],
 ) -> Result<(), Failure> {
     let files = Files::read(&folder.path).map_err(Failure::new)?;
-    let page = saved_page(story, program, command, note, files, sentences);
+    let page = saved_page(story, program, command, note, &files, sentences);
     let page = folder.add_links("", page);
     Ok(fs::write(folder.path.join("report.html"), page)?)
 }
@@ -258,27 +253,19 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
         Name::Kafka => "have all messages",
         _ => "return the sum of all increments",
     };
-    let pass = paint(Style::Pass, "PASS:");
-    (
-        format!("{warnings}{pass} all running nodes {items}\n"),
-        true,
-    )
+    let verdict = paint(Style::Pass, "PASS:") + &format!(" all running nodes {items}\n");
+    (warnings + &verdict, true)
 }
 
-/// Finds out what the words after `trace` mean: a story, a run with or without an item, or an item
-/// of the newest run.
-fn find_subject(words: &[String]) -> Result<Subject, String> {
-    let (first, item) = match words {
-        [] => return Ok(Subject::Step(read_story(None)?, None)),
-        [first, rest @ ..] => (first, rest.first()),
-    };
+/// The trace that the words after `trace` ask for: of a run, with or without an `item`, or of an item
+/// of the newest run. `None` if `first` names a story.
+fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, String> {
     let path = caller::find_path(Path::new(first));
     if path.is_dir() || item.is_some() {
-        return tell(&path, item.map(String::as_str)).map(Subject::Story);
+        return tell(&path, item.map(String::as_str)).map(Some);
     }
     if path.exists() || first.ends_with(".story") {
-        let file = PathBuf::from(first);
-        return Ok(Subject::Step(read_story(Some(&file))?, Some(file)));
+        return Ok(None);
     }
     let runs = caller::runs_folder();
     let Some(newest) = find_newest_run(&runs) else {
@@ -289,15 +276,12 @@ fn find_subject(words: &[String]) -> Result<Subject, String> {
             caller::adapt_text("./run.sh efficient --virtual")
         ));
     };
-    tell(&newest, Some(first))
-        .map(Subject::Story)
-        .map_err(|error| {
-            format!(
-                "cannot trace {first} in the latest run, {}: {error}. No story file has that name \
-             either",
-                newest.display()
-            )
-        })
+    tell(&newest, Some(first)).map(Some).map_err(|error| {
+        format!(
+            "cannot trace {first} in the latest run, {}: {error}. No story file has that name either",
+            newest.display()
+        )
+    })
 }
 
 /// Tells the trace of an item of the run in this folder. Without an item, it is that of the most
@@ -319,11 +303,7 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
         // A link, such as `store/latest`, is another name of a run.
         let is_folder = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
         for entry in entries.filter(is_folder) {
-            if depth > 0
-                && !["trace", "play"]
-                    .iter()
-                    .any(|name| entry.file_name() == *name)
-            {
+            if depth > 0 && !matches!(entry.file_name().to_str(), Some("trace" | "play")) {
                 add_runs(&entry.path(), depth - 1, runs);
             }
         }
@@ -332,20 +312,4 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
     // The deepest one is such as `store/challenges/20261218T051822.123Z/3d`.
     add_runs(folder, 3, &mut runs);
     runs.into_iter().max().map(|(_, run)| run)
-}
-
-/// Runs a story. Returns the text of the transcript and whether it has what the story expects, and
-/// writes the page.
-fn main(story: &Story, command: &str) -> Result<(String, bool), Failure> {
-    let folder = open_folder("trace", "trace")?;
-    let transcript = transcript::run_story(story, &folder.path)?;
-    let picture = picture::picture(story, &transcript);
-    fs::write(folder.path.join("story.svg"), picture)?;
-    let files = Files::read(&folder.path).map_err(Failure::new)?;
-    let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
-    write_page(story, None, command, "", &folder, transcript.sentences)?;
-    folder.list_page("", &Listed::default())?;
-    let page = folder.path.join("report.html");
-    let text = format!("{}{verdict}report: {}\n", transcript.text, page.display());
-    Ok((text, passed))
 }

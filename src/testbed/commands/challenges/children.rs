@@ -139,7 +139,7 @@ impl Children {
     }
 
     /// Waits for the output of any child.
-    fn next_output(&self, shows_progress: bool) -> Result<(&'static str, String), Failure> {
+    fn next_output(&self) -> Result<(&'static str, String), Failure> {
         loop {
             let output = self.outputs.recv_timeout(POLL_INTERVAL);
             if let Some(number) = signals::signal_received() {
@@ -151,8 +151,7 @@ impl Children {
             }
             match output {
                 Ok(output) => return Ok(output),
-                Err(_) if shows_progress => self.draw_progress(),
-                Err(_) => {}
+                Err(_) => self.draw_progress(),
             }
         }
     }
@@ -169,11 +168,8 @@ impl Runner for Children {
     }
 
     fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {
-        let shows_progress = terminal::is_interactive(&io::stderr());
-        let output = self.next_output(shows_progress);
-        if shows_progress {
-            terminal::clear_progress();
-        }
+        let output = self.next_output();
+        terminal::clear_progress();
         let (id, output) = output?;
         let index = self.running.iter().position(|run| run.id == id);
         let run = self.running.remove(index.expect("only started runs end"));

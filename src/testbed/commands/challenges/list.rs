@@ -113,6 +113,14 @@ pub const CHALLENGES: [Challenge; 16] = [
     ),
 ];
 
+/// The numbers of the challenges that these runs belong to, each once. The runs are in the order of
+/// the series.
+pub fn numbers<'a>(runs: impl IntoIterator<Item = &'a Challenge>) -> Vec<&'static str> {
+    let mut numbers: Vec<&str> = runs.into_iter().map(Challenge::number).collect();
+    numbers.dedup();
+    numbers
+}
+
 impl Challenge {
     /// The options of the run.
     pub fn options(&self, challenges: &Challenges) -> Result<Options, Failure> {

@@ -1,11 +1,10 @@
 //! Runs the Gossip Glomers challenges side by side, and prints a scoreboard.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::open_folder;
-use super::{job, maelstrom, print};
-use crate::args::Given;
-use crate::args::caller;
+use super::{job, maelstrom, open_folder, print};
+use crate::args::{Given, caller};
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, describe_path};
 use crate::run::options::DEFAULT_SEED;
@@ -13,7 +12,7 @@ use crate::run::result::Outcome;
 use crate::store::listing::{Listed, describe_program};
 use children::Children;
 use hubcast::config::UsageError;
-use list::{CHALLENGES, Challenge};
+use list::{CHALLENGES, Challenge, numbers};
 use schedule::Capacity;
 use summary::Summary;
 
@@ -42,8 +41,8 @@ pub struct Challenges {
     pub bin: Option<Program>,
     /// The most runs in progress at once, at least 1. `None`: as many as the cores allow.
     jobs: Option<usize>,
-    /// The indices of the chosen runs, ascending. If there are none, all challenges run.
-    only: Vec<usize>,
+    /// The IDs of the chosen runs. If there are none, all challenges run.
+    only: BTreeSet<&'static str>,
 }
 
 impl Default for Challenges {
@@ -54,7 +53,7 @@ impl Default for Challenges {
             seed: DEFAULT_SEED,
             bin: None,
             jobs: None,
-            only: Vec::new(),
+            only: BTreeSet::new(),
         }
     }
 }
@@ -62,16 +61,13 @@ impl Default for Challenges {
 impl Challenges {
     /// The chosen runs, in the order of the series.
     fn chosen(&self) -> impl Iterator<Item = &'static Challenge> + '_ {
-        let is_chosen = |index: &usize| self.only.is_empty() || self.only.contains(index);
-        let indices = (0..CHALLENGES.len()).filter(is_chosen);
-        indices.map(|index| &CHALLENGES[index])
+        let is_chosen = |run: &&Challenge| self.only.is_empty() || self.only.contains(run.id);
+        CHALLENGES.iter().filter(is_chosen)
     }
 
     /// The chosen runs that have a program.
     fn runnable(&self) -> Vec<&'static Challenge> {
-        self.chosen()
-            .filter(|run| !self.is_program_missing(run.number()))
-            .collect()
+        self.chosen().filter(|run| self.has_program(run)).collect()
     }
 
     /// Whether there are nodes in memory for all chosen challenges. The lesson's own nodes can run only
@@ -95,9 +91,14 @@ impl Challenges {
         paths.filter(has_name).min()
     }
 
-    /// Whether the folder of programs has none for the challenge `id`.
-    fn is_program_missing(&self, id: &str) -> bool {
-        self.bin.is_some() && self.program_for(id).is_none()
+    /// Whether a run has a program. Only a folder of programs can lack one.
+    fn has_program(&self, run: &Challenge) -> bool {
+        self.bin.is_none() || self.program_for(run.number()).is_some()
+    }
+
+    /// The numbers of the chosen challenges that have no program.
+    fn without_program(&self) -> Vec<&'static str> {
+        numbers(self.chosen().filter(|run| !self.has_program(run)))
     }
 
     /// Checks the programs before the first run. With `--only` each chosen challenge must have one.
@@ -106,13 +107,10 @@ impl Challenges {
         let Some(bin) = self.bin.as_deref().filter(|_| !self.virtual_time) else {
             return Ok(());
         };
-        let mut ids: Vec<&str> = self.chosen().map(Challenge::number).collect();
-        ids.dedup();
-        let is_missing = |id: &&str| self.is_program_missing(id);
-        let missing: Vec<&str> = ids.iter().copied().filter(is_missing).collect();
+        let (runs, missing) = (self.runnable(), self.without_program());
         let needs_all = !self.only.is_empty();
         if let [first, ..] = missing[..]
-            && (needs_all || missing.len() == ids.len())
+            && (needs_all || runs.is_empty())
         {
             return Err(Failure::usage(format!(
                 "the folder {} has no program for {}: a program is named after its challenge, \
@@ -121,13 +119,10 @@ impl Challenges {
                 missing.join(", ")
             )));
         }
-        self.runnable()
-            .into_iter()
+        runs.iter()
             .try_for_each(|run| job::find_node(&run.options(self)?).map(drop))
     }
-}
 
-impl Challenges {
     /// Adds comma-separated challenges to the selection. A bare number selects all of its parts,
     /// and a challenge all of its runs.
     ///
@@ -136,26 +131,19 @@ impl Challenges {
     /// [`UsageError`] for an unknown challenge.
     pub fn select(&mut self, ids: &str) -> Result<(), UsageError> {
         for id in ids.split_terminator(',').map(str::trim) {
-            let is_selected = |index: &usize| {
-                let run = &CHALLENGES[*index];
+            let is_selected = |run: &&Challenge| {
                 let chapter = run.number().trim_end_matches(char::is_alphabetic);
-                [run.id, run.number(), chapter]
-                    .iter()
-                    .any(|name| name.eq_ignore_ascii_case(id))
+                [run.id, run.number(), chapter].contains(&&*id.to_ascii_lowercase())
             };
-            let selected: Vec<usize> = (0..CHALLENGES.len()).filter(is_selected).collect();
+            let selected: Vec<&Challenge> = CHALLENGES.iter().filter(is_selected).collect();
             if selected.is_empty() {
-                let mut known: Vec<&str> = CHALLENGES.iter().map(Challenge::number).collect();
-                known.dedup();
+                let known = numbers(&CHALLENGES).join(", ");
                 return Err(UsageError(format!(
-                    "unknown challenge '{id}'; choose from {}",
-                    known.join(", ")
+                    "unknown challenge '{id}'; choose from {known}"
                 )));
             }
-            self.only.extend(selected);
+            self.only.extend(selected.iter().map(|run| run.id));
         }
-        self.only.sort_unstable();
-        self.only.dedup();
         Ok(())
     }
 
@@ -191,14 +179,9 @@ impl Challenges {
 
     /// The options for the runs that both `challenges` and `workload` have.
     fn run_options(&self) -> String {
-        let mut text = String::new();
-        for (is_set, name) in [
-            (self.virtual_time, " --virtual"),
-            (self.maelstrom, " --maelstrom"),
-        ] {
-            text += if is_set { name } else { "" };
-        }
-        text
+        let virtual_time = if self.virtual_time { " --virtual" } else { "" };
+        let maelstrom = if self.maelstrom { " --maelstrom" } else { "" };
+        format!("{virtual_time}{maelstrom}")
     }
 }
 

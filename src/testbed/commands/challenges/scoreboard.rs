@@ -1,10 +1,11 @@
 //! The scoreboard: a row for each run, then the warnings and the reasons for failures, and the verdict.
 
 use super::Challenges;
-use super::list::Challenge;
+use super::list::{Challenge, numbers};
 use super::schedule::{self, Runner};
 use super::summary::Summary;
 use crate::args::caller;
+use crate::commands::bin_option;
 use crate::nodes::Failure;
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::{Outcome, limits};
@@ -27,38 +28,25 @@ pub fn run(
     mut print: impl FnMut(&str),
 ) -> Result<bool, Failure> {
     print(&row("", "challenge", ["msgs/op", "median", "max"]));
-    let (mut outcomes, mut notes) = (Vec::new(), String::new());
+    let (mut not_passed, mut failed, mut notes) = (Vec::new(), Vec::new(), String::new());
     let runs = challenges.runnable();
     schedule::run_all(&runs, challenges.capacity(), runner, |run, summary| {
         print(&result_rows(challenges, run, &summary));
         notes += &format_notes(run.id, &summary);
-        outcomes.push((run, summary.outcome));
+        not_passed.extend((summary.outcome != Outcome::Pass).then_some(run));
+        failed.extend((summary.outcome == Outcome::Fail).then_some(run));
         finish(run, &summary)
     })?;
-    let skipped = numbers(
-        challenges
-            .chosen()
-            .filter(|run| challenges.is_program_missing(run.number())),
-    );
+    let skipped = challenges.without_program();
     if !skipped.is_empty() {
         notes += &format!("no program in the directory for {}\n", skipped.join(" "));
     }
     if !notes.is_empty() {
         print(&format!("\n{notes}"));
     }
-    let with = |outcome| {
-        outcomes
-            .iter()
-            .filter(move |(_, own)| *own == outcome)
-            .map(|(run, _)| *run)
-    };
-    let (all, failed) = (
-        numbers(runs.iter().copied()).len(),
-        numbers(with(Outcome::Fail)),
-    );
-    let mut inconclusive = numbers(with(Outcome::Inconclusive));
-    inconclusive.retain(|number| !failed.contains(number));
-    let passed = all - failed.len() - inconclusive.len();
+    let (all, not_passed) = (numbers(runs.iter().copied()).len(), numbers(not_passed));
+    let passed = all - not_passed.len();
+    let inconclusive = not_passed.len() - numbers(failed).len();
     let has_passed = passed == all && all > 0;
     let verdict = if has_passed {
         Outcome::Pass
@@ -69,35 +57,20 @@ pub fn run(
         "\n{}: {passed} of {all} passed",
         paint(verdict.style(), verdict.label())
     );
-    for (count, what) in [
-        (inconclusive.len(), "inconclusive"),
-        (skipped.len(), "left out"),
-    ] {
+    for (count, what) in [(inconclusive, "inconclusive"), (skipped.len(), "left out")] {
         if count > 0 {
             line += &format!(", {count} {what}");
         }
     }
     print(&(line + "\n"));
-    let others = outcomes
-        .iter()
-        .filter(|(_, outcome)| *outcome != Outcome::Pass);
-    let others = numbers(others.map(|(run, _)| *run));
-    if !others.is_empty() {
-        print(&format!("rerun:  {}\n", rerun_command(challenges, &others)));
+    if !not_passed.is_empty() {
+        let command = rerun_command(challenges, &not_passed);
+        print(&format!("rerun:  {command}\n"));
     }
-    let passing = runs
-        .iter()
-        .copied()
-        .filter(|run| !others.contains(&run.number()));
-    print(&suggest_torture(challenges, &passing.collect::<Vec<_>>()));
+    let mut passing = runs;
+    passing.retain(|run| !not_passed.contains(&run.number()));
+    print(&suggest_torture(challenges, &passing));
     Ok(has_passed)
-}
-
-/// The challenges that these runs belong to, each once.
-fn numbers<'a>(runs: impl Iterator<Item = &'a Challenge>) -> Vec<&'static str> {
-    let mut numbers: Vec<&str> = runs.map(Challenge::number).collect();
-    numbers.dedup();
-    numbers
 }
 
 /// The command that runs only these challenges again, with the same settings.
@@ -110,22 +83,16 @@ fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
     if let Some(jobs) = challenges.jobs {
         text += &format!(" --jobs {jobs}");
     }
-    if let Some(bin) = &challenges.bin {
-        text += &format!(" --bin {}", caller::quote(&bin.display().to_string()));
-    }
-    text
+    text + &bin_option(challenges.bin.as_deref())
 }
 
 /// Suggests `torture` for the user's most advanced passing program of each workload.
 fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> String {
     let command = |workload: &&str| {
         let run = passing.iter().rfind(|run| run.workload() == *workload)?;
-        let program = challenges.program_for(run.number())?.display().to_string();
-        let (torture, bin) = (
-            caller::adapt_text("./run.sh torture"),
-            caller::quote(&program),
-        );
-        Some(format!("  {torture} -w {workload} --bin {bin}\n"))
+        let bin = bin_option(Some(&challenges.program_for(run.number())?));
+        let torture = caller::adapt_text("./run.sh torture");
+        Some(format!("  {torture} -w {workload}{bin}\n"))
     };
     let commands: String = TORTURE_WORKLOADS.iter().filter_map(command).collect();
     if commands.is_empty() || challenges.virtual_time {
@@ -138,21 +105,14 @@ fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> String {
 fn result_rows(challenges: &Challenges, run: &Challenge, summary: &Summary) -> String {
     let label = summary.outcome.label();
     let name = format!("{} {}", run.id, run.title);
-    let mut rows = row(label, &name, summary.figures.each_ref().map(String::as_str)).replacen(
-        label,
-        &paint(summary.outcome.style(), label),
-        1,
-    );
-    for limit in run
-        .options(challenges)
-        .map_or(&[][..], |options| limits(&options))
-    {
+    let figures = summary.figures.each_ref().map(String::as_str);
+    let painted = paint(summary.outcome.style(), label);
+    let mut rows = row(label, &name, figures).replacen(label, &painted, 1);
+    let options = run.options(challenges);
+    for limit in options.map_or(&[][..], |options| limits(&options)) {
+        let messages = limit.messages_per_op.to_string();
         let [median, max] = [limit.median, limit.maximum].map(|time| format!("{time} ms"));
-        rows += &row(
-            "",
-            "   limit",
-            [&limit.messages_per_op.to_string(), &median, &max],
-        );
+        rows += &row("", "   limit", [&messages, &median, &max]);
     }
     rows
 }

@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
-use super::own_program;
+use super::{own_program, programs_on_path};
 use crate::args::caller;
 use crate::nodes::{Failure, describe_path};
 use crate::run::options::{Job, Options};
@@ -186,13 +186,6 @@ fn named_program() -> Option<PathBuf> {
     let is_name = name.components().count() == 1 && !name.exists();
     let found = is_name.then(|| programs_on_path(&name).into_iter().next());
     Some(found.flatten().unwrap_or_else(|| caller::find_path(&name)))
-}
-
-/// The programs with this name in the folders of the variable `PATH`, in order.
-fn programs_on_path(name: &Path) -> Vec<PathBuf> {
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    let paths = std::env::split_paths(&folders).map(|folder| folder.join(name));
-    paths.filter(|path| path.is_file()).collect()
 }
 
 /// Whether this path leads to hubcast or to this testbed, after all links.

@@ -13,16 +13,9 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
     let tokens = tokens(edn);
     let map = Map::new(&tokens)?;
     let servers = map.get(":net")?.get(":servers")?;
-    let latencies = map
-        .get(":workload")
-        .and_then(|workload| workload.get(":stable-latencies"));
     let latency = |key: &str| {
-        latencies
-            .as_ref()?
-            .word(key)?
-            .parse::<f64>()
-            .ok()
-            .map(|ms| ms as u64)
+        let latencies = map.get(":workload")?.get(":stable-latencies")?;
+        Some(latencies.word(key)?.parse::<f64>().ok()? as u64)
     };
     let stable = ["0", "0.5", "0.95", "0.99", "1"].map(latency);
     let is_complete = stable.iter().all(Option::is_some);
@@ -73,10 +66,9 @@ fn problems(results: Map<'_>) -> Vec<String> {
         let reasons: Vec<String> = reasons.collect();
         problems.push(format!("the workload check failed: {}", reasons.join(", ")));
     }
-    let kinds = results
-        .wrong_part(":stats")
-        .and_then(|stats| stats.get(":by-f"));
-    for name in kinds.iter().flat_map(Map::keys) {
+    let stats = results.wrong_part(":stats");
+    let kinds = stats.and_then(|stats| stats.get(":by-f"));
+    for (name, _) in kinds.into_iter().flat_map(Map::entries) {
         let kind = kinds.and_then(|kinds| kinds.wrong_part(name));
         if let Some(count) = kind.and_then(|kind| kind.word(":count")) {
             let name = name.trim_start_matches(':');
@@ -138,26 +130,19 @@ impl<'a> Map<'a> {
         }
     }
 
-    /// The tokens of the value at `key`.
-    fn value(&self, key: &str) -> Option<&'a [&'a str]> {
+    /// Each key with the tokens of its value, up to the first malformed one.
+    fn entries(self) -> impl Iterator<Item = (&'a str, &'a [&'a str])> {
         let mut rest = self.0;
-        while let [name, behind @ ..] = rest {
-            let length = value_length(behind)?;
-            if *name == key {
-                return Some(&behind[..length]);
-            }
-            rest = &behind[length..];
-        }
-        None
+        std::iter::from_fn(move || {
+            let key = rest.split_off_first()?;
+            let length = value_length(rest)?;
+            Some((*key, rest.split_off(..length)?))
+        })
     }
 
-    fn keys(&self) -> Vec<&'a str> {
-        let (mut rest, mut keys) = (self.0, Vec::new());
-        while let [name, behind @ ..] = rest {
-            keys.push(*name);
-            rest = &behind[value_length(behind).unwrap_or(behind.len())..];
-        }
-        keys
+    /// The tokens of the value at `key`.
+    fn value(&self, key: &str) -> Option<&'a [&'a str]> {
+        Some(self.entries().find(|(name, _)| *name == key)?.1)
     }
 
     fn get(&self, key: &str) -> Option<Map<'a>> {

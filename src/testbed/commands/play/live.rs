@@ -1,8 +1,8 @@
 //! A game with processes, on the real clock. It is a run whose steps come while it goes on.
 
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::sync::mpsc::{self, Sender};
-use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
@@ -10,9 +10,8 @@ use hubcast::time::Instant;
 
 use super::story::Sent;
 use super::{parse_story, read_loss, story, string};
-use crate::commands::handle_signals;
 use crate::commands::stories::story_options;
-use crate::nodes::processes::Processes;
+use crate::commands::{handle_signals, job};
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, FailureKind, cluster, locked, read_log_since, signals};
 use crate::recording::cleanup::NodeFiles;
@@ -40,48 +39,34 @@ struct Shared {
     began: Option<std::time::Instant>,
     /// How many runs there were.
     runs: usize,
-    /// Whether a run takes orders, now or as soon as its nodes are ready.
-    is_running: bool,
+    /// Whether the last run has ended. Until then it takes orders, as soon as its nodes are ready.
+    has_ended: bool,
     /// Why the run has ended.
     failure: String,
     /// The story of the next run.
     next: Option<String>,
 }
 
-/// The server's part.
+/// A session with processes. One thread [runs](Live::run) the nodes, and the server's threads send it
+/// orders.
 pub struct Live {
     folder: PathBuf,
-    orders: Mutex<Sender<(Order, Answer)>>,
-    shared: Arc<Mutex<Shared>>,
-}
-
-/// The part that owns the nodes.
-pub struct Game {
-    folder: PathBuf,
-    orders: Orders,
-    shared: Arc<Mutex<Shared>>,
-}
-
-pub fn create(folder: &Path) -> (Live, Game) {
-    let (sender, orders) = mpsc::channel();
-    let shared = Arc::new(Mutex::new(Shared {
-        is_running: true,
-        ..Shared::default()
-    }));
-    let live = Live {
-        folder: folder.to_owned(),
-        orders: Mutex::new(sender),
-        shared: Arc::clone(&shared),
-    };
-    let game = Game {
-        folder: folder.to_owned(),
-        orders,
-        shared,
-    };
-    (live, game)
+    orders: Sender<(Order, Answer)>,
+    shared: Mutex<Shared>,
 }
 
 impl Live {
+    /// Creates a session that records in `folder`, and the orders to pass to [`Live::run`].
+    pub fn new(folder: &Path) -> (Live, Orders) {
+        let (sender, orders) = mpsc::channel();
+        let live = Live {
+            folder: folder.to_owned(),
+            orders: sender,
+            shared: Mutex::default(),
+        };
+        (live, orders)
+    }
+
     /// Carries out one step now, such as `cut n3`, or the loss of a message: `lose 17`. Returns the
     /// story with it.
     pub fn step(&self, step: &str, text: &str) -> Result<String, String> {
@@ -127,12 +112,12 @@ impl Live {
     fn order(&self, order: Order) -> Result<Duration, String> {
         {
             let shared = locked(&self.shared);
-            if !shared.is_running && shared.next.is_none() {
+            if shared.has_ended && shared.next.is_none() {
                 return Err("the nodes are not running".into());
             }
         }
         let (sender, answer) = mpsc::channel();
-        let _ = locked(&self.orders).send((order, sender));
+        let _ = self.orders.send((order, sender));
         let time = answer.recv_timeout(PATIENCE);
         time.map_err(|_| "the nodes are not running")?
     }
@@ -142,15 +127,15 @@ impl Live {
         parse_story(story)?;
         let mut shared = locked(&self.shared);
         // The present run is told once to end. The orders behind that are for the next one.
-        if shared.next.replace(story.to_owned()).is_none() && shared.is_running {
+        if shared.next.replace(story.to_owned()).is_none() && !shared.has_ended {
             let (sender, _) = mpsc::channel();
-            let _ = locked(&self.orders).send((Order::End, sender));
+            let _ = self.orders.send((Order::End, sender));
         }
         Ok(())
     }
 
     /// The recording from a byte on, and the logs of the nodes after a time: `700/1200000`.
-    pub fn lines(&self, place: &str) -> Result<String, String> {
+    pub fn lines(&self, place: &str) -> String {
         let (first, time) = place.split_once('/').unwrap_or((place, ""));
         let (first, time) = (first.parse().unwrap_or(0), time.parse().unwrap_or(0));
         let (now, runs, failure) = {
@@ -161,10 +146,10 @@ impl Live {
         let (next, lines) = self.read_recording(first);
         let lines = lines.join(",");
         let logs = self.logs(time);
-        Ok(format!(
+        format!(
             "{{\"now\":{now},\"run\":{runs},\"next\":{next},\"failure\":{failure},\"lines\":[{lines}],\
              \"logs\":[{logs}]}}"
-        ))
+        )
     }
 
     /// The complete lines of the recording from a byte on, after the byte at which they end.
@@ -193,34 +178,22 @@ impl Live {
             .collect::<Vec<_>>()
             .join(",")
     }
-}
 
-/// Whether a running node has yet to answer a client.
-fn waits_for_answer(files: &Files) -> bool {
-    let run = files.parse();
-    let is_down = |node: usize| run.outages[node].iter().any(|outage| outage.end.is_none());
-    let mut operations = run.operations.iter();
-    operations.any(|each| each.ended.is_none() && each.node.is_some_and(|node| !is_down(node)))
-}
-
-impl Game {
     /// Runs one story after the other, each with new processes.
-    pub fn run(self, story: &str, program: &Program) -> Result<(), Failure> {
+    pub fn run(&self, story: &str, program: &Program, orders: &Orders) -> Result<(), Failure> {
         handle_signals();
         let mut story = story.to_owned();
         loop {
-            let failure = match self.run_once(&story, program) {
-                Ok(()) => Failure::new("a session cannot last longer than a day"),
-                Err(failure) => failure,
-            };
-            self.end_run(failure);
+            let ended = self.run_once(&story, program, orders).err();
+            let failure = ended.unwrap_or(Failure::new("a session cannot last longer than a day"));
+            self.end_run(failure, orders);
             story = loop {
                 if signals::signal_received().is_some() {
                     return Ok(());
                 }
                 let mut shared = locked(&self.shared);
                 if let Some(next) = shared.next.take() {
-                    shared.is_running = true;
+                    shared.has_ended = false;
                     break next;
                 }
                 drop(shared);
@@ -230,22 +203,19 @@ impl Game {
     }
 
     /// Drops the orders that the run has not carried out.
-    fn end_run(&self, failure: Failure) {
+    fn end_run(&self, failure: Failure, orders: &Orders) {
         let mut shared = locked(&self.shared);
-        shared.is_running = false;
+        shared.has_ended = true;
         if failure.kind == FailureKind::SessionEnded {
             // The next run follows at once.
             shared.failure.clear();
             return;
         }
-        let is_last = |(order, _): &(Order, Answer)| matches!(order, Order::End);
-        while let Ok(order) = self.orders.try_recv()
-            && !is_last(&order)
-        {}
+        while !matches!(orders.try_recv(), Ok((Order::End, _)) | Err(_)) {}
         shared.failure = failure.text;
     }
 
-    fn run_once(&self, story: &str, program: &Program) -> Result<(), Failure> {
+    fn run_once(&self, story: &str, program: &Program, orders: &Orders) -> Result<(), Failure> {
         let parsed = parse_story(story).map_err(Failure::new)?;
         let options = story_options(&parsed, Some(program), &self.folder);
         let mut options = options.map_err(Failure::new)?;
@@ -253,18 +223,25 @@ impl Game {
         options.concurrency = Concurrency::EachNode(9);
         let mut recording = Recording::create(&self.folder)?;
         recording.has_values = true;
-        let args = options.program_args();
         let path = std::path::absolute(&**program)?;
         let _node_files = NodeFiles::watch(&self.folder);
-        let mut nodes = Processes::start(&options.node_ids(), &path, args, &self.folder, false)?;
+        let mut nodes = job::start_nodes(&options, &path, &self.folder)?;
         {
             let mut shared = locked(&self.shared);
             shared.began = Some(std::time::Instant::now());
             shared.runs += 1;
             shared.failure.clear();
         }
-        let ended = run_live(&options, &mut nodes, recording, &self.orders);
+        let ended = run_live(&options, &mut nodes, recording, orders);
         nodes.stop();
         ended
     }
+}
+
+/// Whether a running node has yet to answer a client.
+fn waits_for_answer(files: &Files) -> bool {
+    let run = files.parse();
+    let is_down = |node: usize| run.outages[node].iter().any(|outage| outage.end.is_none());
+    let mut operations = run.operations.iter();
+    operations.any(|each| each.ended.is_none() && each.node.is_some_and(|node| !is_down(node)))
 }

@@ -24,22 +24,20 @@ mod memory;
 mod page;
 mod story;
 
-use std::io;
-use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
 
 use hubcast::config::UsageError;
+use hubcast::json::Json;
 
-use super::open_folder;
 use super::serve::browser;
 use super::serve::http::{self, Body, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
-use super::{job, print};
+use super::{bin_option, job, open_folder, print};
 use crate::args::Given;
-use crate::args::caller;
 use crate::causes;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
@@ -47,7 +45,6 @@ use crate::recording::reader::Files;
 use crate::show::page::string;
 use crate::story::{BadLine, Story};
 use live::Live;
-use memory::MemoryRun;
 pub use page::saved_page;
 
 /// The story of a new game.
@@ -111,13 +108,10 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
     })?;
     let address = listener.local_addr()?;
-    let folder = match has_processes {
-        true => Some(open_folder("play", "play")?),
-        false => None,
-    };
-    let (live, game) = (folder.as_ref())
-        .map(|folder| live::create(&folder.path))
-        .unzip();
+    let folder = has_processes
+        .then(|| open_folder("play", "play"))
+        .transpose()?;
+    let (live, orders) = folder.as_ref().map(|run| Live::new(&run.path)).unzip();
     let site = Arc::new(Site {
         program: options.bin.clone(),
         initial: parsed.clone(),
@@ -125,26 +119,24 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         last_run: Mutex::default(),
         live,
     });
-    print(&format!(
-        "Open http://{address}/ in a browser. Press Ctrl-C to stop.\n"
-    ));
-    browser::open(&format!("http://{address}/"));
-    let serve = move || {
-        for mut stream in listener.incoming().flatten() {
-            let site = Arc::clone(&site);
-            // The other end may be gone. That matters to nobody else.
-            thread::spawn(move || drop(site.answer_stream(&mut stream)));
-        }
+    let url = format!("http://{address}/");
+    print(&format!("Open {url} in a browser. Press Ctrl-C to stop.\n"));
+    browser::open(&url);
+    let (Some(live), Some(program), Some(orders)) = (&site.live, &site.program, &orders) else {
+        serve(&listener, &site);
+        return Ok(());
     };
-    match (game, &options.bin) {
-        (Some(game), Some(program)) => {
-            thread::spawn(serve);
-            game.run(&story, program)
-        }
-        _ => {
-            serve();
-            Ok(())
-        }
+    let shared = Arc::clone(&site);
+    thread::spawn(move || serve(&listener, &shared));
+    live.run(&story, program, orders)
+}
+
+/// Answers all connections, each in a thread of its own.
+fn serve(listener: &TcpListener, site: &Arc<Site>) {
+    for mut stream in listener.incoming().flatten() {
+        let site = Arc::clone(site);
+        // The other end may be gone. That matters to nobody else.
+        thread::spawn(move || http::answer(&mut stream, |request| site.answer(request)));
     }
 }
 
@@ -161,10 +153,6 @@ struct Site {
 }
 
 impl Site {
-    fn answer_stream(&self, stream: &mut TcpStream) -> io::Result<()> {
-        http::answer(stream, |request| self.answer(request))
-    }
-
     fn answer(&self, request: &Request) -> Response {
         if !request.is_for_loopback() || !request.is_same_origin() {
             return Response::error(Status::OtherHost);
@@ -176,7 +164,7 @@ impl Site {
             ("/page", Some(story), _) => self.save(story),
             (path, None, _) if path.starts_with("/why/") => self.tell(&path["/why/".len()..]),
             (path, None, Some(live)) if path.starts_with("/lines/") => {
-                live.lines(&path["/lines/".len()..])
+                Ok(live.lines(&path["/lines/".len()..]))
             }
             _ => return Response::error(Status::NotFound),
         };
@@ -190,14 +178,17 @@ impl Site {
 
     /// Tells what happened to a value.
     fn tell(&self, value: &str) -> Result<String, String> {
-        let story = match &self.live {
+        let explanation = match &self.live {
             Some(live) => causes::tell(&live.read()?.parse(), Some(value)),
             None => match &*locked(&self.last_run) {
                 Some(files) => causes::tell(&files.parse(), Some(value)),
                 None => Err("no story has run yet".into()),
             },
         }?;
-        Ok(format!("{{\"text\":{}}}", string(&answer_why(&story))))
+        Ok(format!(
+            "{{\"text\":{}}}",
+            string(&answer_why(&explanation))
+        ))
     }
 
     fn page(&self) -> String {
@@ -221,29 +212,19 @@ impl Site {
 
     /// The command that runs the saved story.
     fn command(&self) -> String {
-        let bin = self.program.as_ref();
-        let bin = bin.map_or(String::new(), |path| {
-            format!(" --bin {}", caller::quote(&path.to_string_lossy()))
-        });
-        format!("hubcast trace my.story{bin}")
+        "hubcast trace my.story".to_owned() + &bin_option(self.program.as_deref())
     }
 
     /// The page of the story so far, with the recording of its run.
     fn save(&self, story: &str) -> Result<String, String> {
         let parsed = parse_story(story)?;
-        let run = match &self.live {
-            Some(live) => MemoryRun {
-                files: live.read()?,
-                sentences: Vec::new(),
-            },
-            None => self.run(story)?,
-        };
         let (program, command) = (self.program.as_ref(), self.command());
-        let page = saved_page(&parsed, program, &command, "", run.files, run.sentences);
-        Ok(format!(
-            "{{\"page\":{}}}",
-            hubcast::json::Json::String(page.into())
-        ))
+        let (files, sentences) = match &self.live {
+            Some(live) => (live.read()?, Vec::new()),
+            None => memory::run(&parsed, program)?,
+        };
+        let page = saved_page(&parsed, program, &command, "", &files, &sentences);
+        Ok(format!("{{\"page\":{}}}", Json::String(page.into())))
     }
 
     /// Carries out a step, and adds it to the story.
@@ -264,27 +245,26 @@ impl Site {
         let sent = match &self.live {
             Some(live) => live.read_sent(),
             // Another page may have run another story meanwhile.
-            None => story::read_sent(&self.run(&story)?.files.parse()),
+            None => {
+                let (files, _) = memory::run(&parse_story(&story)?, self.program.as_ref())?;
+                story::read_sent(&files.parse())
+            }
         };
         let story = story::add_loss(&story, &sent, id);
         self.begin(&story.ok_or("there is no such message")?)
     }
 
-    /// Runs a story with nodes in memory.
-    fn run(&self, story: &str) -> Result<MemoryRun, String> {
-        MemoryRun::new(&parse_story(story)?, self.program.as_ref())
-    }
-
     /// Runs a story from its beginning.
     fn begin(&self, story: &str) -> Result<String, String> {
         let recorded = match &self.live {
-            Some(live) => live.begin(story).map(|()| "null".into()),
-            None => self.run(story).map(|run| {
-                let json = run.json(u64::MAX);
-                *locked(&self.last_run) = Some(run.files);
+            Some(live) => live.begin(story).map(|()| "null".into())?,
+            None => {
+                let (files, sentences) = memory::run(&parse_story(story)?, self.program.as_ref())?;
+                let json = page::run_as_json(&files, &sentences, u64::MAX);
+                *locked(&self.last_run) = Some(files);
                 json
-            }),
-        }?;
+            }
+        };
         Ok(format!("{{{},\"run\":{recorded}}}", self.keep(story)?))
     }
 }

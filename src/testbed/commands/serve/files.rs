@@ -1,7 +1,7 @@
 //! The files and folders below `store/`.
 
 use std::ffi::OsStr;
-use std::fs::{self, File};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use super::http::{Body, Response, Status};
@@ -25,30 +25,22 @@ const TYPES: [(&str, &str); 12] = [
 
 const TEXT: &str = "text/plain; charset=utf-8";
 
-/// The answer to a request for a path below `store/`.
-pub fn answer(store: &Path, path: &str) -> Response {
-    let Some(found) = find(store, path) else {
-        return Response::error(Status::NotFound);
-    };
+/// The file or directory at a path below `store/`; `None` if there is nothing to read.
+pub fn answer(store: &Path, path: &str) -> Option<Response> {
+    let found = find(store, path)?;
     if found.is_dir() {
-        return Response::page(list_directory(&found, path));
+        return Some(Response::page(list_directory(&found, path)));
     }
-    // Only a regular file has an end. This is known before it is opened, because to open another
-    // one may wait.
-    let is_regular = fs::metadata(&found).is_ok_and(|metadata| metadata.is_file());
-    let file = is_regular.then(|| File::open(&found).ok()).flatten();
-    let length = |file: &File| file.metadata().ok().map(|metadata| metadata.len());
-    let Some((file, length)) = file.and_then(|file| length(&file).map(|length| (file, length)))
-    else {
-        return Response::error(Status::NotFound);
-    };
+    // Opening anything but a regular file, such as a pipe, may block.
+    let file = File::open(found.is_file().then_some(&found)?).ok()?;
+    let length = file.metadata().ok()?.len();
     let end = found.extension().and_then(OsStr::to_str);
     let known = TYPES.iter().find(|(known, _)| Some(*known) == end);
-    Response {
+    Some(Response {
         status: Status::Found,
         content_type: known.map_or("application/octet-stream", |(_, kind)| kind),
         body: Body::File(file, length),
-    }
+    })
 }
 
 /// The page that lists a directory. `path` is the part of its URL after `/files/`.
@@ -57,24 +49,16 @@ fn list_directory(directory: &Path, path: &str) -> String {
     let root = "../".repeat(1 + path.matches('/').count());
     let path = path.trim_matches('/');
     let entries = index::names(directory).into_iter().map(|name| {
-        let slash = if directory.join(&name).is_dir() {
-            "/"
-        } else {
-            ""
-        };
+        let is_directory = directory.join(&name).is_dir();
+        let slash = if is_directory { "/" } else { "" };
         let target = Path::new(path).join(&name);
         let url = format!("{root}files/{}{slash}", target.display());
         format!("<li>{}\n", index::link(&url, &(name + slash)))
     });
-    let content = format!(
-        "<ul class=\"directory\">\n{}</ul>\n",
-        entries.collect::<String>()
-    );
-    index::page(
-        &format!("store/{path}"),
-        &index::link(&root, "All runs"),
-        &content,
-    )
+    let entries: String = entries.collect();
+    let content = format!("<ul class=\"directory\">\n{entries}</ul>\n");
+    let navigation = index::link(&root, "All runs");
+    index::page(&format!("store/{path}"), &navigation, &content)
 }
 
 /// The file or folder at this path. `None` if there is none, or if it is outside the store after all

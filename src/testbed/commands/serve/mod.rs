@@ -14,8 +14,7 @@ pub mod http;
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
@@ -23,8 +22,7 @@ use std::time::Duration;
 use hubcast::config::UsageError;
 
 use super::print;
-use crate::args::Given;
-use crate::args::caller;
+use crate::args::{Given, caller};
 use crate::nodes::Failure;
 use crate::store::index;
 use http::{Request, Response, Status};
@@ -87,7 +85,8 @@ pub fn main(options: &Serve) -> Result<(), Failure> {
     };
     print(&format!("Listening on http://{address}/\n{hint}"));
     browser::open(&format!("http://{}/", local_address(address)));
-    serve(&listener, &caller::runs_folder(), host);
+    let (store, host) = (caller::runs_folder(), host.clone());
+    serve(&listener, &Site { store, host });
     Ok(())
 }
 
@@ -101,33 +100,30 @@ fn local_address(address: SocketAddr) -> SocketAddr {
 }
 
 /// Answers all connections, each in a thread of its own.
-fn serve(listener: &TcpListener, store: &Path, host: &str) {
-    let site = Arc::new(Site {
-        store: store.to_owned(),
-        host: host.to_owned(),
+fn serve(listener: &TcpListener, site: &Site) {
+    let running = &AtomicUsize::new(0);
+    thread::scope(|scope| {
+        for stream in listener.incoming() {
+            let Ok(mut stream) = stream else {
+                // The system has no more files for this process. Some will be closed soon.
+                thread::sleep(Duration::from_millis(100));
+                continue;
+            };
+            if running.load(Ordering::Relaxed) >= MAX_REQUESTS {
+                let _ = Response::error(Status::Busy).write(&mut stream, false);
+                continue;
+            }
+            running.fetch_add(1, Ordering::Relaxed);
+            let answer = move || {
+                // The other end may be gone. That matters to nobody else.
+                let _ = site.answer_stream(&mut stream);
+                running.fetch_sub(1, Ordering::Relaxed);
+            };
+            if thread::Builder::new().spawn_scoped(scope, answer).is_err() {
+                running.fetch_sub(1, Ordering::Relaxed);
+            }
+        }
     });
-    let running = Arc::new(AtomicUsize::new(0));
-    for stream in listener.incoming() {
-        let Ok(mut stream) = stream else {
-            // The system has no more files for this process. Some will be closed soon.
-            thread::sleep(Duration::from_millis(100));
-            continue;
-        };
-        if running.load(Ordering::Relaxed) >= MAX_REQUESTS {
-            let _ = Response::error(Status::Busy).write(&mut stream, false);
-            continue;
-        }
-        running.fetch_add(1, Ordering::Relaxed);
-        let (site, done) = (Arc::clone(&site), Arc::clone(&running));
-        let answer = move || {
-            // The other end may be gone. That matters to nobody else.
-            let _ = site.answer_stream(&mut stream);
-            done.fetch_sub(1, Ordering::Relaxed);
-        };
-        if thread::Builder::new().spawn(answer).is_err() {
-            running.fetch_sub(1, Ordering::Relaxed);
-        }
-    }
 }
 
 /// What the server shows.
@@ -152,11 +148,12 @@ impl Site {
         if request.sent.is_some() {
             return Response::error(Status::ReadOnly);
         }
-        match request.path.strip_prefix("/files/") {
-            Some(path) => files::answer(&self.store, path),
-            None if request.path == "/" => Response::page(index::render(&self.store, "files/")),
-            None => Response::error(Status::NotFound),
+        if request.path == "/" {
+            return Response::page(index::render(&self.store, "files/"));
         }
+        let path = request.path.strip_prefix("/files/");
+        path.and_then(|path| files::answer(&self.store, path))
+            .unwrap_or_else(|| Response::error(Status::NotFound))
     }
 
     /// Whether this is a name of the server: an address, `localhost` or the name from the command

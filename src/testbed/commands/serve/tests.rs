@@ -1,4 +1,5 @@
 use std::io::{Read, Write};
+use std::path::Path;
 
 use super::*;
 use crate::tests::in_scratch_folder;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use hubcast::workload::Name;
 
 use super::plays::{Finding, MAX_NODES, Player};
-use crate::args::caller::{self, quote};
+use crate::args::caller::{self, quote_path};
 use crate::causes::diagram::fill;
 use crate::commands::{handle_signals, job, print, stories::story_options};
 use crate::nodes::program::Program;
@@ -63,7 +63,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     };
     player.delete_old_plays();
     handle_signals();
-    let bin = quote(&program.to_string_lossy());
+    let bin = quote_path(program);
     let count = stories.chunk_by(|a, b| a.name == b.name).count();
     let name = workload.name();
     print(&fill(&format!(
@@ -112,19 +112,14 @@ fn torture<'a>(
             .zip(findings.by_ref())
             .filter_map(|(story, finding)| Some((story, finding?)))
             .collect();
+        let mark = paint(Style::Fail, "failed");
         let result = match (found.len(), seeds.len()) {
             (0, _) => paint(Style::Pass, "ok"),
-            (_, 1) => paint(Style::Fail, "failed"),
-            (count, all) => format!(
-                "{} with {count} of {all} seeds",
-                paint(Style::Fail, "failed")
-            ),
+            (_, 1) => mark,
+            (count, all) => format!("{mark} with {count} of {all} seeds"),
         };
-        print(&format!(
-            "  {:<9}{:<18}{result}\n",
-            seeds[0].name,
-            seeds[0].class()
-        ));
+        let (name, class) = (seeds[0].name, seeds[0].class());
+        print(&format!("  {name:<9}{class:<18}{result}\n"));
         failed.extend(found.into_iter().next());
     }
     let mut results = Vec::new();
@@ -169,7 +164,7 @@ fn describe_story(story: &BuiltIn, finding: &Finding, file: &Path, bin: &str) ->
         "" => String::new(),
         details => format!("{details}\n\n"),
     };
-    let file = quote(&file.to_string_lossy());
+    let file = quote_path(file);
     let hubcast = caller::adapt_text("./run.sh");
     format!(
         "\n{listing}\n{details}To run this story again, or step through it in your browser:\n  \
@@ -179,12 +174,8 @@ fn describe_story(story: &BuiltIn, finding: &Finding, file: &Path, bin: &str) ->
 }
 
 fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> String {
-    let what = format!(
-        "in '{}' ({}), {}",
-        story.name,
-        story.class(),
-        finding.summary
-    );
+    let (name, class) = (story.name, story.class());
+    let what = format!("in '{name}' ({class}), {}", finding.summary);
     let replays = count_replays(story);
     let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
     match verdict {

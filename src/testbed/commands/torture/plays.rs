@@ -1,7 +1,6 @@
 //! Plays stories against a user's node, side by side.
 
 use std::collections::VecDeque;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +10,6 @@ use std::time::{Duration, Instant};
 use crate::causes::diagram::fill;
 use crate::causes::{self, ending};
 use crate::commands::{job, stories::story_options};
-use crate::nodes::processes::Processes;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, signals};
 use crate::recording::cleanup::{self, NodeFiles};
@@ -88,7 +86,7 @@ impl Player<'_> {
         let mut waiting = VecDeque::from(waiting);
         let mut findings: Vec<Option<Finding>> = stories.iter().map(|_| None).collect();
         let longest = stories.iter().map(BuiltIn::duration).max();
-        let show_progress = terminal::is_interactive(&io::stderr());
+        let longest = longest.unwrap_or_default();
         let started = Instant::now();
         let ended = thread::scope(|scope| {
             let mut running: Vec<Running<'_>> = Vec::new();
@@ -121,21 +119,15 @@ impl Player<'_> {
                         thread,
                     });
                 }
-                if show_progress {
-                    let done = stories.len() - waiting.len() - running.len();
-                    let fraction = started
-                        .elapsed()
-                        .div_duration_f64(longest.unwrap_or_default());
-                    let details = format!("{done}/{} plays", stories.len());
-                    terminal::draw_progress(label, fraction.min(0.99), &details);
-                }
+                let done = stories.len() - waiting.len() - running.len();
+                let fraction = started.elapsed().div_duration_f64(longest).min(0.99);
+                let details = format!("{done}/{} plays", stories.len());
+                terminal::draw_progress(label, fraction, &details);
                 thread::sleep(POLL_INTERVAL);
             }
             Ok(())
         });
-        if show_progress {
-            terminal::clear_progress();
-        }
+        terminal::clear_progress();
         ended.map(|()| findings)
     }
 
@@ -158,9 +150,8 @@ impl Player<'_> {
                 run_virtual(&options, recording, None, false)
             } else {
                 let program = job::find_program(Some(self.program))?;
-                let (ids, args) = (options.node_ids(), options.program_args());
                 let _node_files = NodeFiles::watch(folder);
-                let mut nodes = Processes::start(&ids, &program, args, folder, false)?;
+                let mut nodes = job::start_nodes(&options, &program, folder)?;
                 run(&options, &mut nodes, recording, false).inspect(|_| nodes.stop())
             };
             match ended {

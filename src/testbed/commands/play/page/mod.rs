@@ -3,7 +3,6 @@
 use hubcast::time::Instant;
 
 use super::answer_why;
-use super::memory::MemoryRun;
 use crate::causes;
 use crate::causes::diagram::Sentence;
 use crate::commands::stories::items;
@@ -12,6 +11,7 @@ use crate::recording::reader::Files;
 use crate::show::page::string;
 use crate::story::{Action, Story};
 use crate::style::{STYLESHEET, header};
+use crate::terminal::strip_controls;
 
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
@@ -49,18 +49,14 @@ pub fn saved_page(
     program: Option<&Program>,
     command: &str,
     note: &str,
-    files: Files,
-    sentences: Vec<Sentence>,
+    files: &Files,
+    sentences: &[Sentence],
 ) -> String {
     let run = files.parse();
     let ((items, more), tell) = (items(parsed, &run), causes::tell_each(&run));
     let whys = items.iter().filter_map(|item| {
-        let explanation = tell(Some(item)).ok()?;
-        Some(format!(
-            "{}:{}",
-            string(item),
-            string(&answer_why(&explanation))
-        ))
+        let why = answer_why(&tell(Some(item)).ok()?);
+        Some(format!("{}:{}", string(item), string(&why)))
     });
     let whys = whys.collect::<Vec<_>>().join(",");
     let mut note = note.to_owned();
@@ -70,8 +66,7 @@ pub fn saved_page(
     if more > 0 {
         note += &format!(" Only {} of its items are explained here.", items.len());
     }
-    drop(tell);
-    let run = MemoryRun { files, sentences }.json(MAX_SAVED);
+    let run = run_as_json(files, sentences, MAX_SAVED);
     let note = string(&note);
     let fields = format!(r#""isLive":false,"note":{note},"whys":{{{whys}}},"run":{run}"#);
     fill(parsed, program, command, &fields)
@@ -94,6 +89,22 @@ pub fn fill(story: &Story, program: Option<&Program>, command: &str, fields: &st
         .replace("<!--HEADER-->", &header("hubcast", "playground", PRESENT))
         .replace("<!--SCRIPT-->", &SCRIPTS.join("\n"))
         .replace("<!--DATA-->", &data.replace('<', "\\u003c"))
+}
+
+/// Returns a run as JSON for the page, with the first `max` bytes of its recording.
+pub fn run_as_json(files: &Files, sentences: &[Sentence], max: u64) -> String {
+    let lines = strip_controls(&files.events_as_json(max));
+    let sentences: Vec<String> = sentences.iter().map(sentence_as_json).collect();
+    let sentences = sentences.join(",");
+    format!(r#"{{"lines":{lines},"sentences":[{sentences}]}}"#)
+}
+
+/// Returns a line of the transcript as JSON. `message` counts the messages between nodes from 0.
+fn sentence_as_json(sentence: &Sentence) -> String {
+    let (at, mark) = (sentence.at.as_micros(), sentence.mark());
+    let message = sentence.message.map_or("null".into(), |n| n.to_string());
+    let words = string(&sentence.words);
+    format!(r#"{{"at":{at},"mark":"{mark}","message":{message},"words":{words}}}"#)
 }
 
 /// Returns what the page needs to know about a story: `Story` in `basics.js`.
