@@ -66,12 +66,6 @@ impl Pool {
         self.next
     }
 
-    /// The keys in use.
-    #[cfg(test)]
-    pub fn active(&self) -> impl Iterator<Item = i64> + '_ {
-        self.active.iter().map(|(key, _)| *key)
-    }
-
     /// Draws an index of `active`.
     fn draw_index(&self, rng: &mut Rng) -> usize {
         // From 2 up to 2^(keys + 1): one number in two has the highest bit set, ...
@@ -154,7 +148,7 @@ mod tests {
             assert!(writes.insert((key, value)), "a value is unique for its key");
         }
         assert!(pool.count() > 60);
-        assert_eq!(pool.active().count(), KEYS);
+        assert_eq!(pool.active.len(), KEYS);
     }
 
     #[test]
@@ -188,6 +182,6 @@ mod tests {
         let writes: Vec<_> = (0..100).map(|_| pool.draw_write(&mut rng)).collect();
         assert!(writes.iter().all(|&(_, write)| write <= 2), "{writes:?}");
         assert!(pool.count() > 40, "{writes:?}");
-        assert_eq!(pool.active().count(), 3);
+        assert_eq!(pool.active.len(), 3);
     }
 }

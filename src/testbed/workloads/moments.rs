@@ -38,14 +38,3 @@ impl Peak {
         }
     }
 }
-
-#[cfg(test)]
-impl Mark {
-    /// The moment at this time, for histories in which no two moments have the same time.
-    pub fn at(millis: u64) -> Mark {
-        Mark {
-            index: millis,
-            time: Instant::from_millis(millis),
-        }
-    }
-}

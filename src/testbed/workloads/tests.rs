@@ -1,12 +1,23 @@
 //! A run of a load without the engine, for the tests of all loads.
 
 use hubcast::json::{Json, Object};
+use hubcast::time::Instant;
 
 use super::*;
 use crate::world::rng::Rng;
 
 /// The number of operations before the final ones.
 const OPERATIONS: usize = 1000;
+
+impl Mark {
+    /// The moment at this time, for histories in which no two moments have the same time.
+    pub fn at(millis: u64) -> Mark {
+        Mark {
+            index: millis,
+            time: Instant::from_millis(millis),
+        }
+    }
+}
 
 /// A JSON object with this type and these fields.
 pub fn encode_body(kind: &'static str, fields: impl FnOnce(&mut Object<'_>)) -> Vec<u8> {

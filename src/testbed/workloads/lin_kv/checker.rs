@@ -48,10 +48,7 @@ impl Registers {
         self.records.push(Record {
             key,
             action,
-            client: 0,
-            node: String::new(),
-            begun: None,
-            ended: None,
+            ..Record::default()
         });
         self.records.len() as i64 - 1
     }
@@ -182,7 +179,7 @@ impl Registers {
 mod tests {
     use super::*;
     use crate::workloads::Rule;
-    use crate::workloads::linearizable::MAX_FLAGS;
+    use crate::workloads::linearizable::tests::MAX_FLAGS;
 
     /// The verdict on a history of key 7. Each operation has a client, an action, a beginning and an
     /// end, in ms. The end is 0 if there is no answer. Client c3 sends its requests to node n3, and so

@@ -11,6 +11,7 @@
 //!
 //! Each step is a series of [searches](search), which share a limit.
 
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use hubcast::time::Instant;
@@ -79,15 +80,6 @@ pub fn explain(
     }
 }
 
-/// The values in an operation.
-fn values(span: &Span) -> impl Iterator<Item = i64> {
-    let action = span.action;
-    action
-        .required_value()
-        .into_iter()
-        .chain([action.new_value()])
-}
-
 /// A part of a history.
 #[derive(Clone, Debug)]
 struct Part {
@@ -114,26 +106,25 @@ impl Part {
     }
 
     /// The values in its operations, ascending.
-    fn values(&self) -> Vec<i64> {
-        let mut named: Vec<i64> = self
-            .spans
+    fn values(&self) -> BTreeSet<i64> {
+        self.spans
             .iter()
-            .flat_map(|(_, span)| values(span))
-            .collect();
-        named.sort_unstable();
-        named.dedup();
-        named
+            .flat_map(|(_, span)| [span.action.required_value(), Some(span.action.new_value())])
+            .flatten()
+            .collect()
+    }
+
+    /// Where the operation with this index in the whole history is in the part.
+    fn place_of(&self, operation: usize) -> usize {
+        let place = self.spans.iter().position(|(index, _)| *index == operation);
+        place.expect("the operation is in the part")
     }
 
     /// The values that a read could have shown at the time of the operation `last`.
     fn possible_values(&self, last: usize, steps: &mut u64) -> Vec<i64> {
         let is_possible = |value: &i64| {
             let mut part = self.clone();
-            let mut spans = part.spans.iter_mut();
-            let (_, span) = spans
-                .find(|(index, _)| *index == last)
-                .expect("the last operation");
-            span.action = Action::Read(*value);
+            part.spans[self.place_of(last)].1.action = Action::Read(*value);
             part.search(steps) == SearchResult::Order
         };
         self.values().into_iter().filter(is_possible).collect()
@@ -141,18 +132,16 @@ impl Part {
 
     /// Removes the operations with an unknown outcome that no other operation depends on.
     fn without_unneeded(mut self, last: usize, steps: &mut u64) -> Part {
-        let place = self.spans.iter().position(|(index, _)| *index == last);
-        let mut place_of_last = place.expect("the last operation");
         for place in (0..self.spans.len()).rev() {
             if self.spans[place].1.ended.is_some() {
                 continue;
             }
             let mut rest = self.clone();
             rest.spans.remove(place);
-            let last = place_of_last - usize::from(place < place_of_last);
+            let last = rest.place_of(last);
             // If another operation depends on the removed one, it fits in no order now.
             if rest.search(steps) == (SearchResult::NoOrder { last }) {
-                (self, place_of_last) = (rest, last);
+                self = rest;
             }
         }
         self

@@ -16,12 +16,10 @@ mod search;
 
 use super::Mark;
 pub use explain::{Disorder, explain};
-#[cfg(test)]
-pub use search::MAX_FLAGS;
 pub use search::{Action, SearchResult, Span, search};
 
 /// An operation of a client.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Record {
     pub key: i64,
     /// `None` for a read without an answer, and for an operation that has not happened.
@@ -45,4 +43,4 @@ impl Record {
 }
 
 #[cfg(test)]
-mod tests;
+pub mod tests;

@@ -1,3 +1,4 @@
+pub use super::search::MAX_FLAGS;
 use super::search::{Action, Limit, SearchResult, Span, Value, search};
 use crate::world::rng::Rng;
 

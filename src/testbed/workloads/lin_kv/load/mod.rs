@@ -52,7 +52,7 @@ struct Group {
 }
 
 /// The clients, and their checker.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct LinKv {
     nodes: usize,
     groups: Vec<Group>,
@@ -71,10 +71,7 @@ impl LinKv {
     pub fn new(nodes: usize) -> LinKv {
         LinKv {
             nodes,
-            groups: Vec::new(),
-            next_key: 0,
-            checker: Registers::default(),
-            problems: Problems::default(),
+            ..LinKv::default()
         }
     }
 
@@ -90,8 +87,7 @@ impl LinKv {
             self.next_key += 1;
         }
         let group = &mut self.groups[client / size];
-        let is_too_large = size > MAX_PROCESSES;
-        let limit = if is_too_large {
+        let limit = if size > MAX_PROCESSES {
             size + MORE_PROCESSES
         } else {
             MAX_PROCESSES
