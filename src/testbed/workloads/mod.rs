@@ -11,11 +11,11 @@
 //! | [`txn_rw_register`] | `txn-rw-register` | the chosen consistency models |
 //! | [`txn_list_append`] | `txn-list-append` | the same |
 //!
-//! Each folder has two parts. The *load* ([`Load`]) chooses the clients' operations, and passes the
-//! answers to the *checker*. The checker decides whether the nodes kept the promises of the
-//! workload. It gives a [`Verdict`]. The folder's `mod.rs` has an [`Entry`] for each workload: what a
-//! run must know of it. A new workload needs a folder, and a line in [`fn@entry`]. Its runs then have
-//! a verdict. For stories of its items it also needs a file in `causes/`.
+//! Each workload has two parts. The *load* ([`Load`]) chooses the clients' operations, and passes
+//! the answers to the *checker*. The checker decides whether the nodes kept the promises of the
+//! workload. It gives a [`Verdict`]. The folder's `mod.rs` has an [`Entry`] for each workload: what
+//! a run must know of it. A new workload needs a folder, and a line in [`fn@entry`]. Its runs then
+//! have a verdict. For stories of its items it also needs a file in `causes/`.
 //!
 //! Beside the folders lies what several workloads share: the [keys] that clients draw, and the
 //! checkers' [`Problems`] with the [`Contradiction`]s behind them. So do the searches for an order of
@@ -54,7 +54,7 @@ pub use moments::{Mark, Peak};
 pub use problems::{CheckId, Problems, Rule};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};
-pub use words::{MAX_NAMED, join_with_or, name_some, plural};
+pub use words::{MAX_NAMED, join_with_or, name_some, plural, was_or_were};
 
 /// Creates the load of a workload against `nodes` nodes. Transactions must follow these models.
 pub fn create(

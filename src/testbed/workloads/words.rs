@@ -34,6 +34,11 @@ pub fn plural(count: usize, noun: &str) -> String {
     format!("{count} {noun}{s}")
 }
 
+/// The verb for this many things: "was" or "were".
+pub fn was_or_were(count: usize) -> &'static str {
+    if count == 1 { "was" } else { "were" }
+}
+
 /// A point in time: "0.635 s".
 pub fn seconds(at: Instant) -> String {
     format!("{:.3} s", at.as_secs_f64())

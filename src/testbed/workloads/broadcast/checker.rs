@@ -52,7 +52,8 @@ use hubcast::message::clip;
 
 use super::element::{Element, Fate};
 use crate::workloads::{
-    AnomalyKind, Contradiction, Mark, OperationId, Problems, StableItem, Verdict, name_some, plural,
+    AnomalyKind, Contradiction, Mark, OperationId, Problems, StableItem, Verdict, name_some,
+    plural, was_or_were,
 };
 
 /// The checker's state. Its methods take the operations in the order in which they happen.
@@ -87,10 +88,7 @@ impl Set {
     /// `node` has answered its final read, which comes after all other operations. The caller
     /// also passes this read to [`Set::handle_read`].
     pub fn handle_final_read(&mut self, read: OperationId, node: &str, values: &[i64]) {
-        let mut shown = IntervalSet::new();
-        for &value in values {
-            shown.insert(value);
-        }
+        let shown = values.iter().copied().collect();
         self.final_reads.push((read, node.to_owned(), shown));
     }
 
@@ -156,15 +154,11 @@ impl Set {
 
     /// The verdict on all operations so far.
     pub fn verdict(&self) -> Verdict {
+        let readers = self.final_reads.iter().map(|(_, node, _)| node.clone());
         let mut verdict = Verdict {
             item: "value",
             elements: self.elements.clone(),
-            final_readers: Some(
-                self.final_reads
-                    .iter()
-                    .map(|(_, node, _)| node.clone())
-                    .collect(),
-            ),
+            final_readers: Some(readers.collect()),
             ..Verdict::default()
         };
         let mut problems = Problems::default();
@@ -197,28 +191,7 @@ impl Set {
             && final_reads.any(|(_, _, shown)| lost.iter().all(|&value| shown.contains(value)));
         verdict.lost = lost.into_iter().collect();
         if !verdict.lost.is_empty() {
-            let were = if verdict.lost.len() == 1 {
-                "was"
-            } else {
-                "were"
-            };
-            let (count, named) = (verdict.lost.len(), name_some(&verdict.lost));
-            let acknowledged = self.elements.values().filter(|each| each.is_acknowledged);
-            let is_acknowledged = |value| {
-                self.elements
-                    .get(value)
-                    .is_some_and(|each| each.is_acknowledged)
-            };
-            let values = if verdict.lost.iter().all(is_acknowledged) {
-                format!(
-                    "{count} of {}",
-                    plural(acknowledged.count(), "acknowledged value")
-                )
-            } else {
-                plural(count, "value")
-            };
-            let text = format!("{values} {were} lost: {named}");
-            verdict.problems.add(text);
+            verdict.problems.add(self.describe_loss(&verdict.lost));
         }
         // The lowest lost value comes first.
         let lost = (verdict.lost.iter())
@@ -227,6 +200,21 @@ impl Set {
         verdict.problems.append(&problems);
         verdict.problems.append(&self.problems);
         verdict
+    }
+
+    /// Summarises the lost values in one sentence.
+    fn describe_loss(&self, lost: &[i64]) -> String {
+        let count = lost.len();
+        let values = if lost
+            .iter()
+            .all(|value| self.elements[value].is_acknowledged)
+        {
+            let all = self.elements.values().filter(|each| each.is_acknowledged);
+            format!("{count} of {}", plural(all.count(), "acknowledged value"))
+        } else {
+            plural(count, "value")
+        };
+        format!("{values} {} lost: {}", was_or_were(count), name_some(lost))
     }
 
     /// Reports the known values that a node's final read lacks, and returns them.
@@ -243,7 +231,7 @@ impl Set {
             let text = format!(
                 "{node} is missing {} that {} acknowledged or seen: {}",
                 plural(missing.len(), "value"),
-                if missing.len() == 1 { "was" } else { "were" },
+                was_or_were(missing.len()),
                 name_some(&missing)
             );
             problems.add_about(self.contradict(first, Some(*read), text));
@@ -254,7 +242,7 @@ impl Set {
     /// The contradiction between the broadcast of a lost value and a read without it: this one, or the
     /// last one.
     fn contradict(&self, value: i64, read: Option<OperationId>, text: String) -> Contradiction {
-        let element = self.elements.get(&value).copied().unwrap_or_default();
+        let element = &self.elements[&value];
         let read = read.or(element.last_absent).unwrap_or(element.sent);
         Contradiction::new(value, AnomalyKind::LostValue, [element.sent], read, text)
     }

@@ -1,161 +1,134 @@
 //! `broadcast`, and `g-set`, which differs only in its names. Half of the operations send a node a
 //! new value. The other half read all values that a node has.
 
-use std::marker::PhantomData;
-
 use hubcast::json::{Json, Object};
 
-use crate::workloads::Verdict;
-use crate::workloads::broadcast::checker::Set;
-use crate::workloads::{AnomalyKind, Rule};
-use crate::workloads::{Load, Operation};
+use super::checker::Set;
+use crate::workloads::{AnomalyKind, Load, Operation, Rule, Verdict, count, elements};
 use crate::world::rng::Rng;
 
-/// The names in the requests of a workload with a set of integers that only grows.
-pub trait Names: std::fmt::Debug {
-    /// The requests' types: first the one that adds a value, then `read`.
-    const KINDS: &'static [&'static str];
+/// How `broadcast` and `g-set` differ.
+#[derive(Debug)]
+pub struct Protocol {
+    /// The request types: first the one that adds a value, then `read`.
+    kinds: [&'static str; 2],
     /// The field with the value to add.
-    const VALUE: &'static str;
-    /// The field with all values in the answer to a read.
-    const VALUES: &'static str = Self::ANSWER[0];
-    /// All fields of that answer.
-    const ANSWER: &'static [&'static str];
+    value: &'static str,
+    /// The field with all values in the reply to a read.
+    values: &'static str,
     /// The result of [`Load::has_topology`].
-    const HAS_TOPOLOGY: bool;
+    has_topology: bool,
     /// Whether Maelstrom's client handles errors and timeouts (`with-errors`). Otherwise each of
     /// them leaves an unknown outcome, even for a read.
-    const HANDLES_ERRORS: bool;
+    handles_errors: bool,
 }
 
-/// The workload `broadcast`.
-#[derive(Debug)]
-pub struct BroadcastNames;
+/// The protocol of `broadcast`.
+pub const BROADCAST: Protocol = Protocol {
+    kinds: ["broadcast", "read"],
+    value: "message",
+    values: "messages",
+    has_topology: true,
+    handles_errors: true,
+};
 
-impl Names for BroadcastNames {
-    const KINDS: &'static [&'static str] = &["broadcast", "read"];
-    const VALUE: &'static str = "message";
-    const ANSWER: &'static [&'static str] = &["messages"];
-    const HAS_TOPOLOGY: bool = true;
-    const HANDLES_ERRORS: bool = true;
-}
+/// The protocol of `g-set`.
+pub const G_SET: Protocol = Protocol {
+    kinds: ["add", "read"],
+    value: "element",
+    values: "value",
+    has_topology: false,
+    handles_errors: false,
+};
 
-/// The workload `g-set`.
-#[derive(Debug)]
-pub struct SetNames;
-
-impl Names for SetNames {
-    const KINDS: &'static [&'static str] = &["add", "read"];
-    const VALUE: &'static str = "element";
-    const ANSWER: &'static [&'static str] = &["value"];
-    const HAS_TOPOLOGY: bool = false;
-    const HANDLES_ERRORS: bool = false;
-}
-
-/// The load of `broadcast`.
-pub type Broadcast = Growing<BroadcastNames>;
-
-/// The load of `g-set`.
-pub type GSet = Growing<SetNames>;
+const ADD: usize = 0;
+const READ: usize = 1;
 
 /// The clients that send the values 0, 1, 2, ..., and their checker.
 #[derive(Debug)]
-pub struct Growing<N> {
+pub struct Growing {
+    protocol: &'static Protocol,
     next: i64,
     /// The values whose request was answered with `ok`.
     accepted: Vec<i64>,
     /// The values that a node must show to have recovered from a fault, ascending.
     required: Vec<i64>,
     checker: Set,
-    names: PhantomData<N>,
 }
 
-/// The elements that an answer shows. They may be any JSON, as in Maelstrom. `None` if the answer
-/// has no list of elements.
-fn elements<'a, N: Names>(body: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
-    crate::workloads::elements(body.get(N::VALUES)?)
-}
-
-/// The integers among these elements. Clients send nothing else.
-fn integers<N: Names>(body: &Json<'_>) -> Option<Vec<i64>> {
-    let elements = elements::<N>(body)?.iter();
-    Some(elements.filter_map(Json::as_int).collect())
-}
-
-/// The problem of a run without a stable value.
-const NOTHING_STABLE: &str =
-    "no value became stable, so Maelstrom would not consider the run valid";
-
-const ADD: usize = 0;
-const READ: usize = 1;
-
-/// A read of all values.
-fn read<N: Names>() -> Operation {
-    Operation {
-        kind: READ,
-        is_idempotent: N::HANDLES_ERRORS,
-        ..Operation::default()
-    }
-}
-
-impl<N> Default for Growing<N> {
-    fn default() -> Growing<N> {
+impl Growing {
+    /// Clients that speak this protocol.
+    pub fn new(protocol: &'static Protocol) -> Growing {
         Growing {
+            protocol,
             next: 0,
             accepted: Vec::new(),
             required: Vec::new(),
             checker: Set::default(),
-            names: PhantomData,
         }
     }
-}
 
-/// An operation that adds this value.
-fn add<N: Names>(value: i64) -> Operation {
-    Operation {
-        kind: ADD,
-        id: value,
-        fields: vec![(N::VALUE, Json::Int(value))],
-        recorded: Some(vec![("value", Json::Int(value))]),
-        ..Operation::default()
+    /// An operation that adds this value.
+    fn add(&self, value: i64) -> Operation {
+        Operation {
+            kind: ADD,
+            id: value,
+            fields: vec![(self.protocol.value, Json::Int(value))],
+            recorded: Some(vec![("value", Json::Int(value))]),
+            ..Operation::default()
+        }
+    }
+
+    /// A read of all values.
+    fn read(&self) -> Operation {
+        Operation {
+            kind: READ,
+            is_idempotent: self.protocol.handles_errors,
+            ..Operation::default()
+        }
+    }
+
+    /// The elements in a reply, which may be any JSON, as in Maelstrom. `None` if it has no list.
+    fn elements<'a>(&self, body: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
+        elements(body.get(self.protocol.values)?)
     }
 }
 
-impl<N: Names> Load for Growing<N> {
+impl Load for Growing {
     fn kinds(&self) -> &'static [&'static str] {
-        N::KINDS
+        &self.protocol.kinds
     }
 
     fn has_topology(&self) -> bool {
-        N::HAS_TOPOLOGY
+        self.protocol.has_topology
     }
 
     fn has_definite_errors(&self) -> bool {
-        N::HANDLES_ERRORS
+        self.protocol.handles_errors
     }
 
     fn next_operation(&mut self, _client: usize, rng: &mut Rng) -> Operation {
         if !rng.chance(0.5) {
-            return read::<N>();
+            return self.read();
         }
         let value = self.next;
         self.next += 1;
-        add::<N>(value)
+        self.add(value)
     }
 
     fn replay(&mut self, _client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
         match kind {
-            ADD => Some(add::<N>(request.get("value")?.as_int()?)),
-            _ => Some(read::<N>()),
+            ADD => Some(self.add(request.get("value")?.as_int()?)),
+            _ => Some(self.read()),
         }
     }
 
     fn add_value(&mut self, value: i64) -> Option<Operation> {
-        Some(add::<N>(value))
+        Some(self.add(value))
     }
 
     fn final_operation(&mut self, _client: usize, count: usize) -> Option<Operation> {
-        (count == 0).then(read::<N>)
+        (count == 0).then(|| self.read())
     }
 
     fn handle_begin(&mut self, operation: &Operation) {
@@ -167,7 +140,7 @@ impl<N: Names> Load for Growing<N> {
     fn answer_fields(&self, kind: usize) -> &'static [&'static str] {
         match kind {
             ADD => &[],
-            _ => N::ANSWER,
+            _ => std::slice::from_ref(&self.protocol.values),
         }
     }
 
@@ -178,8 +151,8 @@ impl<N: Names> Load for Growing<N> {
             self.accepted.push(operation.id);
             return Ok(());
         }
-        let (Some(elements), Some(values)) = (elements::<N>(body), integers::<N>(body)) else {
-            let name = N::VALUES;
+        let (Some(elements), Some(values)) = (self.elements(body), self.shown_values(body)) else {
+            let name = self.protocol.values;
             return Err(format!("replied to a read without a {name} list"));
         };
         for other in elements.iter().filter(|element| element.as_int().is_none()) {
@@ -203,7 +176,7 @@ impl<N: Names> Load for Growing<N> {
 
     fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
         // The recording has the integers. Without one of the others, the read might look empty.
-        let mut elements = elements::<N>(body).unwrap_or_default().iter();
+        let mut elements = self.elements(body).unwrap_or_default().iter();
         if let Some(other) = elements.find(|element| element.as_int().is_none()) {
             line.value("other", other);
         }
@@ -211,8 +184,7 @@ impl<N: Names> Load for Growing<N> {
 
     fn shorten(&self, body: &Json<'_>) -> Option<Json<'static>> {
         // Each read shows all values. The history has them as ranges.
-        let count = elements::<N>(body)?.len();
-        Some(crate::workloads::count("read_ok", count))
+        Some(count("read_ok", self.elements(body)?.len()))
     }
 
     fn require_accepted(&mut self) -> Option<usize> {
@@ -222,7 +194,7 @@ impl<N: Names> Load for Growing<N> {
     }
 
     fn has_required(&self, body: &Json<'_>) -> Option<bool> {
-        let mut values = integers::<N>(body)?;
+        let mut values = self.shown_values(body)?;
         values.sort_unstable();
         // Both sides ascend, so one pass finds every required value.
         let mut shown = values.into_iter();
@@ -234,17 +206,17 @@ impl<N: Names> Load for Growing<N> {
     }
 
     fn shown_values(&self, body: &Json<'_>) -> Option<Vec<i64>> {
-        integers::<N>(body)
+        let elements = self.elements(body)?.iter();
+        Some(elements.filter_map(Json::as_int).collect())
     }
 
     fn verdict(&self) -> Verdict {
         let mut verdict = self.checker.verdict();
         if verdict.stable.is_empty() && verdict.lost.is_empty() {
-            verdict.problems.add_anomaly(
-                Rule::Maelstrom,
-                AnomalyKind::NothingStable,
-                NOTHING_STABLE.into(),
-            );
+            let text = "no value became stable, so Maelstrom would not consider the run valid";
+            verdict
+                .problems
+                .add_anomaly(Rule::Maelstrom, AnomalyKind::NothingStable, text.into());
         }
         verdict
     }
@@ -257,9 +229,9 @@ mod tests {
 
     #[test]
     fn a_node_has_recovered_when_it_shows_all_accepted_values_in_any_order() {
-        let load = GSet {
+        let load = Growing {
             required: vec![3, 7],
-            ..GSet::default()
+            ..Growing::new(&G_SET)
         };
         let has_required = |text: &str| {
             let body = Json::parse(text.as_bytes()).expect("JSON");
@@ -276,16 +248,18 @@ mod tests {
 
     /// The problems of a run in which each read at node 1 also shows this element: those by
     /// Maelstrom's rules, and those by the testbed's own.
-    fn problems_with<N: Names>(element: &Json<'static>) -> [Vec<String>; 2] {
-        let (mut load, mut values) = (Growing::<N>::default(), Vec::new());
+    fn problems_with(protocol: &'static Protocol, element: &Json<'static>) -> [Vec<String>; 2] {
+        let (mut load, mut values) = (Growing::new(protocol), Vec::new());
         problems(&mut load, |node, request| {
-            if let Some(value) = request.get(N::VALUE) {
+            if let Some(value) = request.get(protocol.value) {
                 values.push(value.to_static());
-                return encode_body(N::KINDS[ADD], |_| ());
+                return encode_body(protocol.kinds[ADD], |_| ());
             }
             let other = (node == 1).then(|| element.clone());
             let shown = values.iter().cloned().chain(other).collect();
-            encode_body("read_ok", |body| body.value(N::VALUES, &Json::Array(shown)))
+            encode_body("read_ok", |body| {
+                body.value(protocol.values, &Json::Array(shown))
+            })
         });
         let problems = load.verdict().problems;
         [
@@ -300,8 +274,8 @@ mod tests {
         for element in [Json::Null, text, Json::Array(Vec::new()), Json::Int(-1)] {
             let unknown = format!("a read at n1 returned {element}, which no client sent");
             let [broadcast, set] = [
-                problems_with::<BroadcastNames>(&element),
-                problems_with::<SetNames>(&element),
+                problems_with(&BROADCAST, &element),
+                problems_with(&G_SET, &element),
             ];
             assert_eq!(broadcast, set);
             let [maelstroms, ours] = set;
@@ -312,11 +286,11 @@ mod tests {
 
     #[test]
     fn values_in_another_form_are_one_mistake_which_no_client_can_use() {
-        let mut load = Broadcast::default();
+        let mut load = Growing::new(&BROADCAST);
         let mut read = |elements: &str| {
             let body = format!(r#"{{"messages":{elements}}}"#);
             let body = Json::parse(body.as_bytes()).expect("JSON").to_static();
-            let read = executed(read::<BroadcastNames>());
+            let read = executed(load.read());
             load.handle_ok(&read, &body).expect("a read");
             load.verdict().problems
         };
@@ -331,10 +305,10 @@ mod tests {
 
     #[test]
     fn a_read_without_a_list_is_refused() {
-        let mut load = Broadcast::default();
+        let mut load = Growing::new(&BROADCAST);
         for body in [r#"{"messages":{}}"#, r#"{"messages":"x"}"#, "{}"] {
             let body = Json::parse(body.as_bytes()).expect("JSON");
-            let refusal = load.handle_ok(&executed(read::<BroadcastNames>()), &body);
+            let refusal = load.handle_ok(&executed(load.read()), &body);
             let why = "replied to a read without a messages list";
             assert_eq!(refusal, Err(why.into()));
         }
@@ -342,8 +316,8 @@ mod tests {
 
     #[test]
     fn only_in_broadcast_an_error_or_a_timeout_can_mean_that_an_operation_has_failed() {
-        let (broadcast, set) = (Broadcast::default(), GSet::default());
-        assert!(broadcast.has_definite_errors() && read::<BroadcastNames>().is_idempotent);
-        assert!(!set.has_definite_errors() && !read::<SetNames>().is_idempotent);
+        let (broadcast, set) = (Growing::new(&BROADCAST), Growing::new(&G_SET));
+        assert!(broadcast.has_definite_errors() && broadcast.read().is_idempotent);
+        assert!(!set.has_definite_errors() && !set.read().is_idempotent);
     }
 }

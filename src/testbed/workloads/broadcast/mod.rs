@@ -5,15 +5,16 @@ pub mod element;
 pub mod load;
 
 use super::Entry;
+use load::Growing;
 
 /// The entry of `broadcast`.
 pub const BROADCAST: Entry = Entry {
     has_integer_items: true,
-    ..Entry::new(|_, _, _| Box::new(load::Broadcast::default()), "value")
+    ..Entry::new(|_, _, _| Box::new(Growing::new(&load::BROADCAST)), "value")
 };
 
 /// The entry of `g-set`.
 pub const G_SET: Entry = Entry {
     has_integer_items: true,
-    ..Entry::new(|_, _, _| Box::new(load::GSet::default()), "value")
+    ..Entry::new(|_, _, _| Box::new(Growing::new(&load::G_SET)), "value")
 };

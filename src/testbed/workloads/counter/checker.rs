@@ -127,12 +127,9 @@ impl Counter {
         let maelstroms = self.acceptable(&[&self.open, &self.refused]);
         let ours = self.acceptable(&[&self.open]);
         for (read, node, value) in &self.final_reads {
-            let is_in = |ranges: &[(i64, i64)]| {
-                let mut ranges = ranges.iter();
-                ranges.any(|&(first, last)| (first..=last).contains(value))
-            };
+            let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
             let shows = format!("{node}'s final read returned {value}, but");
-            if !is_in(&maelstroms) {
+            if !maelstroms.iter().any(has_value) {
                 let sums = spell(self.sum, &maelstroms);
                 // The sum does not show which addition is missing, or counted twice.
                 problems.add_about(Contradiction {
@@ -141,7 +138,7 @@ impl Counter {
                     operations: vec![*read],
                     text: format!("{shows} the acknowledged increments add up to {sums}"),
                 });
-            } else if !is_in(&ours) {
+            } else if !ours.iter().any(has_value) {
                 let sums = spell(self.sum, &ours);
                 problems.add_stricter(format!(
                     "{shows} without the increments that failed with a definite error, the sum is \
@@ -162,13 +159,9 @@ impl Counter {
             problems.add_stricter("no node replied to its final read".into());
         }
         problems.append(&self.problems);
+        let readers = self.final_reads.iter().map(|(_, node, _)| node.clone());
         Verdict {
-            final_readers: Some(
-                self.final_reads
-                    .iter()
-                    .map(|(_, node, _)| node.clone())
-                    .collect(),
-            ),
+            final_readers: Some(readers.collect()),
             sums: Some(PossibleSums {
                 final_reads: self.final_reads.iter().map(|(.., sum)| *sum).collect(),
                 acknowledged: self.sum,

@@ -1,7 +1,5 @@
 //! `g-counter` and `pn-counter`: some operations add a number to a sum, the others read the sum.
 
-use std::marker::PhantomData;
-
 use hubcast::json::{Json, Object};
 
 use super::checker::Counter;
@@ -9,11 +7,12 @@ use crate::workloads::{Load, Operation, Verdict};
 use crate::world::rng::Rng;
 
 /// The numbers that clients add.
-pub trait Deltas: std::fmt::Debug {
-    /// The minimum of these numbers.
-    const MIN: i64;
+#[derive(Debug)]
+pub struct Deltas {
+    /// The smallest one.
+    min: i64,
     /// The share of the operations that add a number.
-    const SHARE: f64;
+    share: f64,
 }
 
 /// The maximum of these numbers. Maelstrom draws them from -5 up to, not including, 5.
@@ -22,34 +21,30 @@ const MAX: i64 = 4;
 /// The numbers of `g-counter`, which subtracts nothing. Maelstrom takes the operations of
 /// `pn-counter`, half of which are additions, and leaves out those of negative numbers. These are
 /// a quarter of all operations, so one third of the remaining ones are additions.
-#[derive(Debug)]
-pub struct Growing;
-
-impl Deltas for Growing {
-    const MIN: i64 = 0;
-    const SHARE: f64 = 1.0 / 3.0;
-}
+pub const GROWING: Deltas = Deltas {
+    min: 0,
+    share: 1.0 / 3.0,
+};
 
 /// The numbers of `pn-counter`, half of which are negative.
-#[derive(Debug)]
-pub struct Both;
-
-impl Deltas for Both {
-    const MIN: i64 = -5;
-    const SHARE: f64 = 0.5;
-}
-
-/// The load of `g-counter`.
-pub type GCounter = Sum<Growing>;
-
-/// The load of `pn-counter`.
-pub type PnCounter = Sum<Both>;
+pub const BOTH: Deltas = Deltas {
+    min: -5,
+    share: 0.5,
+};
 
 /// The clients that add small numbers, and their checker.
 #[derive(Debug)]
-pub struct Sum<D> {
+pub struct Sum {
+    deltas: Deltas,
     checker: Counter,
-    deltas: PhantomData<D>,
+}
+
+impl Sum {
+    /// Clients that add these numbers.
+    pub fn new(deltas: Deltas) -> Sum {
+        let checker = Counter::default();
+        Sum { deltas, checker }
+    }
 }
 
 const ADD: usize = 0;
@@ -64,15 +59,6 @@ fn read() -> Operation {
     }
 }
 
-impl<D> Default for Sum<D> {
-    fn default() -> Sum<D> {
-        Sum {
-            checker: Counter::default(),
-            deltas: PhantomData,
-        }
-    }
-}
-
 /// An operation that adds this number.
 fn add(delta: i64) -> Operation {
     Operation {
@@ -83,7 +69,7 @@ fn add(delta: i64) -> Operation {
     }
 }
 
-impl<D: Deltas> Load for Sum<D> {
+impl Load for Sum {
     fn kinds(&self) -> &'static [&'static str] {
         &["add", "read"]
     }
@@ -93,10 +79,11 @@ impl<D: Deltas> Load for Sum<D> {
     }
 
     fn next_operation(&mut self, _client: usize, rng: &mut Rng) -> Operation {
-        if !rng.chance(D::SHARE) {
+        let Deltas { min, share } = self.deltas;
+        if !rng.chance(share) {
             return read();
         }
-        add(D::MIN + rng.below((MAX - D::MIN + 1) as u64) as i64)
+        add(min + rng.below((MAX - min + 1) as u64) as i64)
     }
 
     fn replay(&mut self, _client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
@@ -171,9 +158,9 @@ mod tests {
 
     /// The problems of a run against nodes with one sum. `counts` returns how often the nth
     /// addition counts. `shows` returns the sum that node 1 shows instead of the real one.
-    fn run<D: Deltas>(counts: impl Fn(u64) -> i64, shows: impl Fn(i64) -> i64) -> Vec<String> {
+    fn run(deltas: Deltas, counts: impl Fn(u64) -> i64, shows: impl Fn(i64) -> i64) -> Vec<String> {
         let (mut sum, mut added) = (0, 0);
-        problems(&mut Sum::<D>::default(), |node, request| {
+        problems(&mut Sum::new(deltas), |node, request| {
             let Some(delta) = request.get("delta").and_then(Json::as_int) else {
                 let shown = if node == 1 { shows(sum) } else { sum };
                 return encode_body("read_ok", |body| body.int("value", shown));
@@ -186,13 +173,13 @@ mod tests {
 
     #[test]
     fn nodes_that_add_everything_once_are_valid() {
-        assert_eq!(run::<Growing>(|_| 1, |sum| sum), [""; 0]);
-        assert_eq!(run::<Both>(|_| 1, |sum| sum), [""; 0]);
+        assert_eq!(run(GROWING, |_| 1, |sum| sum), [""; 0]);
+        assert_eq!(run(BOTH, |_| 1, |sum| sum), [""; 0]);
     }
 
     #[test]
     fn a_node_that_shows_an_old_sum_is_caught() {
-        let problems = run::<Growing>(|_| 1, |sum| sum.min(20));
+        let problems = run(GROWING, |_| 1, |sum| sum.min(20));
         assert!(problems[0].starts_with("n1's final read returned 20, but the acknowledged"));
         assert!(problems[1].starts_with("final reads differ: n0 returned "));
     }
@@ -200,7 +187,7 @@ mod tests {
     #[test]
     fn a_node_that_counts_an_addition_twice_is_caught() {
         let twice = |added| if added % 7 == 3 { 2 } else { 1 };
-        let problems = run::<Growing>(twice, |sum| sum);
+        let problems = run(GROWING, twice, |sum| sum);
         assert!(
             problems[0].starts_with("n0's final read returned "),
             "{problems:?}"
@@ -208,22 +195,22 @@ mod tests {
     }
 
     /// The share of additions among many operations.
-    fn share<D: Deltas>() -> f64 {
+    fn share(deltas: Deltas) -> f64 {
         const OPERATIONS: usize = 30_000;
-        let (mut load, mut rng) = (Sum::<D>::default(), Rng::new(1, "clients"));
+        let (mut load, mut rng) = (Sum::new(deltas), Rng::new(1, "clients"));
         let kinds = (0..OPERATIONS).map(|_| load.next_operation(0, &mut rng).kind);
         kinds.filter(|&kind| kind == ADD).count() as f64 / OPERATIONS as f64
     }
 
     #[test]
     fn one_third_of_the_operations_add_in_g_counter_and_half_of_them_in_pn_counter() {
-        assert!((0.32..0.35).contains(&share::<Growing>()));
-        assert!((0.49..0.51).contains(&share::<Both>()));
+        assert!((0.32..0.35).contains(&share(GROWING)));
+        assert!((0.49..0.51).contains(&share(BOTH)));
     }
 
     #[test]
     fn each_error_and_timeout_leaves_an_unknown_outcome() {
-        let mut load = GCounter::default();
+        let mut load = Sum::new(GROWING);
         assert!(!load.has_definite_errors());
         assert!(
             !load

@@ -10,7 +10,7 @@ use hubcast::interval_set::IntervalSet;
 
 use super::Entries;
 use super::key::KeyLog;
-use crate::workloads::{MAX_NAMED, Problems, plural};
+use crate::workloads::{Problems, name_some, plural, was_or_were};
 
 /// For each node, the messages that its final polls have shown, by key.
 #[derive(Debug, Default)]
@@ -35,28 +35,22 @@ impl FinalPolls {
     /// Reports the messages that the final polls of a node lack.
     pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, shown) in &self.0 {
-            let required = keys
-                .iter()
-                .flat_map(|(&key, log)| log.required_messages().map(move |message| (key, message)));
-            let is_missing = |&(key, message): &(i64, i64)| {
-                let shown = shown.get(&key);
-                shown.is_none_or(|shown| !shown.contains(message))
-            };
-            let missing: Vec<(i64, i64)> = required.filter(is_missing).collect();
-            if missing.is_empty() {
-                continue;
+            let mut missing = Vec::new();
+            for (key, log) in keys {
+                for message in log.required_messages() {
+                    if shown.get(key).is_none_or(|shown| !shown.contains(message)) {
+                        missing.push(format!("{message} of key {key}"));
+                    }
+                }
             }
-            let named = missing.iter().take(MAX_NAMED);
-            let named = named.map(|(key, message)| format!("{message} of key {key}"));
-            let mut named = named.collect::<Vec<_>>().join(", ");
-            if missing.len() > MAX_NAMED {
-                named += &format!(" and {} more", missing.len() - MAX_NAMED);
+            if !missing.is_empty() {
+                problems.add_stricter(format!(
+                    "{node} is missing {} that {} acknowledged or seen: {}",
+                    plural(missing.len(), "message"),
+                    was_or_were(missing.len()),
+                    name_some(&missing)
+                ));
             }
-            let were = if missing.len() == 1 { "was" } else { "were" };
-            problems.add_stricter(format!(
-                "{node} is missing {} that {were} acknowledged or seen: {named}",
-                plural(missing.len(), "message")
-            ));
         }
     }
 }

@@ -51,10 +51,10 @@ impl KeyLog {
 
     /// The messages that every node must show in the end.
     pub fn required_messages(&self) -> impl Iterator<Item = i64> + '_ {
-        let is_required = |sent: &Message| sent.known.is_some() && sent.refused.is_none();
-        let required = self.messages.iter();
-        let required = required.filter(move |(_, sent)| is_required(sent));
-        required.map(|(&message, _)| message)
+        self.messages
+            .iter()
+            .filter(|(_, sent)| sent.known.is_some() && sent.refused.is_none())
+            .map(|(&message, _)| message)
     }
 
     /// A client begins to send `message`.
@@ -106,14 +106,8 @@ impl KeyLog {
                 "a poll at {node} returned message {message} for key {key}, which no client had \
                  sent"
             );
-            let found = Contradiction::new(
-                item(key, message),
-                AnomalyKind::UnknownMessage,
-                [],
-                poll,
-                text,
-            );
-            return problems.add_about(found);
+            let (item, kind) = (item(key, message), AnomalyKind::UnknownMessage);
+            return problems.add_about(Contradiction::new(item, kind, [], poll, text));
         };
         sent.known.get_or_insert(answered);
         sent.is_polled = true;
@@ -206,14 +200,8 @@ impl KeyLog {
                     "message {message} of key {key} was returned by a poll, although its send \
                      failed with definite error {code}"
                 );
-                let found = Contradiction::new(
-                    item(key, message),
-                    AnomalyKind::RefusedMessage,
-                    [sent.sent],
-                    *poll,
-                    text,
-                );
-                problems.add_about(found);
+                let (item, kind) = (item(key, message), AnomalyKind::RefusedMessage);
+                problems.add_about(Contradiction::new(item, kind, [sent.sent], *poll, text));
             }
         }
     }
@@ -240,7 +228,7 @@ impl KeyLog {
             while let Some((_, &begun)) = ends.next_if(|end| end.0 <= offset) {
                 last_absent = last_absent.max(Some(begun));
             }
-            let message = messages.first().copied().unwrap_or_default();
+            let message = messages[0];
             let sent = self.messages.get(&message).filter(|sent| sent.is_polled);
             if let Some(known) = sent.and_then(|sent| sent.known) {
                 verdict.add_stable(message, known, last_absent);

@@ -154,13 +154,8 @@ impl Log {
             }
             let last = self.clients.entry(client).or_default();
             let order = self.orders.entry(key).or_default();
-            order.add_poll(
-                last,
-                (poll, node),
-                key,
-                requested.get(&key).copied(),
-                entries,
-            );
+            let from = requested.get(&key).copied();
+            order.add_poll(last, (poll, node), key, from, entries);
         }
         for (&key, &from) in requested {
             self.keys.entry(key).or_default().add_request(from, poll);

@@ -89,11 +89,10 @@ impl Order {
     pub fn check(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
         let entries = log.entries();
         // The position and the offset of each message.
-        let positions = entries.iter().enumerate();
-        let positions: BTreeMap<i64, (usize, i64)> = positions
-            .filter_map(|(position, (&offset, messages))| {
-                Some((*messages.first()?, (position, offset)))
-            })
+        let positions: BTreeMap<i64, (usize, i64)> = entries
+            .iter()
+            .enumerate()
+            .map(|(position, (&offset, messages))| (messages[0], (position, offset)))
             .collect();
         // A node may skip the same entry within one answer and between two answers.
         let mut skips = BTreeMap::new();
@@ -154,7 +153,7 @@ fn find_skip(
     (from, shown): (i64, i64),
 ) -> Option<(i64, String)> {
     let (offset, messages) = entries.range(from..shown).next()?;
-    let message = *messages.first()?;
+    let message = messages[0];
     let text = format!(
         "a poll at {node} skipped offset {offset} of key {key} (message {message}) and returned \
          offset {shown}"

@@ -37,11 +37,11 @@ use std::time::Duration;
 use hubcast::json::{Json, Object};
 use hubcast::message::clip;
 
-use crate::workloads::Verdict;
 use crate::workloads::kafka::checker::{Entries, Log, Offsets};
 use crate::workloads::keys::Pool;
-use crate::workloads::{AnomalyKind, Rule};
-use crate::workloads::{Crashes, Draws, Fields, Load, LocalEnd, Operation, Repetition, Role};
+use crate::workloads::{
+    AnomalyKind, Crashes, Draws, Fields, Load, LocalEnd, Operation, Repetition, Role, Rule, Verdict,
+};
 use crate::world::rng::Rng;
 use bodies::{
     encode_offsets, list_request, read_entries, read_offsets, request_with_offsets, send_request,
@@ -66,9 +66,6 @@ const FINAL_POLLS: Repetition = Repetition {
 
 /// The maximum number of entries in an answer that is recorded unchanged.
 const MAX_RECORDED: usize = 40;
-
-/// The problem of a run without a message that was stable.
-const NOTHING_POLLED: &str = "no message was both acknowledged and polled";
 
 /// The clients and their checker.
 #[derive(Debug, Default)]
@@ -116,6 +113,11 @@ fn offsets_to_commit(shown: &Entries) -> Offsets {
     offsets
 }
 
+/// The key and the message of a send.
+fn sent_entry(send: &Operation) -> (i64, i64) {
+    (send.id, send.fields[1].1.as_int().unwrap_or_default())
+}
+
 /// Raises the offset of `key` to at least `offset`.
 fn raise(offsets: &mut Offsets, key: i64, offset: i64) {
     let last = offsets.entry(key).or_insert(offset);
@@ -144,10 +146,7 @@ impl Kafka {
         let Some(offset) = body.get("offset").and_then(Json::as_int) else {
             return Err("replied to a send without an integer offset".into());
         };
-        let (key, message) = (
-            operation.id,
-            operation.fields[1].1.as_int().unwrap_or_default(),
-        );
+        let (key, message) = sent_entry(operation);
         (self.checker).handle_send_ok(operation.ended, operation.client, (key, message), offset);
         self.known.handle_send(key, offset);
         raise(&mut self.accepted, key, offset);
@@ -173,9 +172,8 @@ impl Kafka {
         }
         (self.checker).handle_poll_ok(when, (operation.client, &operation.node), &from, &shown);
         let committed = offsets_to_commit(&shown);
-        if !committed.is_empty() {
-            (self.checker).handle_commit_ok(when, &operation.node, &committed);
-        }
+        self.checker
+            .handle_commit_ok(when, &operation.node, &committed);
         let highest = highest_offsets(&shown);
         let targets = &mut self.clients.entry(operation.client).or_default().targets;
         targets.retain(|key, target| highest.get(key).is_none_or(|offset| offset < target));
@@ -252,10 +250,7 @@ impl Load for Kafka {
     }
 
     fn next_operation(&mut self, client: usize, rng: &mut Rng) -> Operation {
-        let (key, message) = match self.postponed.take() {
-            Some(drawn) => drawn,
-            None => self.pool.draw(rng),
-        };
+        let (key, message) = self.postponed.take().unwrap_or_else(|| self.pool.draw(rng));
         if rng.chance(ASSIGNS) {
             self.postponed = Some((key, message));
             return self.draw_assign(key, rng);
@@ -291,8 +286,8 @@ impl Load for Kafka {
 
     fn handle_begin(&mut self, operation: &Operation) {
         if operation.kind == SEND {
-            let message = operation.fields[1].1.as_int().unwrap_or_default();
-            (self.checker).begin_send(operation.operation_id(), operation.id, message);
+            let (key, message) = sent_entry(operation);
+            (self.checker).begin_send(operation.operation_id(), key, message);
         }
     }
 
@@ -359,8 +354,8 @@ impl Load for Kafka {
 
     fn handle_refusal(&mut self, operation: &Operation, code: i64) {
         if operation.kind == SEND {
-            let message = operation.fields[1].1.as_int().unwrap_or_default();
-            self.checker.handle_refusal(operation.id, message, code);
+            let (key, message) = sent_entry(operation);
+            self.checker.handle_refusal(key, message, code);
         }
     }
 
@@ -407,11 +402,10 @@ impl Load for Kafka {
     fn verdict(&self) -> Verdict {
         let mut verdict = self.checker.verdict();
         if verdict.stable.is_empty() {
-            verdict.problems.add_anomaly(
-                Rule::Stricter,
-                AnomalyKind::NothingStable,
-                NOTHING_POLLED.into(),
-            );
+            let text = "no message was both acknowledged and polled";
+            verdict
+                .problems
+                .add_anomaly(Rule::Stricter, AnomalyKind::NothingStable, text.into());
         }
         verdict
     }
