@@ -136,10 +136,8 @@ pub trait Load: Debug {
 
     /// Returns an operation of a client that an earlier run has recorded, so that the checker can look
     /// at it again. `request` has the operation's [fields in the history](Operation::recorded_fields).
-    /// `None` if they are incomplete, or if the load has no checker that could look at them.
-    fn replay(&mut self, _client: usize, _kind: usize, _request: &Json<'_>) -> Option<Operation> {
-        None
-    }
+    /// `None` if they are incomplete.
+    fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation>;
 
     /// Returns a client's next operation after the quiet time. The client has begun `count` final
     /// operations before it. `None` if there are no more. A client whose final operation did not

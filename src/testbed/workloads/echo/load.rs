@@ -1,15 +1,31 @@
-//! The load of `echo`: clients send sentences with a random number, as Maelstrom's do.
+//! The load and the checker of `echo`: clients send sentences with a random number, as Maelstrom's
+//! do, and each reply must have the text of its request.
+//!
+//! Maelstrom's checker compares the answer with the request if the outcome is known. A definite
+//! error is such an answer and has no text, so it makes the run invalid. An operation with an
+//! unknown outcome is ignored: one without an answer, with an indefinite error, or with an answer
+//! that Maelstrom refuses.
 
 use hubcast::json::{Json, Object};
 
-use super::checker::Texts;
-use crate::workloads::{Load, Operation, Verdict};
+use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
 use crate::world::rng::Rng;
 
-/// The clients that send sentences, and their checker.
+/// The clients that send sentences, and the wrong replies that they got.
 #[derive(Debug, Default)]
 pub struct Echo {
-    checker: Texts,
+    problems: Problems,
+}
+
+impl Echo {
+    fn report(&mut self, kind: AnomalyKind, echo: &Operation, text: String) {
+        self.problems.add_about(Contradiction {
+            item: None,
+            kind,
+            operations: vec![echo.operation_id()],
+            text,
+        });
+    }
 }
 
 impl Load for Echo {
@@ -37,16 +53,20 @@ impl Load for Echo {
         let Some(answer) = body.get("echo") else {
             return Err("replied to an echo without an echo field".into());
         };
-        let sent = &operation.fields[0].1;
-        let id = operation.operation_id();
-        (self.checker).handle_answer(id, &operation.node, sent, answer);
+        let (node, sent) = (&operation.node, &operation.fields[0].1);
+        if answer != sent {
+            let text = format!("{node} replied to the echo of {sent} with {answer}");
+            self.report(AnomalyKind::WrongEcho, operation, text);
+        }
         Ok(())
     }
 
     fn handle_refusal(&mut self, operation: &Operation, code: i64) {
-        let id = operation.operation_id();
-        self.checker
-            .handle_refusal(id, &operation.fields[0].1, code);
+        let sent = &operation.fields[0].1;
+        let text = format!(
+            "the echo of {sent} failed with definite error {code}, but every echo must succeed"
+        );
+        self.report(AnomalyKind::RejectedEcho, operation, text);
     }
 
     fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
@@ -56,7 +76,7 @@ impl Load for Echo {
     }
 
     fn verdict(&self) -> Verdict {
-        self.checker.verdict()
+        self.problems.verdict()
     }
 }
 

@@ -112,15 +112,10 @@ fn compare(one: &Json<'_>, other: &Json<'_>) -> Option<Ordering> {
         (Json::Array(one), Json::Array(other)) if one.len() != other.len() => {
             Some(one.len().cmp(&other.len()))
         }
-        (Json::Array(one), Json::Array(other)) => {
-            let mut orders = one
-                .iter()
-                .zip(other)
-                .map(|(one, other)| compare(one, other));
-            orders
-                .find(|order| *order != Some(Ordering::Equal))
-                .unwrap_or(Some(Ordering::Equal))
-        }
+        (Json::Array(one), Json::Array(other)) => std::iter::zip(one, other)
+            .map(|(one, other)| compare(one, other))
+            .find(|order| *order != Some(Ordering::Equal))
+            .unwrap_or(Some(Ordering::Equal)),
         _ => value(one)?.partial_cmp(&value(other)?),
     }
 }
