@@ -22,7 +22,7 @@ struct Kind {
 }
 
 /// Transactions that contradict each other.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Anomaly {
     /// The numbers of the transactions. The first one stands for them all.
     pub txns: Vec<usize>,
@@ -51,18 +51,14 @@ pub fn contradict(
 }
 
 impl Anomalies {
-    /// Adds an anomaly of this kind. `text` returns the reason why
-    /// these transactions contradict each other, and is called only if the anomaly is stored.
-    pub fn add(&mut self, kind: AnomalyKind, txns: &[usize], text: impl FnOnce() -> String) {
-        self.add_anomaly(kind, || Anomaly {
-            txns: txns.to_vec(),
-            text: text(),
-            steps: String::new(),
-        });
+    /// Adds an anomaly of this kind. `text` says why these transactions contradict each other.
+    pub fn add(&mut self, kind: AnomalyKind, txns: &[usize], text: String) {
+        let (txns, steps) = (txns.to_vec(), String::new());
+        self.add_anomaly(kind, Anomaly { txns, text, steps });
     }
 
-    /// Adds an anomaly of this kind. `anomaly` is called only if it is stored.
-    pub fn add_anomaly(&mut self, name: AnomalyKind, anomaly: impl FnOnce() -> Anomaly) {
+    /// Counts an anomaly of this kind, and stores it if it is among the first.
+    pub fn add_anomaly(&mut self, name: AnomalyKind, anomaly: Anomaly) {
         let place = self.kinds.iter().position(|kind| kind.name == name);
         let place = place.unwrap_or_else(|| {
             self.kinds.push(Kind {
@@ -75,7 +71,7 @@ impl Anomalies {
         let kind = &mut self.kinds[place];
         kind.count += 1;
         if kind.stored.len() < MAX_STORED {
-            kind.stored.push(anomaly());
+            kind.stored.push(anomaly);
         }
     }
 

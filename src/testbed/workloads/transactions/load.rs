@@ -83,10 +83,8 @@ impl<C: Checker> Transactions<C> {
             .clone()
             .filter_map(|(kind, key, value)| C::decode_step(kind, key, &value));
         let number = self.checker.begin_txn(client, decoded.collect());
-        let (name, txn) = (
-            Json::String(format!("T{number}").into()),
-            steps::encode(encoded),
-        );
+        let name = Json::String(format!("T{number}").into());
+        let txn = steps::encode(encoded);
         Operation {
             id: number as i64,
             fields: vec![("txn", txn.clone())],

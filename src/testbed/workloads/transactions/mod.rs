@@ -21,11 +21,15 @@ pub mod load;
 pub mod models;
 pub mod steps;
 
+use super::{AnomalyKind, Problems, Rule};
 pub use models::Consistency;
 
-/// The problem of a history in which no transaction depends on another one.
-pub const NO_DEPENDENCY: &str = "no transaction depends on another, so Maelstrom cannot check \
-                                 them (empty-transaction-graph)";
+/// Reports a history in which no transaction depends on another.
+pub fn report_empty_graph(problems: &mut Problems) {
+    let text = "no transaction depends on another, so Maelstrom cannot check them \
+                (empty-transaction-graph)";
+    problems.add_anomaly(Rule::Maelstrom, AnomalyKind::EmptyGraph, text.into());
+}
 
 /// The warning if the checker had no value to reason about.
 pub const NOTHING_READ: &str = "no read was checked: no transaction read a written value";

@@ -32,25 +32,18 @@ pub fn decode<Step>(
     body: &Json<'_>,
     decode: impl Fn(&str, i64, &Json<'_>) -> Option<Step>,
 ) -> Result<Decoded<Step>, String> {
-    let (mut decoded, mut other_key) = (Vec::new(), None);
-    let steps = body.get("txn").and_then(elements);
-    for step in steps.ok_or("replied to a transaction without a txn list")? {
-        let mut decode_one = || {
-            let [Json::String(kind), key, value] = step.as_array()? else {
-                return None;
-            };
-            match key {
-                Json::Int(key) => decoded.push(decode(kind, *key, value)?),
-                key => other_key = other_key.take().or(Some(key.to_string())),
+    let (mut steps, mut other_key) = (Vec::new(), None);
+    let encoded = body.get("txn").and_then(elements);
+    for step in encoded.ok_or("replied to a transaction without a txn list")? {
+        match step.as_array() {
+            Some([Json::String(kind), Json::Int(key), value]) => {
+                steps.push(decode(kind, *key, value).ok_or_else(|| describe_wrong_step(step))?);
             }
-            Some(())
-        };
-        decode_one().ok_or_else(|| describe_wrong_step(step))?;
+            Some([Json::String(_), key, _]) => other_key = other_key.or(Some(key.to_string())),
+            _ => return Err(describe_wrong_step(step)),
+        }
     }
-    Ok(Decoded {
-        steps: decoded,
-        other_key,
-    })
+    Ok(Decoded { steps, other_key })
 }
 
 /// Describes a step in a wrong form, as the end of a sentence.

@@ -14,7 +14,7 @@
 //! edge for each transaction, not one for each pair.
 
 use std::cmp::Reverse;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use super::anomalies::{Anomalies, Anomaly};
 use super::models::{Consistency, Cycle, Order};
@@ -132,23 +132,19 @@ impl<R: Copy> Dependencies<R> {
             next: spans.iter().map(|span| span.as_ref()?.ended).collect(),
             count: 0,
         };
-        let mut sessions: Vec<Option<usize>> = Vec::new();
+        // Each client's last transaction.
+        let mut sessions: BTreeMap<usize, usize> = BTreeMap::new();
         for (number, span) in spans.iter().enumerate() {
             let Some(span) = span else { continue };
-            if sessions.len() <= span.client {
-                sessions.resize(span.client + 1, None);
-            }
-            let before = sessions[span.client].take();
-            // An unknown outcome ends the session, as in Jepsen.
-            if span.ended.is_some() {
-                if let Some(before) = before {
-                    dependencies.edges[before].push(Edge {
-                        to: number,
-                        kind: Kind::Session,
-                        reason: None,
-                    });
-                }
-                sessions[span.client] = Some(number);
+            if span.ended.is_none() {
+                // An unknown outcome ends the session, as in Jepsen.
+                sessions.remove(&span.client);
+            } else if let Some(before) = sessions.insert(span.client, number) {
+                dependencies.edges[before].push(Edge {
+                    to: number,
+                    kind: Kind::Session,
+                    reason: None,
+                });
             }
         }
         dependencies
@@ -173,12 +169,8 @@ impl<R: Copy> Dependencies<R> {
         };
         let has_next = |next: &Option<usize>| next.is_some_and(|next| next < self.edges.len());
         let has_order = order == Order::RealTime && self.next.iter().any(has_next);
-        !has_order
-            && !self
-                .edges
-                .iter()
-                .flatten()
-                .any(|edge| rule.allows(edge.kind))
+        let mut edges = self.edges.iter().flatten();
+        !has_order && !edges.any(|edge| rule.allows(edge.kind))
     }
 
     /// Reports one forbidden cycle of each component. It looks for the kinds that most models
@@ -228,9 +220,7 @@ impl<R: Copy> Dependencies<R> {
         found.sort_by_key(Vec::len);
         for steps in found {
             let (cycle, order) = classify(&steps);
-            anomalies.add_anomaly(AnomalyKind::Cycle(cycle, order), || {
-                describe(&steps, history)
-            });
+            anomalies.add_anomaly(AnomalyKind::Cycle(cycle, order), describe(&steps, history));
         }
         search.is_complete && is_complete
     }
@@ -298,17 +288,12 @@ impl<'a, R: Copy> Search<'a, R> {
     /// The shortest cycle that the search finds in this component. `None` if there is none, or if
     /// the search has reached its limit.
     fn shortest_cycle(&mut self, rule: Rule, component: &[State]) -> Option<Vec<Step<R>>> {
+        let is_skew = rule.cycle == Cycle::ReadSkew;
         let mut starts: Vec<(Reverse<usize>, State)> = Vec::new();
         for &state in component {
-            let is_skew = rule.cycle == Cycle::ReadSkew;
-            let members = if is_skew {
-                [state / 2 * 2, state / 2 * 2 + 1]
-            } else {
-                [state; 2]
-            };
-            members
-                .iter()
-                .for_each(|&member| self.is_member[member] = true);
+            // The search for a read skew moves between both states of a transaction.
+            let first = if is_skew { state / 2 * 2 } else { state };
+            self.is_member[first..=first + usize::from(is_skew)].fill(true);
             let edges = self.graph.edges[state / 2].iter();
             let edges = edges.filter(|edge| match rule.cycle {
                 // A read skew has exactly one such edge, and the search begins there.
@@ -318,7 +303,7 @@ impl<'a, R: Copy> Search<'a, R> {
             // Each cycle has an edge back to a transaction that began earlier. The search begins
             // with the longest one, which shows the problem best.
             let back = edges.map(|edge| (state / 2).saturating_sub(edge.to)).max();
-            starts.extend(back.map(|back| (Reverse(back), members[0])));
+            starts.extend(back.map(|back| (Reverse(back), first)));
         }
         starts.sort_unstable();
         starts.dedup();
@@ -328,11 +313,11 @@ impl<'a, R: Copy> Search<'a, R> {
             if is_short || best.is_some() && self.steps_left == 0 {
                 break;
             }
-            if rule.cycle == Cycle::ReadSkew && self.steps_left == 0 {
+            if is_skew && self.steps_left == 0 {
                 self.is_complete = false;
                 break;
             }
-            let target = start + usize::from(rule.cycle == Cycle::ReadSkew);
+            let target = start + usize::from(is_skew);
             let max = best.as_ref().map_or(usize::MAX, |best| best.len() - 1);
             best = self.shortest_path(rule, start, target, max).or(best);
         }
@@ -403,17 +388,12 @@ impl<'a, R: Copy> Search<'a, R> {
 fn classify<R>(steps: &[Step<R>]) -> (Cycle, Order) {
     let has = |kind| steps.iter().any(|(.., edge)| edge.kind == kind);
     let is_read_write = |place: usize| steps[place % steps.len()].2.kind == Kind::ReadWrite;
-    let read_writes = (0..steps.len()).filter(|&place| is_read_write(place));
+    let mut read_writes = (0..steps.len()).filter(|&place| is_read_write(place));
     let cycle = match read_writes.clone().count() {
         0 if has(Kind::WriteRead) => Cycle::CircularFlow,
         0 => Cycle::DirtyWrite,
         1 => Cycle::ReadSkew,
-        _ if read_writes
-            .into_iter()
-            .any(|place| is_read_write(place + 1)) =>
-        {
-            Cycle::WriteSkew
-        }
+        _ if read_writes.any(|place| is_read_write(place + 1)) => Cycle::WriteSkew,
         _ => Cycle::LongFork,
     };
     let order = match (has(Kind::RealTime), has(Kind::Session)) {

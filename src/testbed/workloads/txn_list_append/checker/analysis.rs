@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::versions::VersionId;
 use super::{Lists, Outcome, StoredStep, Txn, spell};
-use crate::workloads::transactions::NO_DEPENDENCY;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
-use crate::workloads::{AnomalyKind, Problems, Rule};
+use crate::workloads::transactions::report_empty_graph;
+use crate::workloads::{AnomalyKind, Problems};
 
 /// The reason for a dependency: the key, and elements.
 #[derive(Clone, Copy, Debug)]
@@ -76,42 +76,35 @@ impl<'a> Analysis<'a> {
         for (_, version) in self.history.versions.iter() {
             let (key, element, reader) = (version.key, version.last, version.reader);
             let Some(&(writer, _)) = self.writers.get(&(key, element)) else {
+                let text = format!(
+                    "T{reader} read {element} from key {key}, which no transaction appended"
+                );
                 self.anomalies
-                    .add(AnomalyKind::UnknownElement, &[reader], || {
-                        format!(
-                            "T{reader} read {element} from key {key}, which no transaction appended"
-                        )
-                    });
+                    .add(AnomalyKind::UnknownElement, &[reader], text);
                 continue;
             };
             if !is_strict {
                 continue;
             }
             if let Outcome::Refused(code) = *self.outcome(writer) {
+                let text = format!(
+                    "T{reader} read {element} from key {key}, which T{writer} appended, \
+                     although T{writer} failed with definite error {code}"
+                );
                 self.anomalies
-                    .add(AnomalyKind::AbortedRead, &[reader, writer], || {
-                        format!(
-                            "T{reader} read {element} from key {key}, which T{writer} appended, \
-                         although T{writer} failed with definite error {code}"
-                        )
-                    });
+                    .add(AnomalyKind::AbortedRead, &[reader, writer], text);
                 continue;
             }
-            let before = version
-                .before
-                .map(|before| self.history.versions.get(before).last);
-            let before =
-                before.and_then(|before| Some((before, self.writers.get(&(key, before))?.0)));
-            if let Some((before, refused)) = before
+            if let Some(before) = self.history.versions.last(version.before)
+                && let Some(&(refused, _)) = self.writers.get(&(key, before))
                 && let Outcome::Refused(code) = *self.outcome(refused)
             {
-                let txns = [writer, refused];
-                self.anomalies.add(AnomalyKind::DirtyUpdate, &txns, || {
-                    format!(
-                        "T{writer} appended {element} to key {key} after T{refused}'s {before}, \
-                         although T{refused} failed with definite error {code}"
-                    )
-                });
+                let text = format!(
+                    "T{writer} appended {element} to key {key} after T{refused}'s {before}, \
+                     although T{refused} failed with definite error {code}"
+                );
+                self.anomalies
+                    .add(AnomalyKind::DirtyUpdate, &[writer, refused], text);
             }
         }
     }
@@ -119,19 +112,16 @@ impl<'a> Analysis<'a> {
     /// Reports intermediate reads: lists that end between two appends of another transaction.
     pub fn check_intermediate_reads(&mut self) {
         for (number, key, version) in self.reads() {
-            let Some(last) = version.map(|version| self.history.versions.get(version).last) else {
-                continue;
-            };
-            if let Some(&(writer, Some(next))) = self.writers.get(&(key, last))
+            if let Some(last) = self.history.versions.last(version)
+                && let Some(&(writer, Some(next))) = self.writers.get(&(key, last))
                 && writer != number
             {
-                let txns = [number, writer];
-                self.anomalies.add(AnomalyKind::IntermediateRead, &txns, || {
-                    format!(
-                        "T{number} read key {key} between two appends of T{writer}: {last} is in the \
-                         list, and {next} is not"
-                    )
-                });
+                let text = format!(
+                    "T{number} read key {key} between two appends of T{writer}: {last} is in the \
+                     list, and {next} is not"
+                );
+                self.anomalies
+                    .add(AnomalyKind::IntermediateRead, &[number, writer], text);
             }
         }
     }
@@ -150,12 +140,11 @@ impl<'a> Analysis<'a> {
     /// Reports keys with two orders of the same appends.
     pub fn check_orders(&mut self) {
         let versions = &self.history.versions;
-        let mut in_order: BTreeSet<VersionId> = BTreeSet::new();
-        for &longest in self.longest.values() {
-            in_order.extend(std::iter::successors(Some(longest), |&id| {
-                versions.get(id).before
-            }));
-        }
+        let in_order: BTreeSet<VersionId> = self
+            .longest
+            .values()
+            .flat_map(|&longest| versions.ancestors(Some(longest)))
+            .collect();
         let mut reported = BTreeSet::new();
         for (id, version) in versions.iter() {
             if in_order.contains(&id) || !reported.insert(version.key) {
@@ -163,14 +152,13 @@ impl<'a> Analysis<'a> {
             }
             let longest = self.longest[&version.key];
             let txns = [version.reader, versions.get(longest).reader];
-            let name = AnomalyKind::IncompatibleOrder;
-            self.anomalies.add(name, &txns, || {
-                let other = versions.elements(Some(longest))[version.length - 1];
-                format!(
-                    "element {} of key {} is {} for T{} and {other} for T{}",
-                    version.length, version.key, version.last, version.reader, txns[1]
-                )
-            });
+            let other = versions.elements(Some(longest))[version.length - 1];
+            let text = format!(
+                "element {} of key {} is {} for T{} and {other} for T{}",
+                version.length, version.key, version.last, version.reader, txns[1]
+            );
+            self.anomalies
+                .add(AnomalyKind::IncompatibleOrder, &txns, text);
         }
     }
 
@@ -183,14 +171,14 @@ impl<'a> Analysis<'a> {
                 Outcome::Open => None,
                 Outcome::Refused(_) | Outcome::FinalRead => return None,
             };
-            let client = txn.client;
+            let client = txn.id.client;
             Some(Span { client, ended })
         });
         let mut dependencies = Dependencies::new(&spans.collect::<Vec<_>>());
         // The readers of each list, by its last element.
         let mut readers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
         for (number, key, version) in self.reads() {
-            let last = version.map(|version| history.versions.get(version).last);
+            let last = history.versions.last(version);
             let readers = readers.entry((key, last)).or_default();
             if readers.last() != Some(&number) {
                 readers.push(number);
@@ -236,11 +224,7 @@ impl<'a> Analysis<'a> {
         let is_done = |txn: &Txn| matches!(txn.outcome, Outcome::Done { .. });
         let has_done = history.txns.iter().any(is_done) && !history.has_other_keys;
         if has_done && dependencies.is_empty(models.order()) {
-            self.problems.add_anomaly(
-                Rule::Maelstrom,
-                AnomalyKind::EmptyGraph,
-                NO_DEPENDENCY.into(),
-            );
+            report_empty_graph(&mut self.problems);
         }
         dependencies.report_cycles(models, &mut self.anomalies, history)
     }
@@ -264,15 +248,14 @@ impl<'a> Analysis<'a> {
                         };
                         let other = *first.entry((key, version)).or_insert(number);
                         if other != number {
-                            let txns = [other, number];
-                            self.anomalies.add(AnomalyKind::LostUpdate, &txns, || {
-                                let list = self.history.versions.elements(version);
-                                format!(
-                                    "T{other} and T{number} both read {} from key {key} and then \
-                                     appended to it",
-                                    spell(&list)
-                                )
-                            });
+                            let list = self.history.versions.elements(version);
+                            let text = format!(
+                                "T{other} and T{number} both read {} from key {key} and then \
+                                 appended to it",
+                                spell(&list)
+                            );
+                            self.anomalies
+                                .add(AnomalyKind::LostUpdate, &[other, number], text);
                         }
                     }
                 }
@@ -301,7 +284,7 @@ impl<'a> Analysis<'a> {
     pub fn finish(mut self) -> Problems {
         let history = self.history;
         self.anomalies
-            .report(&mut self.problems, |number| history.operation_id(number));
+            .report(&mut self.problems, |number| history.txns[number].id);
         self.problems
     }
 }

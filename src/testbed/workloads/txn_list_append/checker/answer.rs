@@ -21,24 +21,21 @@ impl Lists {
         let mut shown: BTreeSet<(i64, i64)> = BTreeSet::new();
         for step in steps {
             match step {
-                Step::Other(key) => self.anomalies.add(
-                    AnomalyKind::UnknownElement,
-                    &[number],
-                    || {
-                        format!(
-                            "T{number} at {node} has a value for key {key} that is not a list of \
+                Step::Other(key) => {
+                    let text = format!(
+                        "T{number} at {node} has a value for key {key} that is not a list of \
                          integers"
-                        )
-                    },
-                ),
+                    );
+                    self.anomalies
+                        .add(AnomalyKind::UnknownElement, &[number], text);
+                }
                 Step::Append(key, element) => {
                     if self.models.forbids_dirty_reads() && shown.contains(&(*key, *element)) {
-                        self.anomalies.add(AnomalyKind::FutureRead, &[number], || {
-                            format!(
-                                "T{number} at {node} read {element} from key {key} before it \
-                                 appended {element}"
-                            )
-                        });
+                        let text = format!(
+                            "T{number} at {node} read {element} from key {key} before it \
+                             appended {element}"
+                        );
+                        self.anomalies.add(AnomalyKind::FutureRead, &[number], text);
                     }
                     let expected = expected.entry(*key).or_default();
                     expected.elements.push(*element);
@@ -60,13 +57,12 @@ impl Lists {
     fn check_once(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
         let mut once = BTreeSet::new();
         if let Some(twice) = elements.iter().find(|element| !once.insert(**element)) {
-            let name = AnomalyKind::DuplicateElements;
-            self.anomalies.add(name, &[number], || {
-                format!(
-                    "T{number} at {node} read {twice} twice in one list of key {key}, but it was \
-                     appended once"
-                )
-            });
+            let text = format!(
+                "T{number} at {node} read {twice} twice in one list of key {key}, but it was \
+                 appended once"
+            );
+            self.anomalies
+                .add(AnomalyKind::DuplicateElements, &[number], text);
         }
     }
 
@@ -79,29 +75,26 @@ impl Lists {
         elements: &[i64],
         expected: &Expected,
     ) {
-        let fits = match expected.is_whole {
-            true => elements == expected.elements,
-            false => elements.ends_with(&expected.elements),
+        let (fits, end) = if expected.is_whole {
+            (elements == expected.elements, "")
+        } else {
+            (
+                elements.ends_with(&expected.elements),
+                "a list that ends with ",
+            )
         };
         if fits {
             return;
         }
-        let text = || {
-            let end = if expected.is_whole {
-                ""
-            } else {
-                "a list that ends with "
-            };
-            format!(
-                "T{number} at {node} read {} from key {key}, but its own earlier steps require \
-                 {end}{}",
-                spell(elements),
-                spell(&expected.elements)
-            )
-        };
-        match self.models.forbids_internal_changes() {
-            true => self.anomalies.add(AnomalyKind::Internal, &[number], text),
-            false => self.problems.add_stricter(text()),
+        let text = format!(
+            "T{number} at {node} read {} from key {key}, but its own earlier steps require {end}{}",
+            spell(elements),
+            spell(&expected.elements)
+        );
+        if self.models.forbids_internal_changes() {
+            self.anomalies.add(AnomalyKind::Internal, &[number], text);
+        } else {
+            self.problems.add_stricter(text);
         }
     }
 }

@@ -34,14 +34,13 @@ mod answer;
 mod versions;
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::Describe;
 use crate::workloads::transactions::load::Checker;
-use crate::workloads::transactions::models::Consistency;
+use crate::workloads::transactions::{Consistency, NOTHING_READ, TOO_MANY};
 use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict, elements};
 use analysis::{Analysis, Reason};
 use versions::{VersionId, Versions};
@@ -59,7 +58,7 @@ pub enum Step {
 }
 
 /// The checker's state. Its methods take the operations in the order in which they happen.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Lists {
     models: Consistency,
     txns: Vec<Txn>,
@@ -77,8 +76,7 @@ pub struct Lists {
 
 #[derive(Debug)]
 struct Txn {
-    client: usize,
-    begun: Mark,
+    id: OperationId,
     /// The steps of the answer, or those of the request if there is none.
     steps: Vec<StoredStep>,
     outcome: Outcome,
@@ -113,13 +111,7 @@ impl Checker for Lists {
     fn new(models: Consistency) -> Lists {
         Lists {
             models,
-            txns: Vec::new(),
-            requested: BTreeMap::new(),
-            versions: Versions::default(),
-            final_reads: Vec::new(),
-            anomalies: Anomalies::default(),
-            problems: Problems::default(),
-            has_other_keys: false,
+            ..Lists::default()
         }
     }
 
@@ -141,9 +133,9 @@ impl Checker for Lists {
             Step::Append(key, element) => Some(StoredStep::Append(key, element)),
             _ => None,
         });
+        let begun = Mark::default();
         self.txns.push(Txn {
-            client,
-            begun: Mark::default(),
+            id: OperationId { begun, client },
             steps: appends.collect(),
             outcome: Outcome::Open,
         });
@@ -153,7 +145,7 @@ impl Checker for Lists {
     }
 
     fn handle_begin(&mut self, number: usize, at: Mark) {
-        self.txns[number].begun = at;
+        self.txns[number].id.begun = at;
     }
 
     fn handle_other_key(&mut self) {
@@ -186,29 +178,18 @@ impl Checker for Lists {
         }
         let is_complete = analysis.check_dependencies();
         analysis.check_final_reads();
-        Verdict {
-            warnings: match self.versions.iter().next() {
-                Some(_) => Vec::new(),
-                None => vec![crate::workloads::transactions::NOTHING_READ.into()],
-            },
-            undecided: match is_complete {
-                true => Vec::new(),
-                false => vec![crate::workloads::transactions::TOO_MANY.into()],
-            },
-            ..analysis.finish().verdict()
+        let mut verdict = analysis.finish().verdict();
+        if self.versions.iter().next().is_none() {
+            verdict.warnings.push(NOTHING_READ.into());
         }
+        if !is_complete {
+            verdict.undecided.push(TOO_MANY.into());
+        }
+        verdict
     }
 }
 
 impl Lists {
-    /// The operation with transaction `number`.
-    fn operation_id(&self, number: usize) -> OperationId {
-        OperationId {
-            begun: self.txns[number].begun,
-            client: self.txns[number].client,
-        }
-    }
-
     /// `node` has acknowledged transaction `number` with these steps.
     fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[Step]) {
         let requested = self.requested.remove(&number).unwrap_or_default();
@@ -220,8 +201,8 @@ impl Lists {
         if !has_same && !self.has_other_keys {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
-                Spelled(&requested),
-                Spelled(steps)
+                spell_steps(&requested),
+                spell_steps(steps)
             ));
         }
         self.check_answer(node, number, steps);
@@ -276,7 +257,7 @@ impl Describe<Reason> for Lists {
             StoredStep::Read(key, version) => Step::Read(key, self.versions.elements(version)),
             StoredStep::Append(key, element) => Step::Append(key, element),
         });
-        let steps = Spelled(&steps.collect::<Vec<_>>()).to_string();
+        let steps = spell_steps(&steps.collect::<Vec<_>>());
         match &txn.outcome {
             Outcome::Done { node, .. } => format!("{steps} at {node}"),
             _ => format!("{steps} with no reply"),
@@ -292,24 +273,18 @@ fn spell(elements: &[i64]) -> String {
     let hidden = elements.len().saturating_sub(MAX_SPELLED);
     let more = (hidden > 0).then(|| "..".to_owned());
     let shown = elements[hidden..].iter().map(i64::to_string);
-    format!(
-        "[{}]",
-        more.into_iter().chain(shown).collect::<Vec<_>>().join(", ")
-    )
+    let parts: Vec<String> = more.into_iter().chain(shown).collect();
+    format!("[{}]", parts.join(", "))
 }
 
 /// Steps in the form of Maelstrom: `[["r",1,[2,3]],["append",2,5]]`.
-struct Spelled<'a>(&'a [Step]);
-
-impl fmt::Display for Spelled<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let steps = self.0.iter().map(|step| match step {
-            Step::Read(key, elements) => format!("[\"r\",{key},{}]", spell(elements)),
-            Step::Append(key, element) => format!("[\"append\",{key},{element}]"),
-            Step::Other(key) => format!("[..,{key},..]"),
-        });
-        write!(f, "[{}]", steps.collect::<Vec<_>>().join(","))
-    }
+fn spell_steps(steps: &[Step]) -> String {
+    let steps = steps.iter().map(|step| match step {
+        Step::Read(key, elements) => format!("[\"r\",{key},{}]", spell(elements)),
+        Step::Append(key, element) => format!("[\"append\",{key},{element}]"),
+        Step::Other(key) => format!("[..,{key},..]"),
+    });
+    format!("[{}]", steps.collect::<Vec<_>>().join(","))
 }
 
 #[cfg(test)]

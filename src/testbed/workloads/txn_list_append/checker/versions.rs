@@ -62,11 +62,19 @@ impl Versions {
         self.all.iter().enumerate()
     }
 
+    /// The last element of a version. `None` for the empty list.
+    pub fn last(&self, id: Option<VersionId>) -> Option<i64> {
+        id.map(|id| self.all[id].last)
+    }
+
+    /// A version and all versions before it, newest first.
+    pub fn ancestors(&self, id: Option<VersionId>) -> impl Iterator<Item = VersionId> {
+        std::iter::successors(id, |&id| self.all[id].before)
+    }
+
     /// The elements of a version, in order.
     pub fn elements(&self, id: Option<VersionId>) -> Vec<i64> {
-        let before = |&id: &VersionId| self.all[id].before;
-        let path = std::iter::successors(id, before);
-        let mut elements: Vec<i64> = path.map(|id| self.all[id].last).collect();
+        let mut elements: Vec<i64> = self.ancestors(id).map(|id| self.all[id].last).collect();
         elements.reverse();
         elements
     }

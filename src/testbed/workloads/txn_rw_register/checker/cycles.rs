@@ -33,16 +33,15 @@ impl HistoryAnalysis<'_> {
         let [mut ww, mut wr] = [Edges::new(), Edges::new()];
         for (number, reads) in self.reads.iter().enumerate() {
             for (&key, value) in reads {
-                let Some(value) = *value else {
-                    continue;
-                };
-                let Some(from) = self.version(key, value).filter(|&from| from != number) else {
-                    continue;
-                };
-                wr.entry((from, number)).or_insert(Reason::Read(key, value));
-                if let Some(&next) = self.writes[number].get(&key) {
-                    let reason = Reason::Overwrote(key, value, next);
-                    ww.entry((from, number)).or_insert(reason);
+                if let Some(value) = *value
+                    && let Some(from) = self.version(key, value)
+                    && from != number
+                {
+                    wr.entry((from, number)).or_insert(Reason::Read(key, value));
+                    if let Some(&next) = self.writes[number].get(&key) {
+                        let reason = Reason::Overwrote(key, value, next);
+                        ww.entry((from, number)).or_insert(reason);
+                    }
                 }
             }
         }
@@ -98,12 +97,12 @@ impl HistoryAnalysis<'_> {
             }
             let cycle = graph::cycle(&successors, &component);
             let steps = cycle.iter().zip(cycle.iter().cycle().skip(1));
-            let steps = steps.filter_map(|(&from, &to)| Some((from, to, edges.get(&(from, to))?)));
-            let steps = steps.map(|(from, to, reason)| reason.spell(from, to));
+            let steps = steps.map(|(&from, &to)| edges[&(from, to)].spell(from, to));
             let problem = format!("{}: {}", kind.label(), steps.collect::<Vec<_>>().join("; "));
-            match is_ours {
-                true => self.problems.add_anomaly(Rule::Stricter, kind, problem),
-                false => self.add_contradiction(kind, &cycle, problem),
+            if is_ours {
+                self.problems.add_anomaly(Rule::Stricter, kind, problem);
+            } else {
+                self.add_contradiction(kind, &cycle, problem);
             }
             reported.extend(component);
         }
@@ -124,15 +123,7 @@ impl HistoryAnalysis<'_> {
         if early.is_empty() {
             return;
         }
-        let mut overwriters: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
-        for (number, writes) in self.writes.iter().enumerate() {
-            for key in writes.keys().filter(|_| self.txns[number].done().is_some()) {
-                overwriters.entry((*key, None)).or_default().push(number);
-                if let Some(&read @ Some(_)) = self.reads[number].get(key) {
-                    overwriters.entry((*key, read)).or_default().push(number);
-                }
-            }
-        }
+        let overwriters = self.overwriters(|number| self.txns[number].done().is_some());
         let reads = self.reads.iter().enumerate();
         let rw = reads.flat_map(|(number, reads)| {
             let overwriters = reads

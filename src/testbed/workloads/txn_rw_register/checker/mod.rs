@@ -85,15 +85,13 @@ mod strong;
 mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 
 use hubcast::json::Json;
 
 use crate::workloads::transactions::anomalies::contradict;
 use crate::workloads::transactions::load::Checker;
-use crate::workloads::transactions::models::Consistency;
-use crate::workloads::{AnomalyKind, Rule};
-use crate::workloads::{Mark, Operation, OperationId, Problems, Verdict};
+use crate::workloads::transactions::{Consistency, NOTHING_READ, TOO_MANY, report_empty_graph};
+use crate::workloads::{AnomalyKind, Mark, Operation, OperationId, Problems, Verdict};
 
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,7 +106,7 @@ pub enum Step {
 }
 
 /// The checker's state. Its methods take the operations in the order in which they happen.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Registers {
     model: Consistency,
     txns: Vec<Txn>,
@@ -119,11 +117,8 @@ pub struct Registers {
 
 #[derive(Debug)]
 struct Txn {
-    client: usize,
-    begun: Mark,
+    id: OperationId,
     steps: Vec<Step>,
-    /// The number of transactions that had begun when this one was acknowledged.
-    ended: usize,
     outcome: Outcome,
 }
 
@@ -132,14 +127,21 @@ enum Outcome {
     /// The outcome is unknown, perhaps only for now.
     Open,
     /// The transaction was acknowledged.
-    Done {
-        node: String,
-        /// The beginning and the end.
-        when: [Mark; 2],
-        is_final: bool,
-    },
+    Done(Reply),
     /// The transaction was refused with this definite error.
     Refused(i64),
+}
+
+/// The acknowledgement of a transaction.
+#[derive(Debug, PartialEq)]
+struct Reply {
+    node: String,
+    /// The beginning and the end.
+    when: [Mark; 2],
+    /// The number of transactions that had begun by then.
+    ended: usize,
+    /// Whether the transaction is a final read.
+    is_final: bool,
 }
 
 impl Checker for Registers {
@@ -151,9 +153,7 @@ impl Checker for Registers {
     fn new(model: Consistency) -> Registers {
         Registers {
             model,
-            txns: Vec::new(),
-            problems: Problems::default(),
-            has_other_keys: false,
+            ..Registers::default()
         }
     }
 
@@ -171,18 +171,17 @@ impl Checker for Registers {
     }
 
     fn begin_txn(&mut self, client: usize, steps: Vec<Step>) -> usize {
+        let begun = Mark::default();
         self.txns.push(Txn {
-            client,
-            begun: Mark::default(),
+            id: OperationId { begun, client },
             steps,
-            ended: 0,
             outcome: Outcome::Open,
         });
         self.txns.len() - 1
     }
 
     fn handle_begin(&mut self, number: usize, at: Mark) {
-        self.txns[number].begun = at;
+        self.txns[number].id.begun = at;
     }
 
     fn handle_other_key(&mut self) {
@@ -205,10 +204,7 @@ impl Checker for Registers {
         let has_cycles = analysis.check_cycles();
         // One cycle makes the run invalid, so no more are needed.
         if !has_cycles && !analysis.check_strong_models() {
-            analysis
-                .verdict
-                .undecided
-                .push(crate::workloads::transactions::TOO_MANY.into());
+            analysis.verdict.undecided.push(TOO_MANY.into());
         }
         analysis.check_writers();
         if !analysis.has_order() && !self.has_other_keys {
@@ -224,23 +220,13 @@ impl Checker for Registers {
         verdict.problems = analysis.problems;
         let mut steps = self.txns.iter().flat_map(|txn| &txn.steps);
         if !steps.any(|step| matches!(step, Step::Read(_, Some(_)))) {
-            verdict
-                .warnings
-                .push(crate::workloads::transactions::NOTHING_READ.into());
+            verdict.warnings.push(NOTHING_READ.into());
         }
         verdict
     }
 }
 
 impl Registers {
-    /// The operation with transaction `number`.
-    fn operation_id(&self, number: usize) -> OperationId {
-        OperationId {
-            begun: self.txns[number].begun,
-            client: self.txns[number].client,
-        }
-    }
-
     /// `node` has acknowledged transaction `number` with these steps. `is_final` means that this is
     /// a final read, after all other transactions.
     pub fn handle_txn_ok(
@@ -251,7 +237,7 @@ impl Registers {
         number: usize,
         steps: Vec<Step>,
     ) {
-        let begun = self.txns.len();
+        let ended = self.txns.len();
         let txn = &mut self.txns[number];
         let is_same = |(requested, done): (&Step, &Step)| match (requested, done) {
             (Step::Read(key, _), Step::Read(shown, _) | Step::Other(shown)) => key == shown,
@@ -261,17 +247,17 @@ impl Registers {
         if !has_same && !self.has_other_keys {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
-                Spelled(&txn.steps),
-                Spelled(&steps)
+                spell_steps(&txn.steps),
+                spell_steps(&steps)
             ));
         }
-        (txn.steps, txn.ended) = (steps, begun);
-        let node = node.to_owned();
-        txn.outcome = Outcome::Done {
-            node,
+        txn.steps = steps;
+        txn.outcome = Outcome::Done(Reply {
+            node: node.to_owned(),
             when,
+            ended,
             is_final,
-        };
+        });
     }
 }
 
@@ -280,12 +266,9 @@ impl Txn {
     fn reads(&self) -> BTreeMap<i64, Option<i64>> {
         let (mut reads, mut touched) = (BTreeMap::new(), BTreeSet::new());
         for step in &self.steps {
-            let (key, read) = match *step {
-                Step::Read(key, value) => (key, Some(value)),
-                Step::Write(key, _) | Step::Other(key) => (key, None),
-            };
+            let (Step::Read(key, _) | Step::Write(key, _) | Step::Other(key)) = *step;
             if touched.insert(key)
-                && let Some(value) = read
+                && let Step::Read(_, value) = *step
             {
                 reads.insert(key, value);
             }
@@ -309,15 +292,10 @@ impl Txn {
         writes.collect()
     }
 
-    /// The node that acknowledged the transaction, its beginning and end, and whether it is a final
-    /// read; `None` if no node acknowledged it.
-    fn done(&self) -> Option<(&str, [Mark; 2], bool)> {
+    /// The acknowledgement, if there was one.
+    fn done(&self) -> Option<&Reply> {
         match &self.outcome {
-            Outcome::Done {
-                node,
-                when,
-                is_final,
-            } => Some((node, *when, *is_final)),
+            Outcome::Done(reply) => Some(reply),
             _ => None,
         }
     }
@@ -329,7 +307,7 @@ type Change = (usize, i64, Option<i64>, Option<i64>);
 
 /// The whole history with the indices that the rules need.
 struct HistoryAnalysis<'a> {
-    history: &'a Registers,
+    model: Consistency,
     is_read_committed: bool,
     txns: &'a [Txn],
     /// Each transaction's external reads. They are empty if it was not acknowledged.
@@ -373,7 +351,7 @@ impl<'a> HistoryAnalysis<'a> {
             }
         }
         let mut analysis = HistoryAnalysis {
-            history,
+            model: history.model,
             is_read_committed: history.model.forbids_dirty_reads(),
             txns,
             reads,
@@ -403,11 +381,29 @@ impl<'a> HistoryAnalysis<'a> {
         is_version.then_some(number)
     }
 
+    /// For each version of a key, the transactions that overwrote it: those that read it first, and
+    /// for the empty key all that write to it. Only transactions that `counts` accepts are
+    /// included.
+    fn overwriters(
+        &self,
+        counts: impl Fn(usize) -> bool,
+    ) -> BTreeMap<(i64, Option<i64>), Vec<usize>> {
+        let mut overwriters: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for number in (0..self.txns.len()).filter(|&number| counts(number)) {
+            for &key in self.writes[number].keys() {
+                overwriters.entry((key, None)).or_default().push(number);
+                if let Some(&read @ Some(_)) = self.reads[number].get(&key) {
+                    overwriters.entry((key, read)).or_default().push(number);
+                }
+            }
+        }
+        overwriters
+    }
+
     /// Reports transactions that contradict each other.
     fn add_contradiction(&mut self, kind: AnomalyKind, txns: &[usize], text: String) {
-        let operation_of = |number| self.history.operation_id(number);
-        let contradiction = contradict(kind, txns, operation_of, text);
-        self.problems.add_about(contradiction);
+        let found = contradict(kind, txns, |number| self.txns[number].id, text);
+        self.problems.add_about(found);
     }
 
     /// Reports a history without any dependency, which Elle cannot analyse.
@@ -428,11 +424,7 @@ impl<'a> HistoryAnalysis<'a> {
             })
         };
         if done.clone().next().is_some() && !done.clone().any(has_dependency) {
-            self.problems.add_anomaly(
-                Rule::Maelstrom,
-                AnomalyKind::EmptyGraph,
-                crate::workloads::transactions::NO_DEPENDENCY.into(),
-            );
+            report_empty_graph(&mut self.problems);
         }
     }
 }
@@ -443,18 +435,14 @@ fn spell(value: Option<i64>) -> String {
 }
 
 /// Steps in the form of Maelstrom: `[["r",1,null],["w",2,5]]`.
-struct Spelled<'a>(&'a [Step]);
-
-impl fmt::Display for Spelled<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let json = |value: Option<i64>| value.map_or("null".into(), |value| value.to_string());
-        let steps = self.0.iter().map(|step| match *step {
-            Step::Read(key, value) => format!("[\"r\",{key},{}]", json(value)),
-            Step::Write(key, value) => format!("[\"w\",{key},{}]", json(value)),
-            Step::Other(key) => format!("[..,{key},..]"),
-        });
-        write!(f, "[{}]", steps.collect::<Vec<_>>().join(","))
-    }
+fn spell_steps(steps: &[Step]) -> String {
+    let json = |value: Option<i64>| value.map_or("null".into(), |value| value.to_string());
+    let steps = steps.iter().map(|step| match *step {
+        Step::Read(key, value) => format!("[\"r\",{key},{}]", json(value)),
+        Step::Write(key, value) => format!("[\"w\",{key},{}]", json(value)),
+        Step::Other(key) => format!("[..,{key},..]"),
+    });
+    format!("[{}]", steps.collect::<Vec<_>>().join(","))
 }
 
 #[cfg(test)]

@@ -4,14 +4,14 @@
 use crate::workloads::AnomalyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HistoryAnalysis, Outcome, Step, spell};
+use super::{HistoryAnalysis, Outcome, Reply, Step, spell};
 
 impl HistoryAnalysis<'_> {
     /// Reports reads that do not fit the steps of their own transaction, or that show a value which
     /// they must not show.
     pub(super) fn check_reads(&mut self) {
         for (number, txn) in self.txns.iter().enumerate() {
-            let Some((node, ..)) = txn.done() else {
+            let Some(Reply { node, .. }) = txn.done() else {
                 continue;
             };
             // The value of each key for this transaction, and whether the transaction wrote it.
@@ -40,29 +40,28 @@ impl HistoryAnalysis<'_> {
                     let text = format!("T{number} at {node} {text}");
                     self.add_contradiction(kind, &[number, writer], text);
                 }
-                let txn = || format!("T{number} at {node}");
-                let written = value.map(|value| (value, self.writer.get(&(key, value))));
-                match (before, written) {
+                let (txn, shown) = (format!("T{number} at {node}"), spell(value));
+                let writer = value.map(|value| self.writer.get(&(key, value)));
+                match (before, writer) {
                     (Some((before, true)), _) => self.problems.add_stricter(format!(
-                        "{} wrote {} to key {key} and then read {} from it",
-                        txn(),
-                        spell(before),
-                        spell(value)
+                        "{txn} wrote {} to key {key} and then read {shown} from it",
+                        spell(before)
                     )),
-                    (Some((before, false)), _) if self.is_read_committed => self.problems.add_stricter(format!(
-                        "{} read key {key} twice with no write in between, but got {} and then {}",
-                        txn(),
-                        spell(before),
-                        spell(value)
+                    (Some((before, false)), _) if self.is_read_committed => {
+                        self.problems.add_stricter(format!(
+                            "{txn} read key {key} twice with no write in between, but got {} and \
+                             then {shown}",
+                            spell(before)
+                        ));
+                    }
+                    (None, Some(None)) => self.problems.add_stricter(format!(
+                        "{txn} read {shown} from key {key}, which no transaction wrote"
                     )),
-                    (None, Some((value, None))) => self.problems.add_stricter(format!(
-                        "{} read {value} from key {key}, which no transaction wrote",
-                        txn()
-                    )),
-                    (None, Some((value, Some(&writer)))) if writer == number => self.problems.add_stricter(format!(
-                        "{} read {value} from key {key}, which it wrote only later",
-                        txn()
-                    )),
+                    (None, Some(Some(&writer))) if writer == number => {
+                        self.problems.add_stricter(format!(
+                            "{txn} read {shown} from key {key}, which it wrote only later"
+                        ));
+                    }
                     _ => {}
                 }
             }
@@ -95,7 +94,12 @@ impl HistoryAnalysis<'_> {
         let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
         let mut disagree = BTreeSet::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
-            let Some((node, _, true)) = txn.done() else {
+            let Some(Reply {
+                node,
+                is_final: true,
+                ..
+            }) = txn.done()
+            else {
                 continue;
             };
             for (&key, &value) in reads {
@@ -151,21 +155,16 @@ impl HistoryAnalysis<'_> {
                 writers.entry(write).or_default().push(number);
             }
         }
-        let shown: BTreeSet<_> = self
-            .reads
-            .iter()
-            .flatten()
-            .map(|(&key, &value)| (key, value))
-            .collect();
-        for (write, writers) in writers {
+        let reads = self.reads.iter().flatten();
+        let shown: BTreeSet<_> = reads.map(|(&key, &value)| (key, value)).collect();
+        for ((key, value), writers) in writers {
             if let [one, other, ..] = writers[..]
-                && shown.contains(&write)
+                && shown.contains(&(key, value))
             {
                 let text = format!(
-                    "the replies to T{one} and T{other} both contain a write of {} to key {}, and \
-                     a read returned that value",
-                    spell(write.1),
-                    write.0
+                    "the replies to T{one} and T{other} both contain a write of {} to key {key}, \
+                     and a read returned that value",
+                    spell(value)
                 );
                 self.add_contradiction(AnomalyKind::WriteInTwoReplies, &[one, other], text);
             }

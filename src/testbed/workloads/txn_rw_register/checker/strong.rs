@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{HistoryAnalysis, Outcome, Registers, Spelled, Step, spell};
+use super::{HistoryAnalysis, Outcome, Step, spell, spell_steps};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Describe, Kind, Span};
@@ -28,14 +28,14 @@ pub enum Reason {
 impl HistoryAnalysis<'_> {
     /// Whether a model requires an order in time, and there are transactions that it orders.
     pub(super) fn has_order(&self) -> bool {
-        let order = self.history.model.order();
+        let order = self.model.order();
         order > Order::Any && !self.time_order().is_empty(order)
     }
 
     /// Reports the anomalies that only the stronger models forbid. Returns `false` if there may be
     /// more.
     pub(super) fn check_strong_models(&mut self) -> bool {
-        let models = self.history.model;
+        let models = self.model;
         let mut anomalies = Anomalies::default();
         if models.forbids_internal_changes() {
             self.check_own_steps(&mut anomalies);
@@ -44,30 +44,28 @@ impl HistoryAnalysis<'_> {
             self.check_updates(&mut anomalies);
         }
         let has_cycles = models.forbids(Cycle::ReadSkew, Order::Any) || models.order() > Order::Any;
-        let is_complete = !has_cycles || {
-            let dependencies = self.dependencies();
-            dependencies.report_cycles(models, &mut anomalies, self.history)
-        };
-        let history = self.history;
-        anomalies.report(&mut self.problems, |number| history.operation_id(number));
+        let is_complete = !has_cycles
+            || self
+                .dependencies()
+                .report_cycles(models, &mut anomalies, self);
+        anomalies.report(&mut self.problems, |number| self.txns[number].id);
         is_complete
     }
 
     /// Whether the transaction counts for Maelstrom: it was acknowledged, and is no final read.
     fn is_counted(&self, number: usize) -> bool {
-        let done = self.txns[number].done();
-        done.is_some_and(|(_, _, is_final)| !is_final)
+        self.txns[number].done().is_some_and(|done| !done.is_final)
     }
 
     /// The dependencies that follow from the order in time alone.
     fn time_order(&self) -> Dependencies<Reason> {
-        let spans = (0..self.txns.len()).map(|number| {
-            let (txn, client) = (&self.txns[number], self.txns[number].client);
-            let ended = match txn.outcome {
+        let spans = self.txns.iter().map(|txn| {
+            let ended = match &txn.outcome {
                 Outcome::Open => None,
-                _ if self.is_counted(number) => Some(txn.ended),
+                Outcome::Done(reply) if !reply.is_final => Some(reply.ended),
                 _ => return None,
             };
+            let client = txn.id.client;
             Some(Span { client, ended })
         });
         Dependencies::new(&spans.collect::<Vec<_>>())
@@ -76,26 +74,12 @@ impl HistoryAnalysis<'_> {
     /// All dependencies between the counted transactions.
     fn dependencies(&self) -> Dependencies<Reason> {
         let mut dependencies = self.time_order();
-        // The transactions that overwrote a value after they had read it.
-        let mut overwriters: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
-        let counted = || (0..self.txns.len()).filter(|&number| self.is_counted(number));
-        for number in counted() {
-            for &key in self.writes[number].keys() {
-                overwriters.entry((key, None)).or_default().push(number);
-                if let Some(&read @ Some(_)) = self.reads[number].get(&key) {
-                    overwriters.entry((key, read)).or_default().push(number);
-                }
-            }
-        }
-        for number in counted() {
+        let overwriters = self.overwriters(|number| self.is_counted(number));
+        for number in (0..self.txns.len()).filter(|&number| self.is_counted(number)) {
             for (&key, &value) in &self.reads[number] {
                 for &next in overwriters.get(&(key, value)).into_iter().flatten() {
-                    dependencies.add(
-                        number,
-                        next,
-                        Kind::ReadWrite,
-                        Reason::ReadBefore(key, value),
-                    );
+                    let reason = Reason::ReadBefore(key, value);
+                    dependencies.add(number, next, Kind::ReadWrite, reason);
                 }
                 let Some(value) = value else { continue };
                 let writer = self.version(key, value);
@@ -126,13 +110,12 @@ impl HistoryAnalysis<'_> {
                 let before = known.insert(key, value).flatten();
                 let is_read = matches!(step, Step::Read(..));
                 if is_read && before.is_some() && before != value {
-                    anomalies.add(AnomalyKind::Internal, &[number], || {
-                        format!(
-                            "T{number} read {} from key {key}, but its own earlier steps require {}",
-                            spell(value),
-                            spell(before)
-                        )
-                    });
+                    let text = format!(
+                        "T{number} read {} from key {key}, but its own earlier steps require {}",
+                        spell(value),
+                        spell(before)
+                    );
+                    anomalies.add(AnomalyKind::Internal, &[number], text);
                 }
             }
         }
@@ -151,19 +134,18 @@ impl HistoryAnalysis<'_> {
                 }
                 let other = *first.entry((key, value)).or_insert(number);
                 if other != number {
-                    anomalies.add(AnomalyKind::LostUpdate, &[other, number], || {
-                        format!(
-                            "T{other} and T{number} both read {} from key {key} and overwrote it",
-                            spell(value)
-                        )
-                    });
+                    let text = format!(
+                        "T{other} and T{number} both read {} from key {key} and overwrote it",
+                        spell(value)
+                    );
+                    anomalies.add(AnomalyKind::LostUpdate, &[other, number], text);
                 }
             }
         }
     }
 }
 
-impl Describe<Reason> for Registers {
+impl Describe<Reason> for HistoryAnalysis<'_> {
     fn dependency(&self, from: usize, to: usize, reason: Reason) -> String {
         match reason {
             Reason::Read(key, value) => format!("T{to} read T{from}'s {value} from key {key}"),
@@ -183,13 +165,14 @@ impl Describe<Reason> for Registers {
         let txn = &self.txns[number];
         let node = txn
             .done()
-            .map_or("a node that never replied", |done| done.0);
-        format!("{} at {node}", Spelled(&txn.steps))
+            .map_or("a node that never replied", |done| &done.node);
+        format!("{} at {node}", spell_steps(&txn.steps))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::Registers;
     use super::super::tests::{nil, r, w};
     use super::*;
     use crate::workloads::Mark;

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HistoryAnalysis, spell};
+use super::{HistoryAnalysis, Reply, spell};
 use crate::workloads::Mark;
 
 /// The maximum number of older versions that the checker follows from a version. A key has a few
@@ -13,28 +13,24 @@ const MAX_CHAIN: usize = 1000;
 impl HistoryAnalysis<'_> {
     /// Finds the value that each node had when a transaction began there.
     pub(super) fn follow_nodes(&mut self) {
-        let mut moments: Vec<(Mark, bool, usize)> = Vec::new();
+        let mut moments: Vec<(Mark, bool, usize, &str)> = Vec::new();
         for (number, txn) in self.txns.iter().enumerate() {
-            if let Some((_, [begun, ended], _)) = txn.done() {
-                moments.extend([(begun, true, number), (ended, false, number)]);
+            if let Some(Reply { node, when, .. }) = txn.done() {
+                moments.push((when[0], false, number, node));
+                moments.push((when[1], true, number, node));
             }
         }
         // A transaction that begins at the same moment at which another one ends does not follow
         // it.
-        moments.sort_unstable_by_key(|&(mark, begins, number)| (mark, !begins, number));
+        moments.sort_unstable();
         let mut has: BTreeMap<(&str, i64), Option<i64>> = BTreeMap::new();
-        for (_, begins, number) in moments {
-            let (txns, reads, writes) = (self.txns, &self.reads[number], &self.writes[number]);
-            let Some((node, ..)) = txns[number].done() else {
-                continue;
-            };
-            if !begins {
+        for (_, is_end, number, node) in moments {
+            let (reads, writes) = (&self.reads[number], &self.writes[number]);
+            if is_end {
                 has.extend(reads.iter().map(|(&key, &value)| ((node, key), value)));
-                has.extend(
-                    writes
-                        .iter()
-                        .map(|(&key, &value)| ((node, key), Some(value))),
-                );
+                for (&key, &value) in writes {
+                    has.insert((node, key), Some(value));
+                }
                 continue;
             }
             for &key in writes.keys() {
@@ -56,7 +52,7 @@ impl HistoryAnalysis<'_> {
             let Some(version) = had.filter(|&had| self.is_older(key, shown, had)) else {
                 continue;
             };
-            let node = self.txns[number].done().map_or("", |done| done.0);
+            let node = self.txns[number].done().map_or("", |done| &done.node);
             self.problems.add_stricter(format!(
                 "T{number} at {node} went back in time: it read {} from key {key}, but {node} \
                  already had the newer {version}",
@@ -100,21 +96,17 @@ impl HistoryAnalysis<'_> {
         for (number, reads) in self.reads.iter().enumerate() {
             let mut reported = BTreeSet::new();
             for (&key, value) in reads {
-                let Some((value, writer)) =
-                    value.and_then(|value| Some((value, self.version(key, value)?)))
-                else {
+                let Some(value) = *value else { continue };
+                let Some(writer) = self.version(key, value).filter(|&other| other != number) else {
                     continue;
                 };
-                if writer == number {
-                    continue;
-                }
                 let torn = self.writes[writer].iter().find_map(|(&other, &missing)| {
                     let shown = *reads.get(&other)?;
                     (shown != Some(missing) && self.is_older(other, shown, missing))
                         .then_some((other, missing, shown))
                 });
                 if let Some((other, missing, shown)) = torn.filter(|_| reported.insert(writer)) {
-                    let node = self.txns[number].done().map_or("", |done| done.0);
+                    let node = self.txns[number].done().map_or("", |done| &done.node);
                     self.problems.add_stricter(format!(
                         "T{number} at {node} is torn: it saw T{writer}'s write of {value} to key \
                          {key}, but in key {other} it saw {} instead of T{writer}'s {missing}",
@@ -131,7 +123,7 @@ impl HistoryAnalysis<'_> {
         // one.
         let mut shown: BTreeMap<(i64, Option<i64>), (Mark, Mark)> = BTreeMap::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
-            let Some((_, [begun, ended], _)) = txn.done() else {
+            let Some([begun, ended]) = txn.done().map(|done| done.when) else {
                 continue;
             };
             for (&key, &value) in reads {
@@ -144,7 +136,7 @@ impl HistoryAnalysis<'_> {
                 continue;
             }
             let read = (writes.iter()).filter_map(|(&k, &v)| Some(shown.get(&(k, Some(v)))?.0));
-            let answered = self.txns[number].done().map(|(_, [_, ended], _)| ended);
+            let answered = self.txns[number].done().map(|done| done.when[1]);
             let Some(first) = read.min() else {
                 self.verdict.never_read += 1;
                 continue;
