@@ -162,12 +162,10 @@ impl Network {
             Distribution::Exponential => self.config.latency.mul_f64(-(1.0 - fraction).ln()),
             Distribution::Jvm => {
                 let rest = 1.0 - fraction;
-                let late = match rest < JVM_LONG_SHARE {
-                    true => {
-                        let excess = JVM_MEAN_LONG_DELAY.mul_f64(-(rest / JVM_LONG_SHARE).ln());
-                        JVM_MAX_SHORT_DELAY + excess
-                    }
-                    false => JVM_MAX_SHORT_DELAY.mul_f64(fraction / (1.0 - JVM_LONG_SHARE)),
+                let late = if rest < JVM_LONG_SHARE {
+                    JVM_MAX_SHORT_DELAY + JVM_MEAN_LONG_DELAY.mul_f64(-(rest / JVM_LONG_SHARE).ln())
+                } else {
+                    JVM_MAX_SHORT_DELAY.mul_f64(fraction / (1.0 - JVM_LONG_SHARE))
                 };
                 self.config.latency + late.min(JVM_MAX)
             }

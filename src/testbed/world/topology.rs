@@ -54,13 +54,8 @@ impl Topology {
             Topology::Tree(fan) => {
                 let parent = below.map(|below| below / fan);
                 let children = index * fan + 1..=index * fan + fan;
-                near(
-                    &parent
-                        .into_iter()
-                        .chain(children)
-                        .map(Some)
-                        .collect::<Vec<_>>(),
-                )
+                let inside = children.filter(|&child| child < n);
+                parent.into_iter().chain(inside).collect()
             }
         }
     }

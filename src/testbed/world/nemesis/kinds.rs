@@ -89,13 +89,7 @@ impl Kind {
             Kind::FirstThree => split(&(0..nodes).collect::<Vec<_>>(), 3),
             Kind::FromHub => (1..nodes).map(|other| (0, other)).collect(),
             Kind::ToHub => (1..nodes).map(|other| (other, 0)).collect(),
-            Kind::OneWay => {
-                let (senders, others) = order.split_at(nodes / 2);
-                let pairs = senders
-                    .iter()
-                    .flat_map(|&a| others.iter().map(move |&b| (a, b)));
-                pairs.collect()
-            }
+            Kind::OneWay => crossing(&order, nodes / 2).collect(),
             Kind::MajoritiesRing => {
                 // The nodes form a ring. Each one receives messages from itself and from its
                 // nearest nodes on both sides. Together these are a majority.
@@ -130,10 +124,15 @@ pub fn separates_nodes(nodes: usize, cut: &[(usize, usize)]) -> bool {
         || !first_reaches_all(&|dest, src| cut.contains(&(src, dest)))
 }
 
+/// The directions from the first `count` of `order` to the others.
+fn crossing(order: &[usize], count: usize) -> impl Iterator<Item = (usize, usize)> {
+    let (one, other) = order.split_at(count.min(order.len()));
+    one.iter().flat_map(|&a| other.iter().map(move |&b| (a, b)))
+}
+
 /// Both directions between the first `count` of `order` and the others.
 fn split(order: &[usize], count: usize) -> Vec<(usize, usize)> {
-    let (one, other) = order.split_at(count.min(order.len()));
-    let pairs = one.iter().flat_map(|&a| other.iter().map(move |&b| (a, b)));
+    let pairs = crossing(order, count);
     pairs.flat_map(|(a, b)| [(a, b), (b, a)]).collect()
 }
 

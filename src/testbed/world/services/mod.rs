@@ -22,11 +22,11 @@
 //! One rule differs. Maelstrom's services do not answer unknown requests. Here the error 10 answers
 //! them, so that the node can report the reason.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::world::rng::Rng;
 use hubcast::json::Json;
+use hubcast::message::ErrorCode::{self, KeyDoesNotExist, NotSupported, PreconditionFailed};
 
 /// The services' names. The other functions refer to a service by its index here.
 pub const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
@@ -36,11 +36,6 @@ const STATES: u64 = 32;
 
 /// How many replicas `lww-kv` has. Maelstrom's code has 2, its documentation says 5.
 const REPLICAS: usize = 2;
-
-/// Maelstrom's error codes.
-const NOT_SUPPORTED: i64 = 10;
-const KEY_DOES_NOT_EXIST: i64 = 20;
-const PRECONDITION_FAILED: i64 = 22;
 
 /// The fields of an answer's body, without `in_reply_to`.
 pub type Answer = Vec<(&'static str, Json<'static>)>;
@@ -123,11 +118,9 @@ impl Services {
             ("seq-kv", "read" | "write" | "cas") => self.answer_seq_kv(client, body),
             ("lww-kv", "read" | "write" | "cas") => self.answer_lww_kv(body),
             ("lin-tso", "ts") => {
+                let time = Json::Int(self.next_time);
                 self.next_time += 1;
-                vec![
-                    ("type", word("ts_ok")),
-                    ("ts", Json::Int(self.next_time - 1)),
-                ]
+                vec![("type", word("ts_ok")), ("ts", time)]
             }
             (name, _) => {
                 let supported = match name {
@@ -137,7 +130,7 @@ impl Services {
                 let text = format!(
                     "{name} supports {supported}, not {kind}; in Maelstrom there is no answer"
                 );
-                error(NOT_SUPPORTED, text)
+                error(NotSupported, text)
             }
         }
     }
@@ -231,11 +224,9 @@ impl Replica {
     fn merge(&mut self, other: Replica) {
         self.clock = self.clock.max(other.clock);
         for (key, theirs) in other.keys {
-            match self.keys.get_mut(&key) {
-                Some(own) if own.0 > theirs.0 => {}
-                // If the times are equal, the other replica's value wins, as in Maelstrom.
-                Some(own) => *own = theirs,
-                None => drop(self.keys.insert(key, theirs)),
+            // If the times are equal, the other replica's value wins, as in Maelstrom.
+            if self.keys.get(&key).is_none_or(|own| own.0 <= theirs.0) {
+                self.keys.insert(key, theirs);
             }
         }
     }
@@ -259,12 +250,12 @@ fn evaluate(
     current: Option<&Json<'static>>,
     is_creation_allowed: bool,
 ) -> (Option<Json<'static>>, Answer) {
-    let missing = || (None, error(KEY_DOES_NOT_EXIST, "key does not exist".into()));
+    let missing = || (None, error(KeyDoesNotExist, "key does not exist".into()));
     match (body.get("type").and_then(Json::as_str), current) {
         (Some("write"), _) => (Some(field(body, "value")), vec![("type", word("write_ok"))]),
         (Some("cas"), Some(value)) if field(body, "from") != *value => {
             let text = format!("current value {value} is not {}", field(body, "from"));
-            (None, error(PRECONDITION_FAILED, text))
+            (None, error(PreconditionFailed, text))
         }
         (Some("cas"), current) => {
             let create = field(body, "create_if_not_exists");
@@ -285,14 +276,14 @@ fn evaluate(
 }
 
 fn word(word: &'static str) -> Json<'static> {
-    Json::String(Cow::Borrowed(word))
+    Json::String(word.into())
 }
 
-fn error(code: i64, text: String) -> Answer {
+fn error(code: ErrorCode, text: String) -> Answer {
     let text = Json::String(text.into());
     vec![
         ("type", word("error")),
-        ("code", Json::Int(code)),
+        ("code", Json::Int(code as i64)),
         ("text", text),
     ]
 }
