@@ -58,6 +58,13 @@ mod tests {
     use super::run::run;
     use super::statistics::{Counter, Statistics};
 
+    impl Plan {
+        /// Draws a plan with a random workload.
+        fn draw(seed: u64) -> Plan {
+            Plan::draw_for(None, seed)
+        }
+    }
+
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn hundreds_of_random_runs_pass_and_have_every_kind_of_fault() {

@@ -133,7 +133,7 @@ impl<W: Merging> MergeChecker<W> {
         MergeChecker {
             states: (0..plan.nodes).map(|_| W::default()).collect(),
             texts: vec![Vec::new(); plan.nodes],
-            voters: Voters::default(),
+            voters: Voters::new(plan.nodes),
             old_copies: BTreeSet::new(),
             has_lost_state: false,
         }
@@ -142,7 +142,7 @@ impl<W: Merging> MergeChecker<W> {
     /// Checks the state of a node, and stores it.
     fn update_state(&mut self, index: usize, state: &W) -> Result<(), String> {
         let read = |earlier: &VoterLog| state.read_log(earlier);
-        self.voters.check_turn(index, self.states.len(), read)?;
+        self.voters.check_turn(index, read)?;
         // A comparison takes much less time than a text of the whole state.
         let is_same = || state.shared_pieces().eq(self.states[index].shared_pieces());
         if !self.texts[index].is_empty() && is_same() {
@@ -167,9 +167,8 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             if !has_copy {
                 let rest = merge(&self.states);
                 self.has_lost_state |= shared_text(&merge([&rest, &lost])) != shared_text(&rest);
-                self.voters.find_endangered(node, self.states.len());
             }
-            self.voters.handle_memory_loss(node);
+            self.voters.handle_memory_loss(node, has_copy);
         }
         true
     }
@@ -180,16 +179,16 @@ impl<W: Merging> Invariants for MergeChecker<W> {
 
     fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
         let state = downcast::<W>(node).workload();
-        let read = |earlier: &VoterLog| state.read_log(earlier);
+        let restored = state.read_log(&VoterLog::default()).unwrap_or_default();
         if self.old_copies.remove(&index) {
             self.texts[index].clear();
             let before = std::mem::take(&mut self.states[index]);
             let rest = merge(self.states.iter().chain([state]));
             self.has_lost_state |= shared_text(&merge([&rest, &before])) != shared_text(&rest);
-            self.voters.handle_old_copy(index, self.states.len(), read);
+            self.voters.handle_old_copy(index, restored);
             return Ok(());
         }
-        let checked = self.voters.check_restart(index, read);
+        let checked = self.voters.check_restart(index, &restored);
         checked.map_err(|reason| format!("n{index}: {reason}"))
     }
 
@@ -211,13 +210,14 @@ impl<W: Merging> Invariants for MergeChecker<W> {
     /// the offset of a lost one, and a node's digest does not show which of them it has. But the
     /// voters still agree in the end.
     fn is_complete(&self, _nodes: &[Box<dyn AnyNode>]) -> bool {
-        let nodes = self.states.len();
-        let is_same = || self.texts.iter().all(|text| *text == self.texts[0]);
-        !W::IS_REPLICATED
-            || self.voters.is_loss_possible && self.voters.find_difference(nodes).is_none()
-            || !self.voters.is_loss_possible
-                && is_same()
-                && self.voters.find_incomplete(self.states.len()).is_none()
+        if !W::IS_REPLICATED {
+            true
+        } else if self.voters.is_loss_possible {
+            self.voters.find_difference().is_none()
+        } else {
+            self.texts.iter().all(|text| *text == self.texts[0])
+                && self.voters.find_incomplete().is_none()
+        }
     }
 
     fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)> {
@@ -225,9 +225,9 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             return None;
         }
         if self.voters.is_loss_possible {
-            return self.voters.find_difference(self.states.len());
+            return self.voters.find_difference();
         }
-        if let Some(incomplete) = self.voters.find_incomplete(self.states.len()) {
+        if let Some(incomplete) = self.voters.find_incomplete() {
             return Some(incomplete);
         }
         let parts = |text| <[u8]>::split(text, |&byte| byte == b'\n');

@@ -17,6 +17,7 @@ use hubcast::workload::txn::Txn;
 use hubcast::workload::unique_ids::UniqueIds;
 
 use super::plan::Plan;
+use crate::nodes::cluster::downcast;
 use merging::MergeChecker;
 use set::SetChecker;
 
@@ -47,9 +48,7 @@ pub trait Invariants {
     fn handle_old_copy(&mut self, _node: usize) {}
 
     /// Checks the state with which a node has restarted, before its first turn is checked.
-    fn check_restart(&mut self, _index: usize, _node: &dyn AnyNode) -> Result<(), String> {
-        Ok(())
-    }
+    fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String>;
 
     /// Checks the state of a node after its turn.
     fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String>;
@@ -78,8 +77,12 @@ pub trait Invariants {
 pub fn create_checker(plan: &Plan) -> Box<dyn Invariants> {
     match plan.config.workload {
         Name::Echo => Box::new(MergeChecker::<Echo>::new(plan)),
-        Name::Broadcast => Box::new(SetChecker::<Broadcast>::new(plan)),
-        Name::GSet => Box::new(SetChecker::<GSet>::new(plan)),
+        Name::Broadcast => Box::new(SetChecker::new(plan, |node| {
+            downcast::<Broadcast>(node).workload().values()
+        })),
+        Name::GSet => Box::new(SetChecker::new(plan, |node| {
+            downcast::<GSet>(node).workload().values()
+        })),
         Name::UniqueIds => Box::new(MergeChecker::<UniqueIds>::new(plan)),
         Name::GCounter => Box::new(MergeChecker::<GCounter>::new(plan)),
         Name::PnCounter => Box::new(MergeChecker::<PnCounter>::new(plan)),

@@ -2,39 +2,19 @@
 //! others.
 
 use std::collections::BTreeSet;
-use std::marker::PhantomData;
 
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
-use hubcast::workload::Workload;
-use hubcast::workload::broadcast::{Broadcast, GSet};
 
 use super::Invariants;
-use crate::nodes::cluster::downcast;
 use crate::torture::plan::Plan;
-
-/// A workload whose state is a growing set of integers.
-pub trait IntegerSet: Workload<Item = i64> {
-    /// All integers in the set.
-    fn integers(&self) -> &IntervalSet;
-}
-
-impl IntegerSet for Broadcast {
-    fn integers(&self) -> &IntervalSet {
-        self.values()
-    }
-}
-
-impl IntegerSet for GSet {
-    fn integers(&self) -> &IntervalSet {
-        self.values()
-    }
-}
 
 /// Checks a workload whose state is a set of integers.
 #[derive(Debug)]
-pub struct SetChecker<W> {
+pub struct SetChecker {
+    /// Returns the set of a node.
+    integers: fn(&dyn AnyNode) -> &IntervalSet,
     /// All values that clients have sent.
     sent: IntervalSet,
     /// The values that each node must have: those that clients or neighbours have delivered to its
@@ -46,18 +26,17 @@ pub struct SetChecker<W> {
     /// The values that were lost with the only node that had them. A message on its way or a
     /// journal may still bring them back.
     lost: BTreeSet<i64>,
-    workload: PhantomData<W>,
 }
 
-impl<W> SetChecker<W> {
-    /// Creates the checker for a run with this plan.
-    pub fn new(plan: &Plan) -> SetChecker<W> {
+impl SetChecker {
+    /// Creates the checker for a run with this plan. `integers` returns a node's set.
+    pub fn new(plan: &Plan, integers: fn(&dyn AnyNode) -> &IntervalSet) -> SetChecker {
         SetChecker {
+            integers,
             sent: IntervalSet::new(),
             expected: vec![IntervalSet::new(); plan.nodes],
             unconfirmed: vec![Vec::new(); plan.nodes],
             lost: BTreeSet::new(),
-            workload: PhantomData,
         }
     }
 
@@ -70,7 +49,7 @@ impl<W> SetChecker<W> {
     }
 }
 
-impl<W: IntegerSet> Invariants for SetChecker<W> {
+impl Invariants for SetChecker {
     fn handle_request(&mut self, node: usize, value: i64) {
         self.sent.insert(value);
         self.handle_value(node, value);
@@ -104,7 +83,7 @@ impl<W: IntegerSet> Invariants for SetChecker<W> {
     }
 
     fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
-        let values = downcast::<W>(node).workload().integers();
+        let values = (self.integers)(node);
         let expected = &mut self.expected[index];
         if let Some(missing) = expected.iter().find(|value| !values.contains(*value)) {
             return Err(format!(
@@ -131,7 +110,7 @@ impl<W: IntegerSet> Invariants for SetChecker<W> {
     }
 
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
-        let values = |node: usize| downcast::<W>(&*nodes[node]).workload().integers();
+        let values = |node: usize| (self.integers)(&*nodes[node]);
         let mut pairs = component.windows(2);
         pairs.all(|pair| values(pair[0]).ranges().eq(values(pair[1]).ranges()))
     }
@@ -143,7 +122,7 @@ impl<W: IntegerSet> Invariants for SetChecker<W> {
 
     fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)> {
         nodes.iter().enumerate().find_map(|(index, node)| {
-            let values = downcast::<W>(&**node).workload().integers();
+            let values = (self.integers)(&**node);
             let is_missing = |value: &i64| !values.contains(*value) && !self.lost.contains(value);
             let missing = self.sent.iter().find(is_missing)?;
             Some((index, missing.to_string()))

@@ -7,6 +7,8 @@ use hubcast::consensus::{Entry, MAX_VOTERS, Record};
 use hubcast::journal::crc32;
 use hubcast::workload::Item;
 
+use crate::torture::plan::is_majority;
+
 /// The log of one voter. Nodes without a vote have an empty one.
 #[derive(Clone, Debug, Default)]
 pub struct VoterLog {
@@ -96,6 +98,8 @@ fn entry_text<C: Item>(entry: &Entry<C>) -> String {
 /// The logs of all voters.
 #[derive(Debug, Default)]
 pub struct Voters {
+    /// The number of voters. They are the first nodes.
+    count: usize,
     logs: BTreeMap<usize, VoterLog>,
     /// Each committed entry, as the first voter had it.
     committed: BTreeMap<u64, String>,
@@ -109,12 +113,19 @@ pub struct Voters {
 }
 
 impl Voters {
-    /// Compares the log of node `index` after a turn with those of all voters so far, in a cluster of
-    /// `nodes` nodes. `read` returns the log, or `None` if it is the same as the given earlier one.
+    /// The voters of a cluster with this many nodes.
+    pub fn new(nodes: usize) -> Voters {
+        Voters {
+            count: nodes.min(MAX_VOTERS),
+            ..Voters::default()
+        }
+    }
+
+    /// Compares the log of node `index` after a turn with those of all voters so far. `read`
+    /// returns the log, or `None` if it is the same as the given earlier one.
     pub fn check_turn(
         &mut self,
         index: usize,
-        nodes: usize,
         read: impl FnOnce(&VoterLog) -> Option<VoterLog>,
     ) -> Result<(), String> {
         let Some(log) = read(self.logs.entry(index).or_default()) else {
@@ -124,7 +135,7 @@ impl Voters {
             // The voter has taken its restart for the first start of the cluster, because it reached
             // none that remembers it. Now it gives up what it has committed since.
             let given_up = self.logs.insert(index, VoterLog::default());
-            self.is_loss_possible |= self.is_any_in_danger(&given_up.unwrap_or_default(), nodes);
+            self.is_loss_possible |= self.is_any_in_danger(&given_up.unwrap_or_default());
         }
         if log.commit != self.logs[&index].commit && !self.is_loss_possible {
             for (at, entry) in (log.start..log.commit).zip(&log.entries) {
@@ -148,31 +159,27 @@ impl Voters {
         Ok(())
     }
 
-    /// Finds a voter that does not store the last committed entry: its index, and the entry. When a
-    /// cluster of `nodes` nodes is quiet there is none. A voter that has restarted without its
-    /// memory has the log back by then.
-    pub fn find_incomplete(&self, nodes: usize) -> Option<(usize, String)> {
+    /// Whether this voter stores the entry at index `at`. One that has had no turn stores nothing.
+    fn stores(&self, voter: usize, at: u64, entry: &String) -> bool {
+        let log = self.logs.get(&voter);
+        log.is_some_and(|log| log.contains(at, entry))
+    }
+
+    /// Finds a voter that does not store the last committed entry: its index, and the entry. A
+    /// quiet cluster has none, because a voter that lost its memory has the log back by then.
+    pub fn find_incomplete(&self) -> Option<(usize, String)> {
         let (&last, entry) = self.committed.last_key_value()?;
-        let stores = |voter: &usize| {
-            let log = self.logs.get(voter);
-            log.is_some_and(|log| log.contains(last, entry))
-        };
-        let voter = (0..nodes.min(MAX_VOTERS)).find(|voter| !stores(voter))?;
+        let voter = (0..self.count).find(|&voter| !self.stores(voter, last, entry))?;
         Some((voter, format!("the committed entry {entry}")))
     }
 
     /// Checks the log with which node `index` has restarted. It must have everything that the node
-    /// had stored, in one piece or in parts. `read` is the same function as above.
-    pub fn check_restart(
-        &mut self,
-        index: usize,
-        read: impl FnOnce(&VoterLog) -> Option<VoterLog>,
-    ) -> Result<(), String> {
+    /// had stored, in one piece or in parts.
+    pub fn check_restart(&mut self, index: usize, restored: &VoterLog) -> Result<(), String> {
         // After this the next turn compares the whole log and the state with those of all voters.
         let Some(before) = self.logs.remove(&index) else {
             return Ok(());
         };
-        let restored = read(&VoterLog::default()).unwrap_or_default();
         if restored.has_lost_memory {
             // In the turn in which it crashed, the voter has learned from the others that it had lost
             // its memory before. So it has given up its log.
@@ -190,33 +197,26 @@ impl Voters {
         Ok(())
     }
 
-    /// Finds a voter whose log or state differs from that of the first one. When a cluster of `nodes`
-    /// nodes is quiet there is none, whatever was lost.
-    pub fn find_difference(&self, nodes: usize) -> Option<(usize, String)> {
+    /// Finds a voter whose log or state differs from that of the first one. A quiet cluster has
+    /// none, whatever was lost.
+    pub fn find_difference(&self) -> Option<(usize, String)> {
         let first = self.logs.get(&0)?;
+        let ends = |log: &VoterLog| (log.start + log.entries.len() as u64, log.commit);
         let is_same = |log: &VoterLog| {
-            let entries = (first.start..).zip(&first.entries);
-            let ends = |log: &VoterLog| (log.start + log.entries.len() as u64, log.commit);
-            ends(log) == ends(first) && log.state == first.state && { entries }
-                .all(|(at, entry)| log.contains(at, entry))
+            let mut entries = (first.start..).zip(&first.entries);
+            ends(log) == ends(first)
+                && log.state == first.state
+                && entries.all(|(at, entry)| log.contains(at, entry))
         };
-        let mut others =
-            (1..nodes.min(MAX_VOTERS)).filter_map(|voter| Some((voter, self.logs.get(&voter)?)));
-        let (voter, log) = others.find(|(_, log)| !is_same(log))?;
+        let mut others = self.logs.range(1..self.count);
+        let (&voter, log) = others.find(|(_, log)| !is_same(log))?;
         let text = format!("the same log as n0, after a loss: {log:?}; n0 has {first:?}");
         Some((voter, text))
     }
 
-    /// Handles the restart of node `index` with an older copy of its journal, in a cluster of `nodes`
-    /// nodes. `read` is the same function as above.
-    pub fn handle_old_copy(
-        &mut self,
-        index: usize,
-        nodes: usize,
-        read: impl FnOnce(&VoterLog) -> Option<VoterLog>,
-    ) {
+    /// Handles the restart of node `index` with the log from an older copy of its journal.
+    pub fn handle_old_copy(&mut self, index: usize, restored: VoterLog) {
         let before = self.logs.remove(&index).unwrap_or_default();
-        let restored = read(&VoterLog::default()).unwrap_or_default();
         // The voter may have committed an entry in the turn in which it crashed, so that no check has
         // seen it. If the journals were lost after that, the others have committed another entry.
         let mut committed = (restored.start..restored.commit).zip(&restored.entries);
@@ -227,25 +227,18 @@ impl Voters {
             self.unaware.insert(index);
         }
         self.logs.insert(index, restored);
-        self.is_loss_possible |= self.is_any_in_danger(&before, nodes);
+        self.is_loss_possible |= self.is_any_in_danger(&before);
         // The next turn compares the whole log.
         self.logs.remove(&index);
     }
 
-    /// Handles the memory loss of node `index`.
-    pub fn handle_memory_loss(&mut self, index: usize) {
-        self.logs.remove(&index);
-        self.unaware.insert(index);
-    }
-
-    /// Finds out whether a committed entry may be lost, because node `index` is about to lose its
-    /// memory, in a cluster of `nodes` nodes.
-    ///
-    pub fn find_endangered(&mut self, index: usize, nodes: usize) {
+    /// Handles the memory loss of node `index`. Unless the others are known to have a copy of
+    /// everything, it may cost committed entries.
+    pub fn handle_memory_loss(&mut self, index: usize, has_copy: bool) {
         if let Some(lost) = self.logs.remove(&index) {
-            self.is_loss_possible |= self.is_any_in_danger(&lost, nodes);
-            self.logs.insert(index, lost);
+            self.is_loss_possible |= !has_copy && self.is_any_in_danger(&lost);
         }
+        self.unaware.insert(index);
     }
 
     /// Whether one of the committed entries that a voter has `lost` is now on the disks of less than a
@@ -255,21 +248,10 @@ impl Voters {
     /// one of them. Otherwise a majority without the entry may go on, if it cannot reach the other
     /// voters. So this is the rule: *a committed entry may be lost only if at some moment less than
     /// a majority had it on disk.*
-    fn is_any_in_danger(&self, lost: &VoterLog, nodes: usize) -> bool {
-        let voters = nodes.min(MAX_VOTERS);
-        // If the number of voters is even, the first one has two votes.
-        let votes = |voter: &usize| 1 + usize::from(*voter == 0 && voters.is_multiple_of(2));
-        let total: usize = (0..voters).map(|voter| votes(&voter)).sum();
-        let is_in_danger = |(&at, entry): (&u64, &String)| {
-            // A voter that has had no turn yet stores nothing.
-            let stores = |voter: &usize| {
-                let log = self.logs.get(voter);
-                log.is_some_and(|log| log.contains(at, entry))
-            };
-            let without = (0..voters).filter(|voter| !stores(voter));
-            let votes_without: usize = without.map(|voter| votes(&voter)).sum();
-            lost.contains(at, entry) && votes_without > total / 2
-        };
-        self.committed.iter().any(is_in_danger)
+    fn is_any_in_danger(&self, lost: &VoterLog) -> bool {
+        self.committed.iter().any(|(&at, entry)| {
+            lost.contains(at, entry)
+                && is_majority(self.count, |&voter| !self.stores(voter, at, entry))
+        })
     }
 }

@@ -57,12 +57,6 @@ fn draw_effective(draw: impl FnMut() -> FaultEffect) -> FaultEffect {
 }
 
 impl Plan {
-    /// Draws a plan with a random workload.
-    #[cfg(test)]
-    pub fn draw(seed: u64) -> Plan {
-        Plan::draw_for(None, seed)
-    }
-
     /// Draws a plan with this workload, or with a random one.
     pub fn draw_for(workload: Option<Name>, seed: u64) -> Plan {
         let rng = &mut Rng::new(seed, "torture");
@@ -88,9 +82,6 @@ impl Plan {
             nodes,
             config,
             min_compaction_length: 1 << rng.below(12),
-            compaction_chance: 0.0,
-            compaction_room: None,
-            has_large_state: false,
             network: NetworkConfig {
                 latency: draw_ms(rng, 0, 300),
                 latency_dist: Distribution::ALL[rng.below(3) as usize],
@@ -98,14 +89,9 @@ impl Plan {
                 duplicate: draw_chance(rng, 0.2),
                 service: Duration::ZERO,
             },
-            max_stall: Duration::ZERO,
-            mean_stall_gap: Duration::ZERO,
             reorder: draw_chance(rng, 0.2),
-            requests: Vec::new(),
-            faults: Vec::new(),
             heal,
-            restarts: Vec::new(),
-            is_simple_partition: false,
+            ..Plan::default()
         };
         if rng.chance(0.1) && workload.is_none() {
             plan.make_simple_partition(rng);
@@ -153,11 +139,22 @@ impl Plan {
         self.requests.sort_by_key(|request| request.time);
         let start = Instant::from_micros(rng.below(self.heal.as_micros() - 4_000_000));
         let effect = self.draw_partition(Kind::Hub, rng);
-        self.faults.push(Fault {
-            start,
-            end: self.heal,
-            effect,
-        });
+        let end = self.heal;
+        self.faults.push(Fault { start, end, effect });
+    }
+
+    fn add_kill(&mut self, start: Instant, end: Instant, kill: Kill) {
+        let effect = FaultEffect::Kill(kill);
+        self.faults.push(Fault { start, end, effect });
+    }
+
+    /// The kills among the faults.
+    fn kills_mut(&mut self) -> impl Iterator<Item = &mut Kill> {
+        let effects = self.faults.iter_mut().map(|fault| &mut fault.effect);
+        effects.filter_map(|effect| match effect {
+            FaultEffect::Kill(kill) => Some(kill),
+            _ => None,
+        })
     }
 
     fn draw_node(&self, rng: &mut Rng) -> usize {
@@ -218,11 +215,8 @@ impl Plan {
                 self.draw_partition(kinds[rng.below(kinds.len() as u64) as usize], rng)
             });
             self.heal = self.heal + LONG_PARTITION;
-            self.faults.push(Fault {
-                start,
-                end: self.heal,
-                effect,
-            });
+            let end = self.heal;
+            self.faults.push(Fault { start, end, effect });
         }
         for _ in 0..rng.below(6) {
             let start = self.draw_time(rng);
@@ -258,8 +252,7 @@ impl Plan {
             if end > self.heal {
                 return;
             }
-            let effect = FaultEffect::Kill(self.draw_kill(rng));
-            self.faults.push(Fault { start, end, effect });
+            self.add_kill(start, end, self.draw_kill(rng));
         }
     }
 
@@ -277,11 +270,8 @@ impl Plan {
             nodes,
             // A turn writes and syncs. A compaction needs about seven more operations.
             crash_after: rng.chance(0.7).then(|| rng.below(20)),
-            is_disk_error: false,
             disk_draw: rng.next(),
-            earlier_epoch: None,
-            is_journal_lost: false,
-            copies: BTreeMap::new(),
+            ..Kill::default()
         }
     }
 
@@ -329,8 +319,7 @@ impl Plan {
                     nodes: vec![self.draw_node(rng)],
                     ..self.draw_kill(rng)
                 };
-                let effect = FaultEffect::Kill(kill);
-                self.faults.push(Fault { start, end, effect });
+                self.add_kill(start, end, kill);
                 start = end + draw_ms(rng, 0, 1000);
             }
         }
@@ -342,16 +331,18 @@ impl Plan {
         self.requests = self.requests.iter().step_by(step).copied().collect();
     }
 
+    /// Whether the nodes have journals that they may lose. Without them, unique ids could repeat.
+    fn may_lose_journals(&self) -> bool {
+        self.has_journals() && self.config.workload != Name::UniqueIds
+    }
+
     /// Sets back some clocks before a restart, and loses some journals. The new times are random
     /// microseconds, so no clock shows the same one twice.
     fn draw_restarts(&mut self, rng: &mut Rng) {
-        let needs_journal = self.config.workload == Name::UniqueIds;
-        let is_loss_possible = self.has_journals() && !needs_journal;
-        for fault in &mut self.faults {
-            if let FaultEffect::Kill(kill) = &mut fault.effect {
-                kill.is_journal_lost = is_loss_possible && rng.chance(0.2);
-                kill.earlier_epoch = rng.chance(0.5).then(|| 1 + rng.below(FIRST_EPOCH - 1));
-            }
+        let is_loss_possible = self.may_lose_journals();
+        for kill in self.kills_mut() {
+            kill.is_journal_lost = is_loss_possible && rng.chance(0.2);
+            kill.earlier_epoch = rng.chance(0.5).then(|| 1 + rng.below(FIRST_EPOCH - 1));
         }
     }
 
@@ -361,10 +352,8 @@ impl Plan {
         if !self.has_journals() {
             return;
         }
-        for fault in &mut self.faults {
-            if let FaultEffect::Kill(kill) = &mut fault.effect {
-                kill.is_disk_error = kill.crash_after.is_some() && rng.chance(0.3);
-            }
+        for kill in self.kills_mut() {
+            kill.is_disk_error = kill.crash_after.is_some() && rng.chance(0.3);
         }
         if rng.chance(0.3) {
             // A snapshot of many values takes long.
@@ -388,12 +377,10 @@ impl Plan {
         for _ in 0..1 + rng.below(2 * first) {
             let kill = Kill {
                 nodes: vec![rng.below(first) as usize],
-                crash_after: None,
-                is_disk_error: false,
                 disk_draw: rng.next(),
                 earlier_epoch: rng.chance(0.3).then(|| 1 + rng.below(FIRST_EPOCH - 1)),
-                is_journal_lost: self.has_journals() && self.config.workload != Name::UniqueIds,
-                copies: BTreeMap::new(),
+                is_journal_lost: self.may_lose_journals(),
+                ..Kill::default()
             };
             let pause = draw_ms(rng, 0, 3000);
             self.restarts.push(Restart { pause, kill });
@@ -439,15 +426,10 @@ impl Plan {
         for (node, start) in deaths {
             let kill = Kill {
                 nodes: vec![node],
-                crash_after: None,
-                is_disk_error: false,
                 disk_draw: rng.next(),
-                earlier_epoch: None,
-                is_journal_lost: false,
-                copies: BTreeMap::new(),
+                ..Kill::default()
             };
-            let effect = FaultEffect::Kill(kill);
-            self.faults.push(Fault { start, end, effect });
+            self.add_kill(start, end, kill);
         }
     }
 
@@ -465,10 +447,8 @@ impl Plan {
             return;
         }
         // With an old copy and a clock that was set back, a node could use an epoch again.
-        for fault in &mut self.faults {
-            if let FaultEffect::Kill(kill) = &mut fault.effect {
-                kill.earlier_epoch = None;
-            }
+        for kill in self.kills_mut() {
+            kill.earlier_epoch = None;
         }
         let voters = self.nodes.min(MAX_VOTERS);
         for _ in 0..1 + rng.below(3) {
@@ -489,8 +469,7 @@ impl Plan {
                     is_journal_lost: true,
                     ..kill.clone()
                 };
-                let effect = FaultEffect::Kill(lost);
-                self.faults.push(Fault { start, end, effect });
+                self.add_kill(start, end, lost);
             }
             match kind {
                 0 | 1 => {}
@@ -504,9 +483,8 @@ impl Plan {
                     time = (time + draw_ms(rng, 0, 500)).min(start);
                 }
             }
-            let effect = FaultEffect::Kill(kill);
-            if effect.has_effect() {
-                self.faults.push(Fault { start, end, effect });
+            if !kill.nodes.is_empty() {
+                self.add_kill(start, end, kill);
             }
         }
     }

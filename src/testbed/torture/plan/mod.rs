@@ -10,7 +10,6 @@ use hubcast::config::Config;
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
 use hubcast::tree;
-use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::world::network::NetworkConfig;
@@ -26,7 +25,7 @@ pub use shrink::shrink;
 pub const MAX_DELAY: Duration = Duration::from_secs(2);
 
 /// All settings of a run.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     /// The seed of the plan. The random events of the network depend on it, too.
     pub seed: u64,
@@ -111,7 +110,7 @@ pub struct Restart {
 }
 
 /// The nodes that a fault kills, and their state at the restart.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Kill {
     /// The nodes.
     pub nodes: Vec<usize>,
@@ -129,6 +128,24 @@ pub struct Kill {
     pub is_journal_lost: bool,
     /// The nodes whose journals are replaced by older copies, and when each copy was made.
     pub copies: BTreeMap<usize, Instant>,
+}
+
+/// Whether the voters that `is_member` accepts have a majority of the votes. If the number of
+/// voters is even, the first one has two votes.
+pub fn is_majority(voters: usize, is_member: impl Fn(&usize) -> bool) -> bool {
+    let extra = usize::from(voters.is_multiple_of(2));
+    let votes = (0..voters).filter(&is_member).count() + extra * usize::from(is_member(&0));
+    votes > (voters + extra) / 2
+}
+
+impl Fault {
+    /// The kill, if this fault is one.
+    pub fn kill(&self) -> Option<&Kill> {
+        match &self.effect {
+            FaultEffect::Kill(kill) => Some(kill),
+            _ => None,
+        }
+    }
 }
 
 impl FaultEffect {
@@ -150,11 +167,10 @@ impl Plan {
 
     /// Whether this node dies, and stays dead until the others have been checked.
     fn stays_dead(&self, node: usize) -> bool {
-        let mut deaths = self.faults.iter().filter(|fault| fault.end > self.heal);
-        deaths.any(|fault| match &fault.effect {
-            FaultEffect::Kill(kill) => kill.nodes.contains(&node),
-            _ => false,
-        })
+        let deaths = self.faults.iter().filter(|fault| fault.end > self.heal);
+        deaths
+            .filter_map(Fault::kill)
+            .any(|kill| kill.nodes.contains(&node))
     }
 
     /// When the recovery of the whole cluster begins: at the heal, or when the dead nodes restart.
@@ -165,14 +181,9 @@ impl Plan {
 
     /// Whether the clocks of some nodes are set back before a restart.
     fn has_clocks_set_back(&self) -> bool {
-        let faults = self.faults.iter().filter_map(|fault| match &fault.effect {
-            FaultEffect::Kill(kill) => Some(kill),
-            _ => None,
-        });
         let restarts = self.restarts.iter().map(|restart| &restart.kill);
-        faults
-            .chain(restarts)
-            .any(|kill| kill.earlier_epoch.is_some())
+        let mut kills = self.faults.iter().filter_map(Fault::kill).chain(restarts);
+        kills.any(|kill| kill.earlier_epoch.is_some())
     }
 
     /// The number of hubs.
@@ -183,12 +194,9 @@ impl Plan {
     }
 
     /// Whether the workload can go on if only these nodes live. The replicated log needs a majority
-    /// of its voters. If their number is even, the first one has two votes.
+    /// of its voters.
     fn has_majority(&self, is_alive: impl Fn(&usize) -> bool) -> bool {
-        let voters = self.nodes.min(MAX_VOTERS);
-        let extra = usize::from(voters.is_multiple_of(2));
-        let votes = (0..voters).filter(&is_alive).count() + extra * usize::from(is_alive(&0));
-        !self.has_replicated_log() || votes > (voters + extra) / 2
+        !self.has_replicated_log() || is_majority(self.nodes.min(MAX_VOTERS), is_alive)
     }
 
     /// Whether the workload needs the replicated log.
@@ -201,12 +209,10 @@ impl Plan {
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let config = &self.config;
-        let names = Name::ALL.iter();
-        let mut names = names.filter(|(_, workload)| *workload == config.workload);
         writeln!(
             f,
             "  {}: {} nodes, hubs: {}, --within-ms {} ({:?})",
-            names.next().map_or("?", |(name, _)| name),
+            config.workload.name(),
             self.nodes,
             self.hubs(),
             config.within.as_millis(),

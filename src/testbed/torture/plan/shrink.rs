@@ -19,51 +19,43 @@ pub fn shrink(plan: &Plan, fails: impl Fn(&Plan) -> bool) -> Plan {
 /// All plans that differ from `plan` by one change.
 fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     let mut plans: Vec<Plan> = Vec::new();
+    let mut add = |change: &dyn Fn(&mut Plan)| {
+        let mut smaller = plan.clone();
+        change(&mut smaller);
+        if smaller != *plan {
+            plans.push(smaller);
+        }
+    };
     for part in [2, 4, 8] {
         let length = plan.requests.len().div_ceil(part);
         for start in (0..plan.requests.len()).step_by(length.max(1)) {
             let end = (start + length).min(plan.requests.len());
-            let mut smaller = plan.clone();
-            smaller.requests.drain(start..end);
-            plans.push(smaller);
+            add(&|plan| drop(plan.requests.drain(start..end)));
         }
     }
     for fault in 0..plan.faults.len() {
-        let mut smaller = plan.clone();
-        smaller.faults.remove(fault);
-        plans.push(smaller);
+        add(&|plan| drop(plan.faults.remove(fault)));
     }
     for restart in 0..plan.restarts.len() {
-        let mut smaller = plan.clone();
-        smaller.restarts.remove(restart);
-        plans.push(smaller);
+        add(&|plan| drop(plan.restarts.remove(restart)));
     }
     for nodes in [2, plan.nodes / 2, plan.nodes.saturating_sub(1)] {
         if (1..plan.nodes).contains(&nodes) {
-            plans.push(with_nodes(plan, nodes));
+            add(&|plan| keep_nodes(plan, nodes));
         }
     }
-    for change in [
-        |plan: &mut Plan| plan.network.loss = 0.0,
-        |plan: &mut Plan| plan.network.duplicate = 0.0,
-        |plan: &mut Plan| plan.reorder = 0.0,
-        |plan: &mut Plan| plan.network.latency_dist = Distribution::Constant,
-        |plan: &mut Plan| plan.max_stall = Duration::ZERO,
-        |plan: &mut Plan| plan.compaction_chance = 0.0,
-        |plan: &mut Plan| plan.has_large_state = false,
-    ] {
-        let mut better = plan.clone();
-        change(&mut better);
-        if better != *plan {
-            plans.push(better);
-        }
-    }
+    add(&|plan| plan.network.loss = 0.0);
+    add(&|plan| plan.network.duplicate = 0.0);
+    add(&|plan| plan.reorder = 0.0);
+    add(&|plan| plan.network.latency_dist = Distribution::Constant);
+    add(&|plan| plan.max_stall = Duration::ZERO);
+    add(&|plan| plan.compaction_chance = 0.0);
+    add(&|plan| plan.has_large_state = false);
     plans
 }
 
-/// The plan with fewer nodes. Requests and pauses of a removed node move to another one.
-fn with_nodes(plan: &Plan, nodes: usize) -> Plan {
-    let mut plan = plan.clone();
+/// Keeps only the first nodes. Requests and pauses of a removed node move to another one.
+fn keep_nodes(plan: &mut Plan, nodes: usize) {
     plan.nodes = nodes;
     for request in &mut plan.requests {
         request.node %= nodes;
@@ -83,5 +75,4 @@ fn with_nodes(plan: &Plan, nodes: usize) -> Plan {
     }
     // The restart of the only node may lose everything.
     (plan.restarts).retain(|restart| nodes > 1 && restart.kill.nodes[0] < nodes);
-    plan
 }

@@ -91,9 +91,10 @@ impl Run<'_> {
     pub(super) fn check_components(&mut self) -> Result<(), String> {
         let now = self.cluster.now();
         let since = std::mem::replace(&mut self.last_change, now);
-        let limit = match self.is_healed {
-            true => Some(self.plan.survivors_limit()),
-            false => self.plan.component_sync_limit(),
+        let (limit, counter) = if self.is_healed {
+            (Some(self.plan.survivors_limit()), Counter::Survivors)
+        } else {
+            (self.plan.component_sync_limit(), Counter::Components)
         };
         let Some(limit) = limit.filter(|&limit| now >= since + limit) else {
             return Ok(());
@@ -106,10 +107,6 @@ impl Run<'_> {
             if !(self.is_healed || is_idle && has_new_item) {
                 continue;
             }
-            let counter = match self.is_healed {
-                true => Counter::Survivors,
-                false => Counter::Components,
-            };
             self.statistics[counter] += 1;
             if !self.invariants.is_synced(self.cluster.nodes(), &component) {
                 return Err(format!(

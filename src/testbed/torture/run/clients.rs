@@ -15,8 +15,7 @@ use hubcast::workload::Name;
 use crate::nodes::cluster;
 use crate::run::options::{Job, Options};
 use crate::torture::plan::Plan;
-use crate::workloads::Rule;
-use crate::workloads::{Load, LocalEnd, Mark, Operation};
+use crate::workloads::{Load, LocalEnd, Mark, Operation, Rule};
 use crate::world::rng::Rng;
 
 /// The maximum number of final operations of a client. In `lin-kv` each one reads another key, and
@@ -56,22 +55,12 @@ struct Group {
 
 /// A request without an answer so far.
 #[derive(Debug)]
-enum Request {
-    /// The first request of an operation.
-    First(Operation),
-    /// A further request of an operation. Behind its kind are the operation, and the answer to its
-    /// first request.
-    Further(usize, Operation, Json<'static>),
-}
-
-impl Request {
-    /// The operation, and the index of the request's own kind in [`Load::kinds`].
-    fn operation(&self) -> (&Operation, usize) {
-        match self {
-            Request::First(operation) => (operation, operation.kind),
-            Request::Further(kind, operation, _) => (operation, *kind),
-        }
-    }
+struct Request {
+    /// The index of the request's own kind in [`Load::kinds`].
+    kind: usize,
+    operation: Operation,
+    /// The reply to the operation's first request, if this is a further one.
+    first_answer: Option<Json<'static>>,
 }
 
 /// All clients, and the checker of their operations.
@@ -132,9 +121,8 @@ impl Clients {
         let Some(request) = self.waiting.values().next() else {
             return "no client waits".into();
         };
-        let (operation, kind) = request.operation();
-        let (node, kind) = (&operation.node, self.load.kinds()[kind]);
-        let since = operation.begun.time;
+        let (node, kind) = (&request.operation.node, self.load.kinds()[request.kind]);
+        let since = request.operation.begun.time;
         format!("{node} has not answered {kind}, which it received at {since} s")
     }
 
@@ -163,14 +151,12 @@ impl Clients {
     /// until it has succeeded. Otherwise their last reads would come too early.
     pub fn begin_final_round(&mut self, now: Instant) -> Vec<(usize, Vec<u8>)> {
         self.is_final = true;
-        let is_behind = |group: &Group| self.needs_majority && group.final_operations == 0;
-        let behind: Vec<usize> = (0..self.groups.len())
-            .filter(|node| is_behind(&self.groups[*node]))
-            .collect();
-        let nodes = match behind.is_empty() {
-            true => (0..self.groups.len()).collect(),
-            false => behind,
-        };
+        let is_behind =
+            |node: usize| self.needs_majority && self.groups[node].final_operations == 0;
+        let mut nodes: Vec<usize> = (0..self.groups.len()).collect();
+        if nodes.iter().any(|&node| is_behind(node)) {
+            nodes.retain(|&node| is_behind(node));
+        }
         nodes
             .into_iter()
             .filter_map(|node| Some((node, self.begin_final_operation(now, node)?)))
@@ -216,9 +202,18 @@ impl Clients {
         operation.begun = self.create_mark(now);
         self.load.handle_begin(&operation);
         let line = self.write_request(client, &operation);
-        self.waiting
-            .insert(self.requests, Request::First(operation));
+        self.wait_for(operation.kind, operation, None);
         line
+    }
+
+    /// Waits for the reply to the request that was written last.
+    fn wait_for(&mut self, kind: usize, operation: Operation, first_answer: Option<Json<'static>>) {
+        let request = Request {
+            kind,
+            operation,
+            first_answer,
+        };
+        self.waiting.insert(self.requests, request);
     }
 
     fn create_mark(&mut self, time: Instant) -> Mark {
@@ -255,30 +250,25 @@ impl Clients {
     ) -> Result<Option<Vec<u8>>, String> {
         let request = self.waiting.remove(&body.int("in_reply_to")?);
         let request = request.ok_or("no client waits for this answer")?;
-        let kind = self.load.kinds()[request.operation().1];
+        let (kind, mut operation) = (self.load.kinds()[request.kind], request.operation);
         let answered = body.text("type")?;
         if answered == "error" {
-            self.handle_error(now, request.operation().0, body.int("code")?)?;
-            self.end(request.operation().0.client);
+            self.handle_error(now, &operation, body.int("code")?)?;
+            self.end(operation.client);
             return Ok(None);
         }
         if answered.strip_suffix("_ok") != Some(kind) {
             return Err(format!("the client has sent {kind}"));
         }
-        let (mut operation, first_answer) = match request {
-            Request::Further(_, operation, answer) => (operation, Some(answer)),
-            Request::First(operation) => {
-                if let Some(next) = self.load.next_request(&operation, body.0) {
-                    let line = self.write_request(operation.client, &next);
-                    let request = Request::Further(next.kind, operation, body.0.to_static());
-                    self.waiting.insert(self.requests, request);
-                    return Ok(Some(line));
-                }
-                (operation, None)
-            }
-        };
+        if request.first_answer.is_none()
+            && let Some(next) = self.load.next_request(&operation, body.0)
+        {
+            let line = self.write_request(operation.client, &next);
+            self.wait_for(next.kind, operation, Some(body.0.to_static()));
+            return Ok(Some(line));
+        }
         operation.ended = self.create_mark(now);
-        let answer = first_answer.as_ref().unwrap_or(body.0);
+        let answer = request.first_answer.as_ref().unwrap_or(body.0);
         self.load.handle_ok(&operation, answer)?;
         self.end(operation.client);
         Ok(None)
@@ -330,7 +320,7 @@ impl Clients {
         let nodes = self.groups.len();
         let mut clients = Vec::new();
         self.waiting.retain(|_, request| {
-            let client = request.operation().0.client;
+            let client = request.operation.client;
             let is_killed = client % nodes == node;
             clients.extend(is_killed.then_some(client));
             !is_killed

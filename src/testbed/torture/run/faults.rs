@@ -20,12 +20,13 @@ impl Run<'_> {
             FaultEffect::Kill(kill) => {
                 for &index in &kill.nodes {
                     self.kills[index] += 1;
-                    let is_crash_later =
-                        kill.crash_after
-                            .is_some_and(|steps| match kill.is_disk_error {
-                                true => self.cluster.fail_disk_after(index, steps),
-                                false => self.cluster.crash_after(index, steps),
-                            });
+                    let is_crash_later = match kill.crash_after {
+                        Some(steps) if kill.is_disk_error => {
+                            self.cluster.fail_disk_after(index, steps)
+                        }
+                        Some(steps) => self.cluster.crash_after(index, steps),
+                        None => false,
+                    };
                     if !is_crash_later {
                         self.kill(index, kill);
                     }
@@ -37,17 +38,13 @@ impl Run<'_> {
     /// Ends the fault with this index. A node resumes or restarts if no other fault prevents it.
     pub(super) fn end_fault(&mut self, fault: usize) -> Result<(), String> {
         match &self.plan.faults[fault].effect {
-            FaultEffect::Partition(_, directions) => {
-                self.network.heal(directions);
-                Ok(())
-            }
+            FaultEffect::Partition(_, directions) => self.network.heal(directions),
             FaultEffect::Pause(index) => {
                 self.pauses[*index] -= 1;
-                if self.pauses[*index] > 0 {
-                    return Ok(());
+                if self.pauses[*index] == 0 {
+                    self.cluster.resume(*index);
+                    self.check_turn(*index)?;
                 }
-                self.cluster.resume(*index);
-                self.check_turn(*index)
             }
             FaultEffect::Kill(kill) => {
                 for &index in &kill.nodes {
@@ -58,9 +55,9 @@ impl Run<'_> {
                         self.restart(index, kill)?;
                     }
                 }
-                Ok(())
             }
         }
+        Ok(())
     }
 
     /// Kills the next node that restarts after the faults. Returns whether there is one.

@@ -9,7 +9,7 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 
 use super::invariants::{Invariants, create_checker};
-use super::plan::{FaultEffect, MAX_DELAY, Plan};
+use super::plan::{MAX_DELAY, Plan};
 use super::statistics::{Counter, Statistics};
 use crate::nodes::cluster::{self, Cluster, Step};
 use crate::world::network::Network;
@@ -132,10 +132,8 @@ impl<'a> Run<'a> {
         for (index, fault) in plan.faults.iter().enumerate() {
             cluster.schedule(fault.start, Event::BeginFault(index));
             cluster.schedule(fault.end, Event::EndFault(index));
-            if let FaultEffect::Kill(kill) = &fault.effect {
-                for (&node, &time) in &kill.copies {
-                    cluster.schedule(time, Event::CopyJournal(node, time));
-                }
+            for (&node, &time) in fault.kill().into_iter().flat_map(|kill| &kill.copies) {
+                cluster.schedule(time, Event::CopyJournal(node, time));
             }
         }
         cluster.schedule(plan.heal, Event::Heal);
