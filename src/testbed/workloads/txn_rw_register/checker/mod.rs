@@ -401,6 +401,7 @@ impl<'a> HistoryAnalysis<'a> {
     }
 
     /// Reports transactions that contradict each other.
+    #[track_caller]
     fn add_contradiction(&mut self, kind: AnomalyKind, txns: &[usize], text: String) {
         let found = contradict(kind, txns, |number| self.txns[number].id, text);
         self.problems.add_about(found);
