@@ -54,6 +54,8 @@ pub struct Sentence {
     pub marks: Vec<(usize, char)>,
     /// The message that is the subject of the sentence: its index among the explanation's messages.
     pub message: Option<usize>,
+    /// Whether it is a fault in a timeline of messages.
+    pub is_fault: bool,
     /// The text.
     pub words: String,
 }
@@ -65,7 +67,16 @@ impl Sentence {
             at,
             marks: nodes.iter().map(|node| (*node, mark)).collect(),
             message: None,
+            is_fault: false,
             words,
+        }
+    }
+
+    /// A fault at these nodes, set apart from the messages of a timeline.
+    pub(super) fn fault(at: Instant, nodes: &[usize], words: &str) -> Sentence {
+        Sentence {
+            is_fault: true,
+            ..Sentence::at_nodes(at, nodes, '#', format!("-- {words}"))
         }
     }
 

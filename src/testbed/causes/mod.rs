@@ -195,7 +195,7 @@ pub fn tell_each<'a>(
             }
         };
         // A timeline has its outages already.
-        if !explanation.sentences.iter().any(timeline::is_fault) {
+        if !explanation.sentences.iter().any(|row| row.is_fault) {
             explanation.add_outages(run);
         }
         explanation.add_log_lines(run);

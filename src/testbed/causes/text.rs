@@ -7,7 +7,7 @@ use hubcast::time::Instant;
 
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
-use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline, is_fault};
+use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use crate::nodes::is_echo;
 use crate::recording::reader::{LogLine, Recorded};
 use crate::workloads::plural;
@@ -92,7 +92,7 @@ impl Explanation {
         let (mut rows, mut facts) = (self.sentences.clone(), self.facts.clone());
         rows.sort_by_key(|row| row.at);
         // Rows that come from a timeline have been selected already.
-        if self.word.is_some() && rows.iter().filter(|row| !is_fault(row)).count() > MAX_MESSAGES {
+        if self.word.is_some() && rows.iter().filter(|row| !row.is_fault).count() > MAX_MESSAGES {
             let matters = |(node, mark): &(usize, char)| *mark != '|' && self.nodes.contains(node);
             rows.retain(|row| row.marks.is_empty() || row.marks.iter().any(matters));
             if rows.len() > MAX_MESSAGES {

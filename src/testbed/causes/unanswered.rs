@@ -248,8 +248,11 @@ impl<'a> Requests<'a> {
             let mistake = "were cut off when the testbed stopped reading the node";
             self.report(mistake, text, request.as_slice(), reply)
         };
-        let words = format!("-- the testbed stops reading {name}");
-        let stop = Sentence::at_nodes(at, &[self.node], '#', words);
+        let stop = Sentence::fault(
+            at,
+            &[self.node],
+            &format!("the testbed stops reading {name}"),
+        );
         silence.explanation.sentences.push(stop);
         silence
     }

@@ -400,6 +400,7 @@ impl Tracer<'_> {
             at: self.last_event,
             marks: marks.to_vec(),
             message,
+            is_fault: false,
             words: words.into(),
         };
         self.transcript.text += &match self.story.nodes {

@@ -29,9 +29,6 @@ pub const MAX_MESSAGES: usize = 12;
 /// The maximum number of faults in a timeline.
 const MAX_FAULTS: usize = 4;
 
-/// The prefix that sets a fault apart from the messages.
-const FAULT: &str = "-- ";
-
 /// A message that takes longer than this is marked with its arrival time.
 const SLOW_DELIVERY: Duration = Duration::from_millis(3);
 
@@ -134,11 +131,6 @@ impl Timeline {
     }
 }
 
-/// Whether a row of a timeline is a fault rather than a message.
-pub fn is_fault(row: &Sentence) -> bool {
-    row.words.starts_with(FAULT)
-}
-
 /// Wraps `words` to the right of `margin`, and indents all lines but the first by `indent` more.
 fn hang(margin: &str, indent: usize, words: &str, width: usize) -> String {
     let words = terminal::strip_controls(words).replace('\n', " ");
@@ -232,6 +224,7 @@ fn describe_message(
         at: message.sent.time,
         marks,
         message: Some(index),
+        is_fault: false,
         words,
     }
 }
@@ -281,12 +274,7 @@ fn describe_faults(
     let mut add = |from: Instant, to: Option<Instant>, nodes: &[usize], words: [String; 2]| {
         let times = [from].into_iter().chain(to).take_while(|at| *at <= end);
         for (at, words) in times.zip(words) {
-            rows.push(Sentence::at_nodes(
-                at,
-                nodes,
-                '#',
-                format!("{FAULT}{words}"),
-            ));
+            rows.push(Sentence::fault(at, nodes, &words));
         }
     };
     for (node, outages) in run.outages.iter().enumerate() {
