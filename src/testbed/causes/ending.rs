@@ -86,8 +86,8 @@ fn is_down(run: &Recorded<'_>, node: usize) -> bool {
 enum Defect {
     NoReply,
     WrongSum(i64),
-    /// It lacks the items in this list: "11 and 12".
-    Missing(String),
+    /// It lacks these items.
+    Missing(Vec<i64>),
 }
 
 /// What the final reads of running nodes are missing, one clause each: "n4 is missing 11". Nodes with
@@ -112,7 +112,11 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
         }
         Defect::NoReply => format!("{} did not reply to their final reads", run.names(nodes)),
         Defect::WrongSum(sum) => format!("{} returned {sum} instead of {right}", run.names(nodes)),
-        Defect::Missing(items) => format!("{} missing {items}", run.subject(nodes, ["is", "are"])),
+        Defect::Missing(items) => format!(
+            "{} missing {}",
+            run.subject(nodes, ["is", "are"]),
+            list(items)
+        ),
     };
     let mut clauses: Vec<String> = groups.iter().take(MAX_CLAUSES).map(describe).collect();
     let others = groups.iter().skip(MAX_CLAUSES);
@@ -131,7 +135,7 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
             .filter_map(|each| each.request.get(field)?.as_int())
             .filter(|item| !is_shown(*item))
             .collect();
-        (!missing.is_empty()).then(|| Defect::Missing(list(missing)))
+        (!missing.is_empty()).then_some(Defect::Missing(missing))
     };
     // Only the final read counts: an earlier one does not show what the node has kept.
     let last = run.operations.iter().rfind(|each| each.node == Some(node));

@@ -271,7 +271,7 @@ pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Caus
     availability::explain(run).map(|explanation| Cause::new(explanation, command))
 }
 
-/// Finds the mistakes in these explanations, the most frequent first. `describe_others` says which items have
+/// Finds the mistakes in these explanations, the most frequent known one first. `describe_others` says which items have
 /// the same mistake as the first of them.
 fn count_mistakes(
     explanations: impl Iterator<Item = Explanation>,
@@ -293,7 +293,7 @@ fn count_mistakes(
         }
         causes.push(cause);
     }
-    causes.sort_by_key(|cause| (Reverse(cause.count), !cause.is_known()));
+    causes.sort_by_key(|cause| (!cause.is_known(), Reverse(cause.count)));
     // The others often follow from the first, and `trace` has their evidence.
     for cause in causes.iter_mut().skip(1) {
         cause.timeline = None;

@@ -332,3 +332,14 @@ fn the_first_cause_says_how_far_the_other_values_go() {
         assert!(causes[0].to_string().starts_with(title), "{causes:?}");
     }
 }
+
+#[test]
+fn nodes_share_a_clause_only_if_they_lack_the_same_values() {
+    let sent: String = (1..=9)
+        .map(|value| format!("{value} c0 n0 broadcast {value}\n"))
+        .collect();
+    let reads = "900 c0 n0 read [[1,9]]\n900 c1 n1 read [[8,8]]\n900 c2 n2 read [[9,9]]";
+    let clauses = crate::causes::ending::find_missing(&files(&(sent + reads)).parse());
+    let missing = "is missing 1, 2, 3, 4, 5 and 3 more";
+    assert_eq!(clauses, [format!("n1 {missing}"), format!("n2 {missing}")]);
+}

@@ -350,3 +350,13 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
          partition."
     );
 }
+
+#[test]
+fn a_known_cause_keeps_its_timeline_even_if_most_are_unknown() {
+    let explanations = [None, None, Some("was dropped")].map(|mistake| super::Explanation {
+        mistake,
+        ..Default::default()
+    });
+    let causes = super::count_mistakes(explanations.into_iter(), "trace", |_| String::new());
+    assert!(causes[0].is_known() && causes[0].timeline.is_some());
+}
