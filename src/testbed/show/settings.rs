@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::report::Layout;
+use super::report::{Layout, millis};
 use crate::run::options::{self, Job, Options};
 use crate::workloads::words::{list, plural};
 use crate::world::network::Distribution;
@@ -11,12 +11,9 @@ fn seconds(time: Duration) -> String {
     format!("{} s", time.as_secs_f64())
 }
 
-fn millis(time: Duration) -> String {
-    format!("{} ms", time.as_secs_f64() * 1e3)
-}
-
 fn percent(chance: f64) -> String {
-    format!("{}%", chance * 100.0)
+    // The product has a rounding error that a double would print, as in 7.000000000000001.
+    format!("{}%", (chance * 100.0) as f32)
 }
 
 /// The name and value of each setting, for the report page. Faults, losses and stalls are omitted if
@@ -159,6 +156,15 @@ mod tests {
         let args: Vec<String> = line.split_whitespace().map(String::from).collect();
         let options = Options::new(Job::Efficient).with(&args).expect(line);
         headline(&options, Layout::for_stdout(&options))
+    }
+
+    #[test]
+    fn settings_are_shown_without_rounding_errors() {
+        let headline = headline_of("--latency 1001 --loss 0.07");
+        assert!(
+            headline.contains(" 1001 ms latency") && headline.contains(" 7% loss"),
+            "{headline}"
+        );
     }
 
     #[test]

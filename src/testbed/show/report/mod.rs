@@ -26,6 +26,6 @@ fn percent(part: f64) -> String {
 }
 
 /// Formats a time in milliseconds, with decimals only where needed.
-fn millis(time: Duration) -> String {
+pub(super) fn millis(time: Duration) -> String {
     format!("{} ms", time.as_micros() as f64 / 1e3)
 }
