@@ -5,7 +5,6 @@ mod node;
 mod plays;
 
 use std::collections::BTreeMap;
-use std::io::{self, Write};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -127,7 +126,7 @@ fn run_random_plans(test: &Torture) -> bool {
             )
         }
     };
-    let _ = io::stdout().write_all(text.as_bytes());
+    terminal::print(&text);
     failures.is_empty()
 }
 

@@ -74,7 +74,7 @@ impl Play {
     /// [`UsageError`] for a bad value.
     pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
         match given.name {
-            "--bin" => self.bin = Some(Program::resolve(given.value)),
+            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
             "-w" => self.workload = Some(given.value.to_owned()),
             "--story" => self.file = Some(PathBuf::from(given.value)),
             _ => self.port = given.whole(0, u64::from(u16::MAX))? as u16,
@@ -133,7 +133,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
 
 /// Answers all connections, each in a thread of its own.
 fn serve(listener: &TcpListener, site: &Arc<Site>) {
-    for mut stream in listener.incoming().flatten() {
+    for mut stream in http::connections(listener) {
         let site = Arc::clone(site);
         // The other end may be gone. That matters to nobody else.
         thread::spawn(move || http::answer(&mut stream, |request| site.answer(request)));

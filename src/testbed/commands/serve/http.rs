@@ -2,7 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::net::{IpAddr, TcpStream};
+use std::net::{IpAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
 /// How long a server waits for a request, and for a reader of its answer.
@@ -61,6 +61,15 @@ impl Status {
             Status::Busy => "The server is busy. Try again.",
         }
     }
+}
+
+/// Accepts connections forever. A failure usually means that the process is out of file
+/// descriptors, so it waits for some to be closed.
+pub fn connections(listener: &TcpListener) -> impl Iterator<Item = TcpStream> {
+    let wait = |_: &io::Error| std::thread::sleep(Duration::from_millis(100));
+    listener
+        .incoming()
+        .filter_map(move |stream| stream.inspect_err(wait).ok())
 }
 
 /// Reads the request of a connection, and writes the answer.

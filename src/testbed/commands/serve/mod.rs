@@ -17,7 +17,6 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
-use std::time::Duration;
 
 use hubcast::config::UsageError;
 
@@ -103,12 +102,7 @@ fn local_address(address: SocketAddr) -> SocketAddr {
 fn serve(listener: &TcpListener, site: &Site) {
     let running = &AtomicUsize::new(0);
     thread::scope(|scope| {
-        for stream in listener.incoming() {
-            let Ok(mut stream) = stream else {
-                // The system has no more files for this process. Some will be closed soon.
-                thread::sleep(Duration::from_millis(100));
-                continue;
-            };
+        for mut stream in http::connections(listener) {
             if running.load(Ordering::Relaxed) >= MAX_REQUESTS {
                 let _ = Response::error(Status::Busy).write(&mut stream, false);
                 continue;
