@@ -206,7 +206,11 @@ impl Explainer for Values<'_> {
         };
         let way = self.way(index);
         let mut sentences = vec![way.describe_request()];
-        sentences.extend(way.describe_arrivals());
+        let arrivals = way.arrivals.values().filter_map(|(_, message)| *message);
+        sentences.extend(way.describe_deliveries(arrivals, |message| way.describe_wait(message)));
+        if way.missing.is_empty() {
+            sentences.extend(way.describe_deliveries(way.refills(), |_| " again".into()));
+        }
         sentences.extend(way.describe_drops());
         sentences.extend(way.describe_heal());
         sentences.extend(way.describe_last_delivery());
@@ -270,13 +274,29 @@ impl<'a> Way<'a> {
         Sentence::at_nodes(self.operation.begun.time, &[self.origin], '@', words)
     }
 
-    /// Describes how each node got the value. Nodes that got it from the same one at the same time
-    /// share a sentence.
-    fn describe_arrivals(&self) -> Vec<Sentence> {
-        let arrivals = self.arrivals.iter().filter_map(|(dest, (at, message))| {
-            let message = (*message)?;
-            let (src, _) = self.run.messages[message].link()?;
-            Some((src, *at, *dest, message))
+    /// For each node that was killed after it had the value, the first message that brought it back.
+    fn refills(&self) -> impl Iterator<Item = usize> {
+        self.arrivals.iter().filter_map(|(&node, (had, _))| {
+            let killed = self.run.next_kill(node, *had)?;
+            let later = self.carriers.iter().filter_map(|&index| {
+                let (dest, at) = self.run.messages[index].delivery()?;
+                (dest == node && at > killed).then_some((at, index))
+            });
+            Some(later.min()?.1)
+        })
+    }
+
+    /// Describes the arrival of these messages, each followed by its `remark`. Nodes that got the
+    /// value from the same one at the same time share a sentence.
+    fn describe_deliveries(
+        &self,
+        messages: impl Iterator<Item = usize>,
+        remark: impl Fn(usize) -> String,
+    ) -> Vec<Sentence> {
+        let arrivals = messages.filter_map(|index| {
+            let message = &self.run.messages[index];
+            let (src, dest) = message.link()?;
+            Some((src, message.arrived?, dest, index))
         });
         let mut arrivals: Vec<(usize, Mark, usize, usize)> = arrivals.collect();
         arrivals.sort_unstable();
@@ -286,8 +306,7 @@ impl<'a> Way<'a> {
             let mut nodes: Vec<usize> = group.iter().map(|(_, _, dest, _)| *dest).collect();
             nodes.sort_unstable();
             let receive = self.run.subject(&nodes, ["receives", "receive"]);
-            let (src_name, wait) = (self.name(src), self.describe_wait(message));
-            let words = format!("{receive} it from {src_name}{wait}");
+            let words = format!("{receive} it from {}{}", self.name(src), remark(message));
             Sentence::at_nodes(at.time, &nodes, '*', words).with_message(src, message)
         });
         sentences.collect()

@@ -343,3 +343,30 @@ fn nodes_share_a_clause_only_if_they_lack_the_same_values() {
     let missing = "is missing 1, 2, 3, 4, 5 and 3 more";
     assert_eq!(clauses, [format!("n1 {missing}"), format!("n2 {missing}")]);
 }
+
+#[test]
+fn a_trace_shows_how_a_restarted_node_got_the_value_back() {
+    let files = files(
+        r#"
+        100 c0 n0 broadcast 5
+        100 n0 n1 {"type":"gossip","value":5}
+        200 c0 n0 broadcast 6
+        200 n0 n1 {"type":"gossip","value":6}
+        300 kill 1
+        400 start 1
+        500 n0 n1 {"type":"gossip","value":5}
+        500 n0 n1 {"type":"gossip","value":6}
+        600 n0 n1 {"type":"gossip","value":6}
+        900 c1 n1 read [[5,6]]
+        "#,
+    );
+    let trace = tell(&files.parse(), Some("6")).expect("a trace");
+    let rows: Vec<&str> = trace.sentences[1..].iter().map(|row| &*row.words).collect();
+    let expected = [
+        "n1 receives it from n0",
+        "n1 is killed",
+        "n1 is restarted",
+        "n1 receives it from n0 again",
+    ];
+    assert_eq!(rows, expected);
+}
