@@ -41,6 +41,8 @@ pub enum Command {
     Play(Play),
     /// Serves past runs to a browser.
     Serve(Serve),
+    /// Writes the lesson's programs and stories to this directory.
+    Examples(PathBuf),
     /// Measures how messages depend on the latency target and the rate.
     Frontier,
     /// Compares clusters of different sizes.
@@ -101,6 +103,10 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         }
         "--version" | "-V" | "version" => Ok(Command::Help(VERSION.into())),
         "picture" => parse_picture(args),
+        "examples" => match parse_options(command, args, 1, |_| Ok(()))?.pop() {
+            Some(folder) if !folder.is_empty() => Ok(Command::Examples(folder.into())),
+            _ => refuse("examples needs a directory, as in ./run.sh examples lesson".into()),
+        },
         "play" => parse_with_shorthand(command, args, Play::set, play_option).map(Command::Play),
         "serve" => parse_with_shorthand(command, args, Serve::set, |_| "-p").map(Command::Serve),
         other => refuse_command(other),

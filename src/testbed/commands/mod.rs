@@ -5,6 +5,7 @@ pub mod agreement;
 pub mod bench;
 pub mod challenges;
 mod comparison;
+pub mod examples;
 pub mod frontier;
 pub mod job;
 pub mod maelstrom;

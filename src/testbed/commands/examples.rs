@@ -1,0 +1,100 @@
+//! Writes the lesson's programs and stories to a directory, for readers who have no clone.
+
+use std::fs::OpenOptions;
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+use crate::nodes::{Failure, with_path};
+use crate::workloads::plural;
+
+/// Pairs the name of each file in some directories of `src/lesson` with its text.
+macro_rules! files {
+    ($($folder:literal: [$($name:literal)*])*) => {
+        &[$($(($name, include_str!(concat!("../../lesson/", $folder, "/", $name))),)*)*]
+    };
+}
+
+const FILES: &[(&str, &str)] = files! {
+    "programs": [
+        "01-alone.go" "01-alone.js" "01-alone.py" "01-flood.py" "01-requests.py"
+        "02-everything.py" "02-memory.py" "03-clock.go" "03-clock.js" "03-clock.py"
+        "03-impatient.py" "03-tidy.py" "04-star.py" "05-acks.go" "05-acks.js" "05-acks.py"
+        "05-bus.py" "05-everything.py" "05-latest.py" "05-print.py" "06-numbers.py"
+        "06-probes.py" "07-heartbeat.py" "07-hub.py" "07-next.py" "08-journal.py"
+        "08-no-fsync.py" "09-list.py" "09-registers.py" "09-set.py" "09-totals.py" "10-clock.py"
+        "10-rounds.py" "10-votes.py" "10-window.py" "11-journal.py" "11-log.py" "11-promise.py"
+        "12-break.py" "12-clear.py" "12-give-up.py" "timetable-1-late.py" "timetable-2-both.py"
+        "timetable-3-clock.py" "timetable-4-wrong.py" "timetable-5-next.py"
+    ]
+    "stories": [
+        "away.story" "bus.story" "busy.story" "chance.story" "coin.story"
+        "coins-forgotten.story" "half-cut.story" "hub-away.story" "hub-dies.story"
+        "killed.story" "leader-dies.story" "lost-ack.story" "lost-answer.story" "lost.story"
+        "one-way.story" "one.story" "quiet-death.story" "seat-later.story" "seat-restart.story"
+        "seat.story" "second.story" "three.story" "two-logs.story" "two-votes.story"
+        "waking.story"
+    ]
+};
+
+/// Writes the files that `folder` does not have yet, and returns a summary. Scripts are executable.
+///
+/// # Errors
+///
+/// [`Failure`] if the directory or a file cannot be created.
+pub fn main(folder: &Path) -> Result<String, Failure> {
+    std::fs::create_dir_all(folder).map_err(with_path(folder))?;
+    let mut kept = 0;
+    for (name, text) in FILES {
+        let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
+        let file = OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .mode(mode)
+            .open(folder.join(name));
+        match file.and_then(|mut file| file.write_all(text.as_bytes())) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => kept += 1,
+            result => result.map_err(with_path(&folder.join(name)))?,
+        }
+    }
+    let written = plural(FILES.len() - kept, "file");
+    let kept = match kept {
+        0 => String::new(),
+        _ => format!("; kept {kept} already there"),
+    };
+    Ok(format!("Wrote {written} to {}{kept}\n", folder.display()))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+    use crate::tests::in_scratch_folder;
+
+    #[test]
+    fn every_program_and_story_is_written_and_the_readers_edits_are_kept() {
+        in_scratch_folder(|folder| {
+            main(folder).expect("a writable folder");
+            let lesson = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lesson");
+            for part in ["programs", "stories"] {
+                for entry in fs::read_dir(lesson.join(part)).expect(part).flatten() {
+                    let copy = fs::read(folder.join(entry.file_name()));
+                    assert_eq!(copy.ok(), fs::read(entry.path()).ok(), "{entry:?}");
+                }
+            }
+            let script = folder.join("01-alone.py");
+            assert_ne!(
+                script.metadata().expect("a file").permissions().mode() & 0o100,
+                0
+            );
+
+            fs::write(&script, "mine").expect("a file");
+            fs::remove_file(folder.join("one.story")).expect("a file");
+            let summary = main(folder).expect("a writable folder");
+            assert!(summary.starts_with("Wrote 1 file to "), "{summary}");
+            assert_eq!(fs::read_to_string(script).expect("a file"), "mine");
+        });
+    }
+}
