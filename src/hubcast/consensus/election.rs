@@ -32,10 +32,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Handles the question of the leader of this term, which has committed `commit` entries.
     ///
     /// The vote carries the log from there on, or from this voter's own commit index if that is
-    /// lower. Below both, the two logs are equal.
+    /// lower. Below both, the two logs should be equal, and one more entry lets the leader check.
     pub(super) fn handle_vote_request(&mut self, commit: u64) {
         if !self.has_joined() {
-            self.vote_start = Some(commit.min(self.durable.commit));
+            let start = commit.min(self.durable.commit);
+            self.vote_start = Some(start - u64::from(start > self.durable.log.first()));
         }
         let leader = self.leader();
         self.peers[leader].is_due = true;
@@ -88,6 +89,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .chain([own])
             .max_by_key(|vote| (vote.log_term, vote.log.end()))
             .expect("there is the own vote");
+        if self.is_contradicted_by(&newest.log) {
+            // A majority lost entries that are committed here, and went on without them. Splicing
+            // the two logs would create a third one that no later check could tell from theirs.
+            return self.lose_memory(self.incarnation_above(self.incarnation()));
+        }
         newest.log.configuration = Some(Configuration {
             voters: self.peers.len(),
             start: if former.is_empty() {

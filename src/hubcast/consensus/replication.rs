@@ -90,7 +90,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Whether the log of a new leader lacks entries that are committed here. No leader lacks any,
+    /// Whether the log of a later term lacks entries that are committed here. None does,
     /// unless a majority of the voters had lost them.
     pub(super) fn is_contradicted_by(&self, part: &LogPart<C, S>) -> bool {
         let commit = self.durable.commit;

@@ -3,7 +3,7 @@
 //! Each test is a list of [steps](super::world). All invariants are checked after each of them.
 //! Then the network works without faults, and everything must be committed everywhere.
 
-use super::super::log::LogPart;
+use super::super::log::{Entry, LogPart};
 use super::super::{Body, Message, Replica};
 use super::world::{Random, World};
 
@@ -273,30 +273,60 @@ fn second_of_two_voters_does_not_decide_alone() {
     play(2, "client 1 a, lose 0, timeout 1 6, waiting 1 a");
 }
 
-/// Voter 1 has a log of a later term, but it has lost its memory in between, and does not know it.
-#[test]
-fn log_that_lacks_committed_entries_does_not_replace_them() {
-    let mut voter = Replica::<u8, ()>::new(3, 0, 0);
-    let message = |term, body| Message {
+fn message(term: u64, commit: u64, body: Body<u8, ()>) -> Message<u8, ()> {
+    Message {
         term,
-        commit: 0,
+        commit,
         incarnation: 0,
         peer: 0,
         is_everywhere: false,
         body,
-    };
+    }
+}
+
+/// The first of three voters, after it has committed the command 7 in term 0.
+fn voter_with_a_commit() -> Replica<u8, ()> {
+    let mut voter = Replica::new(3, 0, 0);
     voter.propose(7);
     voter.end_turn();
     let commands = Vec::new();
-    voter.handle_message(1, message(0, Body::Ack { end: 1, commands }));
+    voter.handle_message(1, message(0, 0, Body::Ack { end: 1, commands }));
     voter.end_turn();
     assert_eq!(voter.durable().commit, 1);
+    voter
+}
+
+/// Voters 1 and 2 were restored from old copies, and have committed 8 where voter 0 has 7.
+#[test]
+fn new_leader_does_not_splice_another_history_onto_its_own() {
+    let mut other = Replica::new(3, 1, 0);
+    let log = LogPart {
+        entries: vec![Entry::Command(8), Entry::Command(9)],
+        ..LogPart::empty(0)
+    };
+    other.handle_message(2, message(2, 1, Body::Append(log)));
+    other.handle_message(0, message(3, 1, Body::NewTerm));
+    other.end_turn();
+    let mut sent = std::iter::from_fn(|| other.poll_transmit());
+    let (_, vote) = sent.find(|(to, _)| *to == 0).expect("a vote");
+
+    let mut voter = voter_with_a_commit();
+    voter.handle_message(1, vote);
+    voter.end_turn();
+    assert!(!voter.is_leading(), "{:?}", voter.durable().log);
+    assert!(voter.incarnation() > 0 && voter.durable().log.end() == 0);
+}
+
+/// Voter 1 has a log of a later term, but it has lost its memory in between, and does not know it.
+#[test]
+fn log_that_lacks_committed_entries_does_not_replace_them() {
+    let mut voter = voter_with_a_commit();
     let vote = Body::Vote {
         log_term: Some(2),
         log: LogPart::empty(0),
         is_admitted: true,
     };
-    voter.handle_message(1, message(3, vote));
+    voter.handle_message(1, message(3, 0, vote));
     voter.end_turn();
     assert!(voter.is_leading());
     assert_eq!(voter.durable().log.end(), 1);
