@@ -296,6 +296,28 @@ fn voter_with_a_commit() -> Replica<u8, ()> {
     voter
 }
 
+/// The answer is the only way for that voter to learn that its clock was set back.
+#[test]
+fn message_of_an_earlier_incarnation_gets_an_answer_that_names_the_latest() {
+    let mut voter = Replica::new(3, 1, 0);
+    let mut answers = |incarnation| {
+        let question = message(0, 0, Body::NewTerm);
+        voter.handle_message(
+            2,
+            Message {
+                incarnation,
+                ..question
+            },
+        );
+        voter.end_turn();
+        let sent = std::iter::from_fn(|| voter.poll_transmit());
+        sent.map(|(to, answer)| (to, answer.peer))
+            .collect::<Vec<_>>()
+    };
+    answers(5);
+    assert_eq!(answers(3), [(2, 5)]);
+}
+
 /// Voters 1 and 2 were restored from old copies, and have committed 8 where voter 0 has 7.
 #[test]
 fn new_leader_does_not_splice_another_history_onto_its_own() {
