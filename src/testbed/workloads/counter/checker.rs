@@ -126,7 +126,10 @@ impl Counter {
         let mut problems = Problems::default();
         let maelstroms = self.acceptable(&[&self.open, &self.refused]);
         let ours = self.acceptable(&[&self.open]);
-        for (read, node, value) in &self.final_reads {
+        // Listed by node, because the order of the replies differs between runs of the same seed.
+        let mut reads: Vec<_> = self.final_reads.iter().collect();
+        reads.sort_by_key(|(_, node, _)| (node.len(), node));
+        for (read, node, value) in &reads {
             let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
             let shows = format!("{node}'s final read returned {value}, but");
             if !maelstroms.iter().any(has_value) {
@@ -146,7 +149,7 @@ impl Counter {
                 ));
             }
         }
-        for pair in self.final_reads.windows(2) {
+        for pair in reads.windows(2) {
             if let [(_, one, shows), (_, other, instead)] = pair
                 && shows != instead
             {
@@ -244,6 +247,17 @@ mod tests {
             "n0's final read returned 5, but the acknowledged increments add up to 7"
         );
         assert_eq!(problems.len(), 2);
+    }
+
+    #[test]
+    fn wrong_final_reads_are_listed_by_node_whichever_replies_first() {
+        let mut counter = acknowledged(&[5, 2]);
+        for node in ["n10", "n2", "n0"] {
+            counter.handle_final_read(OperationId::default(), node, 5);
+        }
+        let problems = counter.verdict().problems.all();
+        let nodes = problems.iter().filter_map(|text| text.split('\'').next());
+        assert_eq!(nodes.collect::<Vec<_>>(), ["n0", "n2", "n10"]);
     }
 
     #[test]
