@@ -86,6 +86,7 @@ impl Listing {
 mod tests {
     use crate::json::Json;
     use crate::message::Message;
+    use crate::test_random::Random;
     use crate::time::Instant;
     use crate::workload::broadcast::Broadcast;
     use crate::workload::{Effects, Workload};
@@ -116,21 +117,15 @@ mod tests {
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn reads_show_each_value_once_however_it_came_and_however_often_clients_read() {
-        let mut random = 0x2545_f491_4f6c_dd1d_u64;
-        let mut below = |bound: u64| {
-            random ^= random << 13;
-            random ^= random >> 7;
-            random ^= random << 17;
-            random % bound
-        };
+        let mut random = Random(0x2545_f491_4f6c_dd1d);
         let mut state = Broadcast::default();
         for _ in 0..20_000 {
-            match below(100) {
+            match random.below(100) {
                 0 => {
                     // A restart restores the state from its snapshot, or loses it.
                     let pieces: Vec<_> = state.pieces().collect();
                     state = Broadcast::default();
-                    let kept = pieces.iter().filter(|_| below(20) > 0);
+                    let kept = pieces.iter().filter(|_| random.below(20) > 0);
                     kept.for_each(|piece| state.restore(piece));
                 }
                 1..20 => {
@@ -139,7 +134,7 @@ mod tests {
                     assert_eq!(read(&mut state), expected);
                 }
                 _ => {
-                    state.merge(&(below(3000) as i64 - 1000));
+                    state.merge(&(random.below(3000) as i64 - 1000));
                 }
             }
         }
