@@ -271,8 +271,8 @@ pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Caus
     availability::explain(run).map(|explanation| Cause::new(explanation, command))
 }
 
-/// Finds the mistakes in these explanations, the most frequent known one first. `describe_others` says which items have
-/// the same mistake as the first of them.
+/// Finds the mistakes in these explanations, the most frequent known one first. `describe_others`
+/// says which items have the same mistake as the first of them.
 fn count_mistakes(
     explanations: impl Iterator<Item = Explanation>,
     command: &str,

@@ -15,7 +15,7 @@
 //! the answers to the *checker*. The checker decides whether the nodes kept the promises of the
 //! workload. It gives a [`Verdict`]. The folder's `mod.rs` has an [`Entry`] for each workload: what
 //! a run must know of it. A new workload needs a folder, and a line in [`fn@entry`]. Its runs then
-//! have a verdict. For stories of its items it also needs a file in `causes/`.
+//! have a verdict. To trace its items, it also needs a file in `causes/`.
 //!
 //! Beside the folders lies what several workloads share: the [keys] that clients draw, and the
 //! checkers' [`Problems`] with the [`Contradiction`]s behind them. So do the searches for an order of

@@ -256,7 +256,7 @@ fn a_node_that_falls_silent_has_the_error_in_its_log() {
         fs::write(logs.join("n0.times"), "0 101000\n28 101000\n59 800000\n").expect("its times");
         let mut files = files(text);
         files.folder = folder.into();
-        let explanation = tell(&files.parse(), Some("6")).expect("a story");
+        let explanation = tell(&files.parse(), Some("6")).expect("a trace");
         let error = "At 0.101 s, n0 logged: RuntimeError: Set changed size";
         assert!(
             explanation.conclusion.ends_with(error),
@@ -283,7 +283,7 @@ fn what_nodes_write_on_stderr_is_in_the_explanation_of_a_value_or_counted_with_i
             fs::write(logs.join("n1.log"), log).expect("a log");
             fs::write(logs.join("n1.times"), times).expect("its times");
             let run = files.parse();
-            let explanation = tell(&run, Some("5")).expect("a story");
+            let explanation = tell(&run, Some("5")).expect("a trace");
             run.describe_hidden_lines(&[explanation])
         };
         assert_eq!(describe("got 5\n", "0 101000\n"), None);

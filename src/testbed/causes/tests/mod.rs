@@ -95,7 +95,7 @@ fn send(at: u64, id: u64, src: &str, dest: &str, body: &str) -> String {
 
 /// The explanation of an item in a recording.
 fn explanation(text: &str, item: &str) -> Explanation {
-    tell(&files(text).parse(), Some(item)).expect("a story")
+    tell(&files(text).parse(), Some(item)).expect("a trace")
 }
 
 /// The end of the explanation of the value 6.
@@ -125,7 +125,7 @@ const SENT_ONCE: &str = r#"
 fn the_explanation_of_a_lost_value_names_the_message_that_was_dropped() {
     let files = files(SENT_ONCE);
     let run = files.parse();
-    let text = tell(&run, Some("6")).expect("a story").text(&run);
+    let text = tell(&run, Some("6")).expect("a trace").text(&run);
     let expected = "   clock   n0   n1   n2    value 6
   0.300 s  @    |    |     c0 sends it to n0; acknowledged immediately
   0.320 s  |--->*    |     n1 receives it from n0
@@ -277,7 +277,7 @@ fn a_recording_with_strange_lines_and_without_its_end_is_read_as_far_as_it_goes(
     );
     let run = broken.parse();
     assert_eq!(run.operations.len(), 5);
-    let explanation = tell(&run, Some("5")).expect("a story");
+    let explanation = tell(&run, Some("5")).expect("a trace");
     assert!(
         explanation.conclusion.contains("n0 -> n1 -> n2"),
         "{explanation:?}"

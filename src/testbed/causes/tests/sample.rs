@@ -115,6 +115,6 @@ impl Sample {
 
     /// The explanation of an item, or the most instructive one.
     pub fn tell(self, item: Option<&str>) -> Explanation {
-        self.read(|run| tell(run, item).expect("a story"))
+        self.read(|run| tell(run, item).expect("a trace"))
     }
 }

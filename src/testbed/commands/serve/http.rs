@@ -63,10 +63,13 @@ impl Status {
     }
 }
 
-/// Accepts connections forever. A failure usually means that the process is out of file
-/// descriptors, so it waits for some to be closed.
+/// How long to wait after a failed `accept`. The process is usually out of file descriptors, and
+/// retrying at once would only spin until some are closed.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
+
+/// Accepts connections forever.
 pub fn connections(listener: &TcpListener) -> impl Iterator<Item = TcpStream> {
-    let wait = |_: &io::Error| std::thread::sleep(Duration::from_millis(100));
+    let wait = |_: &io::Error| std::thread::sleep(ACCEPT_BACKOFF);
     listener
         .incoming()
         .filter_map(move |stream| stream.inspect_err(wait).ok())

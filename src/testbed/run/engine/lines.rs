@@ -111,11 +111,11 @@ impl Engine<'_> {
         let json = match Json::parse_nested(line, MAX_DEPTH) {
             Ok(json) => json,
             Err(error) => {
-                let Some(mended) = mend(line, &error) else {
+                let Some(repaired) = repair(line, &error) else {
                     return Err(malformed(src, &explain(line, &error), line));
                 };
-                self.note_rest(src, line, &mended);
-                return self.read_line(now, src, &mended);
+                self.note_rest(src, line, &repaired);
+                return self.read_line(now, src, &repaired);
             }
         };
         if self.outputs.blank.remove(&src) {
@@ -167,14 +167,14 @@ fn explain(line: &[u8], error: &JsonError) -> String {
 
 /// The line as Maelstrom's parser takes it, if it goes on after this error. Repeated calls end, as
 /// each one removes a kind of error.
-fn mend(line: &[u8], error: &JsonError) -> Option<Vec<u8>> {
+fn repair(line: &[u8], error: &JsonError) -> Option<Vec<u8>> {
     let is_object = line.trim_ascii_start().starts_with(b"{");
     match error.expected {
         "UTF-8" => Some(String::from_utf8_lossy(line).into_owned().into_bytes()),
         // The first value of a log line may be a number, which is no message either.
         "the end of the line" if is_object => Some(line[..error.at].to_vec()),
         "a surrogate pair, not half of one" => match replace_half_pairs(line) {
-            Cow::Owned(mended) => Some(mended),
+            Cow::Owned(repaired) => Some(repaired),
             Cow::Borrowed(_) => None,
         },
         _ => None,
@@ -187,21 +187,21 @@ fn replace_half_pairs(line: &[u8]) -> Cow<'_, [u8]> {
         let digits = line.get(at..at + 6)?.strip_prefix(b"\\u")?;
         u16::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
     };
-    let (mut mended, mut at) = (Cow::Borrowed(line), 0);
+    let (mut repaired, mut at) = (Cow::Borrowed(line), 0);
     while let Some(offset) = line[at..].iter().position(|&byte| byte == b'\\') {
         at += offset;
         at += match (unit(at), unit(at + 6)) {
             // A high surrogate and a low one make a pair.
             (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => 12,
             (Some(0xd800..0xe000), _) => {
-                mended.to_mut()[at..at + 6].copy_from_slice(b"\\ufffd");
+                repaired.to_mut()[at..at + 6].copy_from_slice(b"\\ufffd");
                 6
             }
             // The character behind a backslash belongs to it, also if it is another backslash.
             _ => 2.min(line.len() - at),
         };
     }
-    mended
+    repaired
 }
 
 #[cfg(test)]
@@ -216,7 +216,7 @@ mod tests {
                 Ok(json) => return Ok(json.to_string()),
                 Err(error) => error,
             };
-            line = mend(&line, &error).ok_or(error)?;
+            line = repair(&line, &error).ok_or(error)?;
         }
     }
 

@@ -150,7 +150,7 @@ fn anomalies(result: &RunResult) -> Pairs {
     let anomalies = if types.is_empty() {
         Edn::word("nil")
     } else {
-        let pair = |(name, texts)| (word(&name), Edn::vector(texts));
+        let pair = |(name, cases)| (word(&name), Edn::vector(cases));
         Edn::Map(types.into_iter().map(pair).collect())
     };
     vec![(":anomaly-types", names), (":anomalies", anomalies)]

@@ -45,7 +45,7 @@ pub fn data(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Resul
     let mut members = run_members(result);
     members.extend([
         ("parent", list(parents)),
-        ("names", texts(&names)),
+        ("names", strings(&names)),
         ("old_answers", list(old_answers)),
         ("item", string(workload.item)),
         ("has_integers", workload.has_integer_items.to_string()),
@@ -69,13 +69,13 @@ fn run_members(result: &RunResult) -> Vec<Member> {
     });
     let settings = settings(options)
         .into_iter()
-        .map(|(name, value)| texts(&[name.into(), value]));
+        .map(|(name, value)| strings(&[name.into(), value]));
     vec![
         ("results", result.to_json().to_string()),
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
         ("stalls", string(&result.stalls_text().unwrap_or_default())),
-        ("other_problems", texts(&result.unexplained_problems())),
+        ("other_problems", strings(&result.unexplained_problems())),
         ("command", string(&options.command_line())),
         ("settings", list(settings)),
         ("limits", list(bounds)),
@@ -100,8 +100,9 @@ pub fn string(text: &str) -> String {
     String::from_utf8_lossy(&out).into_owned()
 }
 
-pub fn texts(texts: &[String]) -> String {
-    list(texts.iter().map(|text| string(text)))
+/// A JSON array of strings.
+pub fn strings(items: &[String]) -> String {
+    list(items.iter().map(|item| string(item)))
 }
 
 /// An array of members that are already JSON.

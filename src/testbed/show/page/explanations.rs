@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::data::{Member, list, string, texts};
+use super::data::{Member, list, string, strings};
 use super::lines::MAX_LINES;
 use super::pack::pack;
 use crate::causes::diagram::Sentence;
@@ -47,7 +47,7 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
     let explanations = tell(&*all, &run, &wanted(result, &wrong));
     let mut members = vec![
         ("stories", packed(&explanations)),
-        ("wrong_items", texts(&wrong)),
+        ("wrong_items", strings(&wrong)),
     ];
     // The page knows the fields of hubcast's messages.
     if result.options.bin.is_some() {

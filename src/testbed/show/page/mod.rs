@@ -10,9 +10,10 @@
 //! from them, in their order: for example links, batches and the backlog. If the run is long, the page
 //! has its beginning, and says so.
 //!
-//! **Stories.** The page tells what happened to an item, for any node. The reader picks it in a chart or
-//! below the problems, and a failed run opens with the story of its first cause. The [`explanations`] come
-//! from [`causes`](crate::causes), and so do the items in the messages of other programs.
+//! **Traces.** The page shows what happened to an item, for any node. The reader picks the item in a
+//! chart or below the problems, and a failed run opens with the trace of its first cause. The
+//! [`explanations`] come from [`causes`](crate::causes), and so do the items in the messages of
+//! other programs.
 //!
 //! **Other programs.** Their messages have their own types, and move on the links that the nodes use.
 //! A node fills with the result of its reads.
@@ -70,8 +71,8 @@ const SCRIPT: &str = script!(
 ///
 /// An error of the file system.
 pub fn write(result: &RunResult, folder: &Path) -> io::Result<()> {
-    let stories = explanations::members(result, folder);
-    fs::write(folder.join("report.html"), page(result, folder, stories)?)
+    let traces = explanations::members(result, folder);
+    fs::write(folder.join("report.html"), page(result, folder, traces)?)
 }
 
 /// Writes `report.html` for a run that a `failure` has ended. The page has all events before it.

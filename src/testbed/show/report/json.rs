@@ -31,9 +31,9 @@ impl RunResult {
         let stricter = [self.useless_replies(), self.stricter_notes()].concat();
         object([
             ("valid", Json::Bool(self.validity == Validity::Valid)),
-            ("command", text(options.job.name())),
+            ("command", string(options.job.name())),
             ("seed", Json::Number(options.seed.to_string().into())),
-            ("workload", text(options.workload.name())),
+            ("workload", string(options.workload.name())),
             ("virtual", Json::Bool(options.virtual_time)),
             ("nodes", int(options.nodes as u64)),
             ("node_args", strings(&options.node_args)),
@@ -51,7 +51,7 @@ impl RunResult {
                 "client_latency_ms",
                 object(counts.kinds.iter().map(latency)),
             ),
-            ("item", text(self.verdict.item)),
+            ("item", string(self.verdict.item)),
             ("lost", Json::Array(lost.collect())),
             ("stale", int(self.verdict.stale() as u64)),
             ("never_read", int(self.verdict.never_read as u64)),
@@ -69,7 +69,7 @@ impl RunResult {
             ("stricter", strings(&stricter)),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
             ("disorders", self.disorders_json()),
-            ("verdict", text(self.outcome().label())),
+            ("verdict", string(self.outcome().label())),
         ])
     }
 
@@ -86,12 +86,12 @@ impl RunResult {
     fn causes_json(&self) -> Json<'static> {
         let causes = self.causes.iter().map(|cause| {
             object([
-                ("mistake", text(cause.mistake)),
+                ("mistake", string(cause.mistake)),
                 ("count", int(cause.count as u64)),
-                ("item", text(&cause.item)),
-                ("title", text(&cause.title)),
-                ("why", text(&cause.why)),
-                ("command", text(&cause.command)),
+                ("item", string(&cause.item)),
+                ("title", string(&cause.title)),
+                ("why", string(&cause.why)),
+                ("command", string(&cause.command)),
             ])
         });
         Json::Array(causes.collect())
@@ -103,17 +103,17 @@ impl RunResult {
         let disorders = self.verdict.disorders.iter().map(|disorder| {
             let operations = disorder.operations.iter().map(|shown| {
                 object([
-                    ("client", text(&format!("c{}", shown.id.client))),
-                    ("node", text(&shown.node)),
+                    ("client", string(&format!("c{}", shown.id.client))),
+                    ("node", string(&shown.node)),
                     ("start_s", seconds(shown.id.begun.time)),
                     ("end_s", or_null(shown.ended.map(seconds))),
-                    ("did", text(&shown.text())),
+                    ("did", string(&shown.text())),
                 ])
             });
             object([
                 ("key", Json::Int(disorder.key)),
                 ("operations", Json::Array(operations.collect())),
-                ("why", text(&disorder.why())),
+                ("why", string(&disorder.why())),
             ])
         });
         Json::Array(disorders.collect())
@@ -189,11 +189,11 @@ impl RunResult {
             let end = fault.end.map(|end| float(end.as_secs_f64()));
             let nodes = fault.nodes.iter().map(|&node| int(node as u64));
             let target = [
-                ("fault", text(fault.tool.name())),
+                ("fault", string(fault.tool.name())),
                 ("nodes", Json::Array(nodes.collect())),
             ];
             let row = [
-                ("kind", text(fault.kind)),
+                ("kind", string(fault.kind)),
                 ("start_s", float(fault.start.as_secs_f64())),
                 ("end_s", or_null(end)),
                 ("recovery_ms", ms(fault.recovery)),
@@ -237,12 +237,12 @@ fn or_null(value: Option<Json<'static>>) -> Json<'static> {
     value.unwrap_or(Json::Null)
 }
 
-fn text(text: &str) -> Json<'static> {
+fn string(text: &str) -> Json<'static> {
     Json::String(text.to_owned().into())
 }
 
-fn strings(texts: &[String]) -> Json<'static> {
-    Json::Array(texts.iter().map(|each| text(each)).collect())
+fn strings(items: &[String]) -> Json<'static> {
+    Json::Array(items.iter().map(|item| string(item)).collect())
 }
 
 /// A kind of operation, with the quantiles of its latency.

@@ -80,7 +80,7 @@ pub struct MergeChecker<W> {
     /// The shared state of each node after its last turn.
     states: Vec<W>,
     /// The same states as text.
-    texts: Vec<Vec<u8>>,
+    serialised: Vec<Vec<u8>>,
     voters: Voters,
     /// The nodes that will restart with an older copy of their journal.
     old_copies: BTreeSet<usize>,
@@ -132,7 +132,7 @@ impl<W: Merging> MergeChecker<W> {
     pub fn new(plan: &Plan) -> MergeChecker<W> {
         MergeChecker {
             states: (0..plan.nodes).map(|_| W::default()).collect(),
-            texts: vec![Vec::new(); plan.nodes],
+            serialised: vec![Vec::new(); plan.nodes],
             voters: Voters::new(plan.nodes),
             old_copies: BTreeSet::new(),
             has_lost_state: false,
@@ -145,7 +145,7 @@ impl<W: Merging> MergeChecker<W> {
         self.voters.check_turn(index, read)?;
         // A comparison takes much less time than a text of the whole state.
         let is_same = || state.shared_pieces().eq(self.states[index].shared_pieces());
-        if !self.texts[index].is_empty() && is_same() {
+        if !self.serialised[index].is_empty() && is_same() {
             return Ok(());
         }
         let text = shared_text(state);
@@ -154,7 +154,7 @@ impl<W: Merging> MergeChecker<W> {
             check_nothing_lost(&text, &self.states[index])?;
             return Err("the state changes if it is read back".into());
         }
-        (self.states[index], self.texts[index]) = (merged, text);
+        (self.states[index], self.serialised[index]) = (merged, text);
         Ok(())
     }
 }
@@ -162,7 +162,7 @@ impl<W: Merging> MergeChecker<W> {
 impl<W: Merging> Invariants for MergeChecker<W> {
     fn handle_kill(&mut self, node: usize, is_memory_lost: bool, has_copy: bool) -> bool {
         if is_memory_lost {
-            self.texts[node].clear();
+            self.serialised[node].clear();
             let lost = std::mem::take(&mut self.states[node]);
             if !has_copy {
                 let rest = merge(&self.states);
@@ -181,7 +181,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         let state = downcast::<W>(node).workload();
         let restored = state.read_log(&VoterLog::default()).unwrap_or_default();
         if self.old_copies.remove(&index) {
-            self.texts[index].clear();
+            self.serialised[index].clear();
             let before = std::mem::take(&mut self.states[index]);
             let rest = merge(self.states.iter().chain([state]));
             self.has_lost_state |= shared_text(&merge([&rest, &before])) != shared_text(&rest);
@@ -199,11 +199,11 @@ impl<W: Merging> Invariants for MergeChecker<W> {
 
     /// If a majority of the voters has lost its memory, only all of them together can go on.
     fn is_synced(&self, _nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
-        let mut voters = 0..self.texts.len().min(MAX_VOTERS);
+        let mut voters = 0..self.serialised.len().min(MAX_VOTERS);
         let is_standing =
             self.voters.is_loss_possible && voters.any(|voter| !component.contains(&voter));
-        let mut texts = component.iter().map(|&node| &self.texts[node]);
-        !W::IS_REPLICATED || is_standing || texts.all(|text| *text == self.texts[component[0]])
+        let mut texts = component.iter().map(|&node| &self.serialised[node]);
+        !W::IS_REPLICATED || is_standing || texts.all(|text| *text == self.serialised[component[0]])
     }
 
     /// After a loss of committed entries the states may differ for ever: another message may get
@@ -215,7 +215,9 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         } else if self.voters.is_loss_possible {
             self.voters.find_difference().is_none()
         } else {
-            self.texts.iter().all(|text| *text == self.texts[0])
+            self.serialised
+                .iter()
+                .all(|text| *text == self.serialised[0])
                 && self.voters.find_incomplete().is_none()
         }
     }
@@ -231,13 +233,20 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             return Some(incomplete);
         }
         let parts = |text| <[u8]>::split(text, |&byte| byte == b'\n');
-        let all: BTreeSet<&[u8]> = self.texts.iter().flat_map(|text| parts(text)).collect();
-        self.texts.iter().enumerate().find_map(|(index, text)| {
-            let missing = all
-                .iter()
-                .find(|part| !parts(text).any(|own| own == **part))?;
-            Some((index, String::from_utf8_lossy(missing).into_owned()))
-        })
+        let all: BTreeSet<&[u8]> = self
+            .serialised
+            .iter()
+            .flat_map(|text| parts(text))
+            .collect();
+        self.serialised
+            .iter()
+            .enumerate()
+            .find_map(|(index, text)| {
+                let missing = all
+                    .iter()
+                    .find(|part| !parts(text).any(|own| own == **part))?;
+                Some((index, String::from_utf8_lossy(missing).into_owned()))
+            })
     }
 
     fn is_loss_possible(&self) -> bool {

@@ -38,7 +38,7 @@ struct Message {
     refused: Option<i64>,
 }
 
-/// The name of a message for its story.
+/// The name of a message in `trace`.
 pub fn item(key: i64, message: i64) -> String {
     format!("{key}/{message}")
 }
