@@ -1,50 +1,49 @@
-//! Makes the text on a page shorter, in two steps. `script/unpack.js` restores it.
+//! Compresses the data on a page, in two steps. `script/unpack.js` reverses them. A packed string
+//! starts with the original length in decimal, and a space. Lengths and distances count bytes.
 //!
-//! **Differences.** Each number becomes the difference to the last number behind the same text. So
-//! times and offsets, which grow from line to line, become small, and many lines become the same.
+//! **Delta encoding.** Each number is replaced by its difference from the last number that followed
+//! the same text, or text with the same [`hash`]. Times and offsets, which grow from line to line,
+//! become small, and many lines become identical.
 //!
-//! | number | form |
+//! | number | encoding |
 //! |---|---|
 //! | 3 more than the last one | 6, twice the difference |
 //! | 3 less | 5, one less than twice the difference |
-//! | one with more than 15 digits, or with a zero before them | itself, with another zero before it |
+//! | more than 15 digits, or a leading zero | itself, with another zero in front |
 //!
-//! **Repetitions.** Text that occurs again is replaced by its distance and its length, as in LZ77.
-//! First comes the length of the whole text. Then there are steps:
+//! **Repetitions.** Repeated text is replaced by its distance and length, as in LZ77. The output is
+//! the length of this step's input, followed by a sequence of:
 //!
-//! | part of a step | content |
+//! | field | content |
 //! |---|---|
-//! | number | the length of the new text |
-//! | text | the new text |
+//! | number | the length of the literal text |
+//! | text | the literal text |
 //! | number | how far back the repeated text begins |
 //! | number | the length of the repeated text |
 //!
-//! These numbers have letters as digits, to base 26, and the last digit is a capital: `bD` is 29. Lengths and
-//! distances count bytes of UTF-8.
+//! These numbers are in base 26, with letters as digits and a capital as the last: `bD` is 29.
 
-use std::collections::HashMap;
-
-/// The maximum number of digits of a number that becomes a difference. JavaScript has all of them
-/// without loss, and twice their difference, too.
+/// The most digits that a delta-encoded number may have. JavaScript represents such numbers
+/// exactly, and twice their difference too.
 const MAX_DIGITS: usize = 15;
 
-/// The minimum length of a repeated text. Unit: bytes.
+/// The shortest repetition worth replacing, in bytes.
 ///
-/// Its distance takes about four letters. The page of the standard run is the shortest with this
-/// minimum.
+/// A distance takes about four letters. This value gives the smallest page for the standard run.
 const MIN_LENGTH: usize = 14;
 
-/// The number of entries in the table of places.
-const PLACES: usize = 1 << 16;
+/// The number of values that [`hash`] can return.
+const HASHES: usize = 1 << 16;
 
-/// Packs a text.
+/// Compresses a string.
 pub fn pack(text: &str) -> String {
-    replace_repetitions(&replace_numbers(text))
+    let packed = replace_repetitions(&replace_numbers(text));
+    format!("{} {packed}", text.len())
 }
 
-/// Replaces each number by its difference to the last one behind the same text.
+/// Replaces each number with its difference from the last one that followed the same text.
 fn replace_numbers(text: &str) -> String {
-    let mut last_numbers: HashMap<&str, i64> = HashMap::new();
+    let mut last_numbers = vec![0; HASHES];
     let (mut out, mut rest) = (String::new(), text);
     while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
         let (before, number) = rest.split_at(start);
@@ -54,7 +53,7 @@ fn replace_numbers(text: &str) -> String {
         let is_plain = digits.len() <= MAX_DIGITS && (digits == "0" || !digits.starts_with('0'));
         match digits.parse::<i64>() {
             Ok(number) if is_plain => {
-                let last = last_numbers.insert(before, number).unwrap_or(0);
+                let last = std::mem::replace(&mut last_numbers[hash(before.as_bytes())], number);
                 let difference = number - last;
                 out += &(2 * difference.abs() - i64::from(difference < 0)).to_string();
             }
@@ -70,13 +69,13 @@ fn replace_repetitions(text: &str) -> String {
     let bytes = text.as_bytes();
     // For each text of the minimum length, the place where it has begun last. Several texts may share
     // an entry, so the bytes decide whether it is the same text.
-    let mut places = vec![0; PLACES];
+    let mut places = vec![0; HASHES];
     let mut packed = String::new();
     push_number(&mut packed, bytes.len());
     // The new text goes from `new` to `at`, and the repeated one from there to `end`.
     let (mut new, mut end) = (0, 0);
     for at in 0..(bytes.len() + 1).saturating_sub(MIN_LENGTH) {
-        let entry = hash(&bytes[at..at + MIN_LENGTH]) % PLACES;
+        let entry = hash(&bytes[at..at + MIN_LENGTH]);
         let place = std::mem::replace(&mut places[entry], at);
         if at < end {
             continue;
@@ -113,11 +112,11 @@ fn push_number(packed: &mut String, number: usize) {
     packed.extend(digits.iter().rev().map(|&digit| char::from(digit)));
 }
 
-/// A number that is different for most texts.
+/// The top 16 bits of a 32-bit FNV-1a hash that starts from 0. `script/unpack.js` must agree.
 fn hash(text: &[u8]) -> usize {
-    let add = |sum: u64, &byte: &u8| (sum ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3);
+    let add = |sum: u32, &byte: &u8| (sum ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     let sum = text.iter().fold(0, add);
-    (sum >> 32) as usize
+    (sum >> 16) as usize
 }
 
 #[cfg(test)]
@@ -129,7 +128,10 @@ mod tests {
 
     /// Restores a packed text, as `script/unpack.js` does.
     pub fn unpack(packed: &str) -> String {
-        restore_numbers(&restore_repetitions(packed))
+        let (length, packed) = packed.split_once(' ').expect("a length");
+        let text = restore_numbers(&restore_repetitions(packed));
+        assert_eq!(length, text.len().to_string());
+        text
     }
 
     fn restore_repetitions(packed: &str) -> String {
@@ -158,7 +160,7 @@ mod tests {
     }
 
     fn restore_numbers(text: &str) -> String {
-        let mut last_numbers: HashMap<&str, i64> = HashMap::new();
+        let mut last_numbers = vec![0; HASHES];
         let mut out = String::new();
         let mut rest = text;
         while let Some(start) = rest.find(|c: char| c.is_ascii_digit()) {
@@ -170,7 +172,7 @@ mod tests {
                 out += &digits[1..];
             } else {
                 let twice: i64 = digits.parse().expect("a number");
-                let last = last_numbers.entry(before).or_default();
+                let last = &mut last_numbers[hash(before.as_bytes())];
                 *last += if twice % 2 == 0 {
                     twice / 2
                 } else {
@@ -212,7 +214,7 @@ mod tests {
     #[test]
     fn every_text_is_restored() {
         let mut rng = Rng::new(1, "texts");
-        // Many repetitions, which may overlap, and characters of one to four bytes.
+        // Overlapping repetitions, extreme numbers, and characters of one to four bytes.
         let parts = [
             "",
             "a",
@@ -222,6 +224,9 @@ mod tests {
             "</script>\0",
             "007 ",
             "n12345678901234567",
+            "999999999999999 ",
+            "0",
+            "7",
         ];
         for length in 0..300 {
             let part = |_| parts[rng.below(parts.len() as u64) as usize];

@@ -8,10 +8,13 @@ const element = (tag, props = {}, ...kids) => {
   node.append(...kids);
   return node;
 };
-const formatNumber = (number, digits = 0) =>
-  number
-    .toLocaleString('en-GB', {minimumFractionDigits: digits, maximumFractionDigits: digits})
-    .replace(/,/g, '\u2009');
+// One formatter for each number of decimals. They are slow to create.
+const numberFormats = [];
+const formatNumber = (number, digits = 0) => {
+  const options = {minimumFractionDigits: digits, maximumFractionDigits: digits};
+  numberFormats[digits] ??= new Intl.NumberFormat('en-GB', options);
+  return numberFormats[digits].format(number).replace(/,/g, '\u2009');
+};
 // The times below have the unit microseconds.
 const formatSeconds = (us, digits = 3) => (us / 1e6).toFixed(digits) + ' s';
 const formatMillis = us => formatNumber(us / 1000, us < 10000 && us % 1000 ? 1 : 0) + ' ms';

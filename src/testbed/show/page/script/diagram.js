@@ -279,6 +279,7 @@ const drawAbsences = () => {
 };
 
 const KIND_DASHES = {[ACK]: [5, 3], [HOLE_REPORT]: [1.5, 3], [DIGEST]: [9, 3, 2, 3]};
+// All other lines are one pixel wide, which browsers draw much faster than any wider line.
 const KIND_WIDTHS = {[RETRANSMISSION]: 2.2, [HOLE_REPORT]: 2.2, [DIGEST]: 2.2};
 
 // Draws each message as a slanted line. Those of the same kind share a path, because this is
@@ -313,7 +314,7 @@ const drawDiagramMessages = () => {
   )) {
     c.strokeStyle = c.fillStyle = colours[KIND_COLOURS[kind]];
     c.globalAlpha = isPale ? 0.13 : kind === RETRANSMISSION ? 1 : 0.8;
-    c.lineWidth = thickness * (KIND_WIDTHS[kind] ?? 1.15);
+    c.lineWidth = thickness * (KIND_WIDTHS[kind] ?? 1);
     c.setLineDash(KIND_DASHES[kind] ?? []);
     c.stroke(lines);
     c.setLineDash([]);

@@ -7,13 +7,8 @@ const promise = promiseSetting ? parseInt(promiseSetting[1], 10) * 1000 : Infini
 const addNote = (t, node, what, peer, detail = '') =>
   notes.push({t, end: t, node, what, peers: peer >= 0 ? [peer] : [], detail});
 
-// Appends an entry to sorted arrays, or replaces the last one if it has the same time.
-const setAt = (times, t, ...columns) => {
-  const last = times.length - 1;
-  const index = times[last] === t ? last : last + 1;
-  times[index] = t;
-  for (const [column, value] of columns) column[index] = value;
-};
+// Appends a time to a sorted array, unless it is already the last one. Returns its index.
+const appendTime = (times, t) => (times.at(-1) === t ? times.length : times.push(t)) - 1;
 
 // Applies a change to a link, and stores its new state.
 const changeLink = (link, t, change) => {
@@ -22,7 +17,7 @@ const changeLink = (link, t, change) => {
   change(link);
   link.end = Math.max(link.sent + link.waiting.size, link.acked);
   const {end, sent, acked, received, isSuspect} = link;
-  setAt(link.times, t, [link.states, {end, sent, acked, received, isSuspect}]);
+  link.states[appendTime(link.times, t)] = {end, sent, acked, received, isSuspect};
   if (isSuspect !== wasSuspect) {
     const counts = suspectCounts[link.from];
     counts.push([t, counts.at(-1)[1] + (isSuspect ? 1 : -1)]);
@@ -34,7 +29,9 @@ const changeLink = (link, t, change) => {
   const suspectBacklog =
     backlog.suspect.at(-1) + (isSuspect ? unacked : 0) - (wasSuspect ? unackedBefore : 0);
   const allBacklog = backlog.all.at(-1) + unacked - unackedBefore;
-  setAt(backlog.times, t, [backlog.all, allBacklog], [backlog.suspect, suspectBacklog]);
+  const index = appendTime(backlog.times, t);
+  backlog.all[index] = allBacklog;
+  backlog.suspect[index] = suspectBacklog;
 };
 
 // Finds the items that have departed: they wait for no healthy link any more. Some may still wait

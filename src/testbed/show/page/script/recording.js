@@ -12,7 +12,9 @@ const KIND_NAMES = ['delta', 'ack', 'retransmission', 'other message', 'gap repo
 const [DELTA, ACK, RETRANSMISSION, OTHER, HOLE_REPORT, DIGEST] = KIND_NAMES.keys();
 
 const table = names => Object.fromEntries(names.split(' ').map(name => [name, []]));
-const addRow = (table, row) => Object.keys(table).forEach(name => table[name].push(row[name]));
+const addRow = (table, row) => {
+  for (const name in table) table[name].push(row[name]);
+};
 
 const events = table('t kind index');
 const messages = table('id text body src dest kind type items');

@@ -1,7 +1,7 @@
-// Restores a text that the testbed has made shorter. Its form is explained in `pack.rs`.
+// Decompresses a string that the testbed has packed. `pack.rs` describes the format. Both steps
+// work on bytes, because a long run has close to a million numbers, too many for string operations.
 
-const restoreRepetitions = packed => {
-  const input = new TextEncoder().encode(packed);
+const restoreRepetitions = input => {
   let at = 0;
   // The last digit of a number is a capital.
   const readNumber = () => {
@@ -16,23 +16,38 @@ const restoreRepetitions = packed => {
     const distance = readNumber();
     for (let rest = readNumber(); rest; rest--, end++) text[end] = text[end - distance];
   }
-  return new TextDecoder().decode(text);
+  return text;
 };
 
-const restoreNumbers = text => {
-  const lastNumbers = new Map(); // by the text before them
-  let end = 0;
-  return text.replace(/\d+/g, (digits, start) => {
-    const before = text.slice(end, start);
-    end = start + digits.length;
-    if (digits.length > 1 && digits[0] === '0') return digits.slice(1);
-    const difference = digits % 2 ? -(+digits + 1) / 2 : digits / 2;
-    const number = (lastNumbers.get(before) ?? 0) + difference;
-    lastNumbers.set(before, number);
-    return number;
-  });
+const isDigit = byte => byte >= 48 && byte <= 57;
+
+const restoreNumbers = (input, length) => {
+  const text = new Uint8Array(length);
+  const lastNumbers = new Float64Array(1 << 16); // indexed by the hash of the preceding text
+  let [at, end] = [0, 0];
+  while (at < input.length) {
+    let hash = 0;
+    for (; at < input.length && !isDigit(input[at]); at++) {
+      hash = Math.imul(hash ^ input[at], 0x01000193);
+      text[end++] = input[at];
+    }
+    if (at === input.length) break;
+    if (input[at] === 48 && isDigit(input[at + 1])) {
+      for (at++; isDigit(input[at]); at++) text[end++] = input[at];
+      continue;
+    }
+    let code = 0;
+    for (; isDigit(input[at]); at++) code = code * 10 + (input[at] - 48);
+    lastNumbers[hash >>> 16] += code % 2 ? -(code + 1) / 2 : code / 2;
+    const digits = String(lastNumbers[hash >>> 16]);
+    for (let k = 0; k < digits.length; k++) text[end++] = digits.charCodeAt(k);
+  }
+  return text;
 };
 
-const unpack = packed => restoreNumbers(restoreRepetitions(packed));
+const unpack = packed => {
+  const input = new TextEncoder().encode(packed.slice(packed.indexOf(' ') + 1));
+  return new TextDecoder().decode(restoreNumbers(restoreRepetitions(input), parseInt(packed, 10)));
+};
 // Some pages do not have all lists.
 const unpackList = packed => (packed ? JSON.parse(unpack(packed)) : []);
