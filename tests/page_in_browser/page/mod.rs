@@ -19,9 +19,9 @@ pub const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/runs/test-
 /// The maximum size of a page. Unit: megabytes. Larger pages load slowly.
 const MAX_PAGE: f64 = 5.0;
 
-/// The maximum processor time until a page is drawn. Unit: seconds.
+/// The maximum CPU time until a page is drawn, in seconds.
 ///
-/// All limits are for processor time, because other work on the machine hardly changes it.
+/// The limits are on CPU time, because other work on the machine affects it less than wall time.
 const MAX_LOADING: f64 = 2.5;
 
 /// The maximum processor time for a frame of a playing page. Unit: milliseconds. So there can be 30
@@ -90,22 +90,12 @@ impl Page {
         self.record(what, range.contains(&figure), &detail);
     }
 
-    /// Checks a CPU time against its limit. CI's machines are too noisy for that, so a reduced run
-    /// only prints the figure.
-    fn check_speed(&mut self, what: &str, figure: f64, limit: f64, unit: &str) {
-        if full_or_reduced(true, false) {
-            self.check_range(what, figure, 0.0..limit, unit);
-        } else {
-            println!("      {what}: {figure:.2} {unit} (not checked)");
-        }
-    }
-
     /// Checks that a playing page moves smoothly.
     pub fn check_frames(&mut self, what: &str) {
         let before = self.processor_times();
         self.eval("watch()");
         let time = self.processor_time_since(&before) / self.eval_number("seen.count");
-        self.check_speed(what, time * 1e3, MAX_FRAME, "ms a frame");
+        self.check_range(what, time * 1e3, 0.0..MAX_FRAME, "ms a frame");
     }
 
     pub fn check_console(&mut self) {
@@ -151,7 +141,7 @@ impl Page {
         self.eval("until(() => document.readyState === 'complete' && (typeof hubcast === 'object' || typeof run === 'object'))");
         self.eval("drawn()");
         let time = self.processor_time_since(&before);
-        self.check_speed("the page appears soon", time, MAX_LOADING, "s");
+        self.check_range("the page appears soon", time, 0.0..MAX_LOADING, "s");
         self.check(
             "the page loads no other file",
             "performance.getEntriesByType('resource').map(each => each.name)",
