@@ -133,9 +133,9 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.voter = Voter::new(info, self.restored.take(info));
     }
 
-    /// Sets how long this node's clients wait for a reply.
-    pub fn set_client_timeout(&mut self, timeout: Duration) {
-        self.requests.set_client_timeout(timeout);
+    /// Sets how long this node's clients wait for a reply, on a network with this round trip.
+    pub fn set_client_timeout(&mut self, timeout: Duration, round_trip: Duration) {
+        self.requests.set_client_timeout(timeout, round_trip);
     }
 
     /// The state machine. That of a node without a vote is empty.

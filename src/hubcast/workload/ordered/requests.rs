@@ -2,8 +2,12 @@
 //!
 //! A client waits only so long: 5 s by default (Maelstrom's `client.clj`), usually less in `lin-kv`.
 //! A late reply is useless, and on Maelstrom it is harmful: the client has been closed, and the
-//! thread that reads the node's output throws. So every request is answered before its client
-//! gives up, with an error if necessary.
+//! thread that reads the node's output throws. So every request has a deadline just before its
+//! client gives up, and gets an error if it has no result by then.
+//!
+//! On a slow network, that error could be late itself: Maelstrom can hold a request for one latency
+//! before the node sees it, and the same delays inflate the measured round trip. An earlier deadline
+//! would waste results, so the node sends no error then. To a client, a timeout means the same.
 //!
 //! A node without a vote also keeps the commands, and sends each one again until it has the result.
 
@@ -16,12 +20,15 @@ use crate::message::{ErrorCode, Message};
 use crate::time::Instant;
 use crate::workload::Effects;
 
-/// How long a request is kept, and the longest that its client is left without a reply.
+/// How long a client waits by default.
+pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long a request is kept, and its latest deadline.
 ///
-/// Unit: time. Half a second less than a client waits, for machines that are late.
+/// Unit: time. Half a second less than [`DEFAULT_TIMEOUT`], for slow machines and networks.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
-/// How long before a client's timeout its error is sent.
+/// How long before a client's timeout its request expires.
 ///
 /// Unit: time. It is short because every result that arrives within it is wasted.
 const REPLY_MARGIN: Duration = Duration::from_millis(10);
@@ -47,10 +54,12 @@ pub struct Requests<C> {
     /// The voter that gets the commands.
     pub target: usize,
     timeout: Duration,
-    /// How long after its arrival a request is answered with an error. At most [`MAX_WAIT`].
+    /// How long after its arrival a request expires. At most [`MAX_WAIT`].
     deadline: Duration,
-    /// Requests below this number have had their error. They are kept until [`MAX_WAIT`] anyway,
-    /// because retrying their commands is how a node without a vote finds a working voter.
+    /// Whether an error sent at the deadline reaches the client before it gives up.
+    is_error_in_time: bool,
+    /// Requests below this number have expired. They are kept until [`MAX_WAIT`] anyway, because
+    /// retrying their commands is how a node without a vote finds a working voter.
     expired_below: u64,
 }
 
@@ -79,6 +88,7 @@ impl<C> Default for Requests<C> {
             target: 0,
             timeout: FIRST_TIMEOUT,
             deadline: MAX_WAIT,
+            is_error_in_time: true,
             expired_below: 0,
         }
     }
@@ -102,9 +112,10 @@ impl<C: Clone> Requests<C> {
         }
     }
 
-    /// Sets how long clients wait. They get an error [`REPLY_MARGIN`] earlier.
-    pub fn set_client_timeout(&mut self, timeout: Duration) {
+    /// Sets how long clients wait, on a network with this round trip.
+    pub fn set_client_timeout(&mut self, timeout: Duration, round_trip: Duration) {
         self.deadline = timeout.saturating_sub(REPLY_MARGIN).min(MAX_WAIT);
+        self.is_error_in_time = round_trip <= REPLY_MARGIN || timeout >= DEFAULT_TIMEOUT;
     }
 
     /// The number of requests.
@@ -165,15 +176,16 @@ impl<C: Clone> Requests<C> {
         repeats.chain(error_at).chain([drop_at]).min()
     }
 
-    /// Answers the requests that are past their deadline with an error, and drops the oldest.
-    /// `reason` says what they have waited for. Their commands may still be executed, so the error
-    /// is an indefinite one.
+    /// Expires the requests that are past their deadline, and drops the oldest. Their commands may
+    /// still be executed, so any error is an indefinite one. `reason` says what they waited for.
     pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: impl Fn() -> String) {
         while let Some((number, request)) = self.requests.range(self.expired_below..).next()
             && request.created + self.deadline <= effects.now
         {
             self.expired_below = number + 1;
-            if let Some(client) = &request.client {
+            if let Some(client) = &request.client
+                && self.is_error_in_time
+            {
                 effects.reply_to(&client.name, &client.msg_id, "error", |body| {
                     body.int("code", ErrorCode::Timeout as i64);
                     body.text("text", &reason());

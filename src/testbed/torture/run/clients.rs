@@ -1,8 +1,9 @@
 //! The clients of a run. They send the operations of the workload's [`Load`], and pass the answers
 //! to its checker, as in every other run of the testbed.
 //!
-//! A client waits until its node answers, or until the node is killed. After the faults, when the
-//! cluster is quiet, rounds of *final* operations show what the nodes have kept.
+//! A client waits until its node answers, or until the node is killed. Only `lin-kv` may let a
+//! request expire in silence; its client gives up once the cluster is quiet. After the faults,
+//! rounds of *final* operations show what the nodes have kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,6 +30,9 @@ const MAX_REFUSALS: u32 = 2;
 /// The longest that a node lets a request wait. A `lin-kv` node times out sooner, which a slow but
 /// healthy network can cause, so such a timeout counts as a fraction of a refusal.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
+
+/// The earliest that `lin-kv` lets a request expire.
+const MIN_WAIT: Duration = Duration::from_secs(1);
 
 /// The latency from which `lin-kv` may never answer in time. A request can take more than ten hops,
 /// and the node gives up when Maelstrom's client does, after 1 s or ten times the latency.
@@ -79,6 +83,8 @@ pub struct Clients {
     /// Whether the network is too slow or lossy for the deadline of `lin-kv`. `txn-list-append` runs
     /// the same service with a long deadline, and must make progress on every network.
     may_time_out: bool,
+    /// Whether a node may let a request expire without an error.
+    may_be_silent: bool,
     /// Whether the final operations have begun.
     is_final: bool,
 }
@@ -107,13 +113,37 @@ impl Clients {
             needs_majority: plan.has_replicated_log(),
             may_time_out: plan.config.workload == Name::LinKv
                 && (plan.network.latency >= SLOW_LATENCY || plan.network.loss > 0.0),
+            may_be_silent: plan.config.workload == Name::LinKv,
             is_final: false,
         }
     }
 
-    /// Whether a client waits for an answer.
-    pub fn is_waiting(&self) -> bool {
-        !self.waiting.is_empty()
+    /// Whether a client waits for an answer that is still due.
+    pub fn is_waiting(&self, now: Instant) -> bool {
+        let newest = self.waiting.values().next_back();
+        newest.is_some_and(|request| {
+            !self.may_be_silent || now - request.operation.begun.time < MAX_WAIT
+        })
+    }
+
+    /// Times out the requests that have expired in silence. The cluster must be quiet, so that no
+    /// answer can follow. Returns whether there were any.
+    ///
+    /// # Errors
+    ///
+    /// A final operation has timed out too often.
+    pub fn time_out(&mut self) -> Result<bool, String> {
+        if !self.may_be_silent || self.waiting.is_empty() {
+            return Ok(false);
+        }
+        let unanswered = self.describe_waiting();
+        for Request { operation, .. } in std::mem::take(&mut self.waiting).into_values() {
+            let expiry = operation.begun.time + MIN_WAIT;
+            self.handle_error(expiry, &operation, ErrorCode::Timeout as i64)
+                .map_err(|reason| format!("{unanswered}: {reason}"))?;
+            self.end(operation.client);
+        }
+        Ok(true)
     }
 
     /// Names the node that has let a client wait longest.
@@ -388,9 +418,32 @@ mod tests {
         let mut clients = Clients::new(&Plan::draw_for(Some(Name::UniqueIds), 1));
         for node in [3, 4] {
             clients.begin_operation(Instant::ZERO, node, 0);
-            assert!(clients.is_waiting());
+            assert!(clients.is_waiting(Instant::ZERO));
             clients.handle_kill(Instant::ZERO, node, false);
-            assert!(!clients.is_waiting(), "{}", clients.describe_waiting());
+            assert_eq!(clients.describe_waiting(), "no client waits");
         }
+    }
+
+    #[test]
+    fn only_lin_kv_may_leave_a_request_unanswered() {
+        for (workload, may) in [(Name::LinKv, true), (Name::TxnListAppend, false)] {
+            let mut clients = Clients::new(&Plan::draw_for(Some(workload), 1));
+            clients.begin_operation(Instant::ZERO, 0, 0);
+            assert!(clients.is_waiting(Instant::ZERO + MIN_WAIT));
+            assert_eq!(clients.is_waiting(Instant::ZERO + MAX_WAIT), !may);
+            assert_eq!(clients.time_out(), Ok(may));
+        }
+    }
+
+    #[test]
+    fn a_lin_kv_node_that_never_answers_on_a_healthy_network_fails() {
+        let mut plan = Plan::draw_for(Some(Name::LinKv), 1);
+        (plan.network.latency, plan.network.loss) = (Duration::from_millis(20), 0.0);
+        let mut clients = Clients::new(&plan);
+        let fails = |_| {
+            clients.begin_final_round(Instant::ZERO);
+            clients.time_out().is_err()
+        };
+        assert_eq!((0..20).position(fails), Some(9));
     }
 }

@@ -169,6 +169,9 @@ impl<'a> Run<'a> {
         let mut complete = None;
         for _ in 0..MAX_STEPS {
             let Some(next) = self.cluster.due() else {
+                if self.clients.time_out()? && self.is_complete() {
+                    complete.get_or_insert(self.cluster.now());
+                }
                 self.check_quiet(complete)?;
                 if !self.begin_next_restart() && !self.begin_final_round()? {
                     return self.check_end();
@@ -208,7 +211,7 @@ impl<'a> Run<'a> {
     fn is_complete(&self) -> bool {
         let is_running = self.kills.iter().all(|&kills| kills == 0);
         is_running
-            && !self.clients.is_waiting()
+            && !self.clients.is_waiting(self.cluster.now())
             && self.invariants.is_complete(self.cluster.nodes())
     }
 

@@ -68,7 +68,7 @@ pub trait Service: Item + Default {
     /// How long a client waits for a reply on a network with this round trip between neighbours.
     /// The round trip is zero until it has been measured.
     fn client_timeout(_round_trip: Duration) -> Duration {
-        Duration::from_secs(5)
+        super::requests::DEFAULT_TIMEOUT
     }
 
     /// The number of keys.
@@ -162,7 +162,7 @@ impl<S: Service> Workload for OrderedService<S> {
 
     fn set_round_trip(&mut self, round_trip: Duration) {
         let timeout = S::client_timeout(round_trip);
-        self.commands.set_client_timeout(timeout);
+        self.commands.set_client_timeout(timeout, round_trip);
     }
 
     fn request(

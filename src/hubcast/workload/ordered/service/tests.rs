@@ -189,8 +189,8 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
 }
 
 #[test]
-fn deadline_follows_the_round_trip_and_the_error_is_the_only_reply() {
-    for (round_trip, deadline) in [(0, 990), (200, 990), (400, 1990), (2000, 4500)] {
+fn error_that_is_sure_to_be_in_time_is_the_only_reply() {
+    for (round_trip, deadline) in [(0, 990), (10, 990), (1000, 4500), (2000, 4500)] {
         // Node 2 is a voter, and node 5 is not.
         for node in [2, 5] {
             let mut cluster = Cluster::with_round_trip(6, round_trip);
@@ -202,6 +202,26 @@ fn deadline_follows_the_round_trip_and_the_error_is_the_only_reply() {
             cluster.away.clear();
             assert_eq!(cluster.wait(10_000), "");
         }
+    }
+}
+
+#[test]
+fn on_a_slow_network_a_request_gets_its_result_before_the_deadline_or_no_reply() {
+    for (round_trip, away, reply) in [
+        (12, 990, ""),
+        (200, 990, ""),
+        (400, 1990, ""),
+        (900, 1990, SWAPPED),
+        (900, 4490, ""),
+    ] {
+        let mut cluster = Cluster::with_round_trip(3, round_trip);
+        cluster.ask(0, WRITE);
+        cluster.away = vec![2];
+        cluster.submit(2, CAS);
+        assert_eq!(cluster.wait(away), "");
+        cluster.away.clear();
+        assert_eq!(cluster.wait(10_000), reply, "{round_trip} ms, {away} ms");
+        assert_eq!(cluster.ask(2, READ), value(2), "the request took effect");
     }
 }
 
