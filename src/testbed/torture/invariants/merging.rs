@@ -200,10 +200,10 @@ impl<W: Merging> Invariants for MergeChecker<W> {
     /// If a majority of the voters has lost its memory, only all of them together can go on.
     fn is_synced(&self, _nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
         let mut voters = 0..self.serialised.len().min(MAX_VOTERS);
-        let is_standing =
+        let is_blocked =
             self.voters.is_loss_possible && voters.any(|voter| !component.contains(&voter));
-        let mut texts = component.iter().map(|&node| &self.serialised[node]);
-        !W::IS_REPLICATED || is_standing || texts.all(|text| *text == self.serialised[component[0]])
+        let agrees = |&node: &usize| self.serialised[node] == self.serialised[component[0]];
+        !W::IS_REPLICATED || is_blocked || component.iter().all(agrees)
     }
 
     /// After a loss of committed entries the states may differ for ever: another message may get
