@@ -66,6 +66,10 @@ impl VoterLog {
         kept.find(|(at, entry)| !self.contains(*at, entry))
     }
 
+    fn end(&self) -> u64 {
+        self.start + self.entries.len() as u64
+    }
+
     /// Whether the log contains this entry at this index.
     fn contains(&self, index: u64, entry: &String) -> bool {
         let offset = index.checked_sub(self.start);
@@ -107,6 +111,9 @@ pub struct Voters {
     states: BTreeMap<u64, String>,
     /// The voters that have restarted without their memory, and have not found that out yet.
     unaware: BTreeSet<usize>,
+    /// The term of each voter's last old copy. The copy may hold the only trace of that term, which
+    /// the others were then free to use again.
+    restored_terms: BTreeMap<usize, u64>,
     /// Whether a committed entry may be lost, because a majority of the voters no longer has it.
     /// Then the voters need not agree any more.
     pub is_loss_possible: bool,
@@ -137,6 +144,7 @@ impl Voters {
             let given_up = self.logs.insert(index, VoterLog::default());
             self.is_loss_possible |= self.is_any_in_danger(&given_up.unwrap_or_default());
         }
+        self.check_term(index, &log)?;
         if log.commit != self.logs[&index].commit && !self.is_loss_possible {
             for (at, entry) in (log.start..log.commit).zip(&log.entries) {
                 let first = self.committed.entry(at).or_insert_with(|| entry.clone());
@@ -156,6 +164,25 @@ impl Voters {
             }
         }
         self.logs.insert(index, log);
+        Ok(())
+    }
+
+    /// Checks that logs of the same term agree wherever they overlap (Raft's *log matching*). This
+    /// must survive any loss, because the voters of one term never compare their entries.
+    fn check_term(&self, index: usize, log: &VoterLog) -> Result<(), String> {
+        let term = log.term;
+        for (&voter, other) in self.logs.iter().filter(|(_, other)| other.term == term) {
+            let is_restored = |voter| self.restored_terms.get(&voter) == Some(&term);
+            if voter == index || is_restored(index) || is_restored(voter) {
+                continue;
+            }
+            let mut overlap = (log.start..other.end()).zip(&log.entries);
+            if let Some((at, entry)) = overlap.find(|(at, entry)| !other.contains(*at, entry)) {
+                return Err(format!(
+                    "has {entry} at {at} in term {term}, unlike n{voter}"
+                ));
+            }
+        }
         Ok(())
     }
 
@@ -201,10 +228,9 @@ impl Voters {
     /// none, whatever was lost.
     pub fn find_difference(&self) -> Option<(usize, String)> {
         let first = self.logs.get(&0)?;
-        let ends = |log: &VoterLog| (log.start + log.entries.len() as u64, log.commit);
         let is_same = |log: &VoterLog| {
             let mut entries = (first.start..).zip(&first.entries);
-            ends(log) == ends(first)
+            (log.end(), log.commit) == (first.end(), first.commit)
                 && log.state == first.state
                 && entries.all(|(at, entry)| log.contains(at, entry))
         };
@@ -225,6 +251,8 @@ impl Voters {
         if restored.entries.is_empty() && restored.start == 0 {
             // A copy from before the first entry is as good as none.
             self.unaware.insert(index);
+        } else {
+            self.restored_terms.insert(index, restored.term);
         }
         self.logs.insert(index, restored);
         self.is_loss_possible |= self.is_any_in_danger(&before);
