@@ -23,7 +23,8 @@ pub struct Memory {
     pub end: u64,
     /// The number of committed entries.
     pub commit: u64,
-    /// The checksum of the last committed entry; `None` if a snapshot has replaced it.
+    /// The checksum of the last committed entry, or of the first entry if none is committed. `None`
+    /// if the log is empty or a snapshot has replaced that entry.
     pub last: Option<u64>,
 }
 
@@ -36,15 +37,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             log_term: durable.log_term?,
             end: durable.log.end(),
             commit: durable.commit,
-            last: self.last_committed(durable.commit).map(checksum),
+            last: self.sample(durable.commit).map(checksum),
         })
     }
 
-    /// The entry before `commit`, if this replica still has it.
-    fn last_committed(&self, commit: u64) -> Option<&Entry<C>> {
-        let log = &self.durable.log;
-        let is_there = log.first() < commit && commit <= log.end();
-        is_there.then(|| log.range(commit - 1, commit).next())?
+    /// The entry by which a log with this commit index is [recognised](Memory::last).
+    fn sample(&self, commit: u64) -> Option<&Entry<C>> {
+        let (log, end) = (&self.durable.log, commit.max(1));
+        let is_there = log.first() < end && end <= log.end();
+        is_there.then(|| log.range(end - 1, end).next())?
     }
 
     /// Whether this replica can tell that a voter once had more than this `memory`, or that the
@@ -69,27 +70,36 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let has_shown_more = shown
             .is_some_and(|end| (log_term, end) > (memory.log_term, memory.end))
             || peer.commit > Some(memory.commit);
-        // A leader without these entries was elected by voters that had lost them.
-        let own = self.last_committed(memory.commit).map(checksum);
+        let own = self.sample(memory.commit).map(checksum);
         let differs = own.is_some() && memory.last.is_some() && own != memory.last;
-        let is_replaced = log_term > memory.log_term && (end < memory.commit || differs);
-        has_shown_more || is_replaced
+        // A leader without these entries was elected by voters that had lost them.
+        let is_replaced =
+            log_term > memory.log_term && memory.commit > 0 && (end < memory.commit || differs);
+        // A log from one of this leader's terms that it never wrote dates from before the cluster
+        // was wiped. A leader that has just restarted cannot judge, since it may be the stale one.
+        let can_judge = self.is_leading()
+            && peer.commit.is_some()
+            && self.leader_of(memory.log_term) == self.own;
+        let is_foreign = (log_term, end) < (memory.log_term, memory.end)
+            || log_term == memory.log_term && differs;
+        has_shown_more || is_replaced || can_judge && is_foreign
     }
 
-    /// Goes on after a restart, when a majority has confirmed the memory of this voter.
+    /// Takes part after a restart, or after what only seems to be the cluster's first start.
     ///
-    /// A leader begins a new term. A voter that is away may have entries of the old term that this
-    /// one lacks, and the same term must not get others at the same indices.
+    /// If the current term is this voter's own, it begins a new one, even if it does not remember
+    /// being elected. An absent voter may hold entries from the old term, and a term must never
+    /// have two logs.
     ///
-    /// It may even have those of later terms, which this voter has forgotten. So unless all others
-    /// have confirmed the memory, there is an `epoch`: the time at which this process has started, in
-    /// microseconds. Then the next term is above all that were begun before.
+    /// That voter may also hold entries from later terms that this one has forgotten. So unless all
+    /// the others have vouched for this voter's memory, pass an `epoch`: the start time of this
+    /// process, in microseconds. The next term is then above every term begun before it.
     pub fn resume(&mut self, epoch: Option<u64>) {
         let voters = self.peers.len();
         self.min_term = epoch.map_or(0, |epoch| {
             term_at(epoch, self.durable.term, self.own, voters)
         });
-        if self.is_leading() && voters > 1 {
+        if self.leader() == self.own && voters > 1 {
             self.begin_term(self.durable.term + voters as u64);
         }
         self.repeat_messages();

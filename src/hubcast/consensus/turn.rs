@@ -64,6 +64,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         if term > self.durable.term {
             self.begin_term(term);
         }
+        if self.is_leading() && self.peers[from].acked.is_none() {
+            // An old copy of the voter's journal may have lowered its commit index. A log sent from
+            // the higher index would leave a gap, and the voter would never join the term.
+            self.peers[from].commit = None;
+        }
         self.update_commit(from, commit);
         match message.body {
             Body::NewTerm if from == self.leader() => self.handle_vote_request(commit),

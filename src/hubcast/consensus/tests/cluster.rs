@@ -40,6 +40,8 @@ pub enum Input {
     Forget,
     /// The process restarts without its disk, and its clock was set back.
     Rewind,
+    /// The process restarts with these older records, and nobody who could tell answers it.
+    Restore(Vec<Record<Command, State>>),
     /// The caller hands in a snapshot of its state machine.
     Compact,
     /// The caller replaces the records on its disk by a shorter list.
@@ -158,7 +160,7 @@ impl Cluster {
     ) -> Result<Vec<Envelope>, Violation> {
         let voters = self.nodes.len();
         let loses_memory = match &input {
-            Input::Forget | Input::Rewind => true,
+            Input::Forget | Input::Rewind | Input::Restore(_) => true,
             Input::Message(_, message) => message.peer > self.nodes[voter].replica.incarnation(),
             _ => false,
         };
@@ -191,6 +193,11 @@ impl Cluster {
                 *node = Node::new(Replica::new(voters, voter, self.losses * 1_000_000));
             }
             Input::Rewind => *node = Node::new(Replica::new(voters, voter, self.losses * 1000)),
+            Input::Restore(disk) => {
+                *node = Node::new(Replica::restore(voters, voter, disk.iter().cloned()));
+                node.replica.resume(Some(self.losses * 1_000_000));
+                node.disk = disk;
+            }
             Input::Compact => {
                 let last = node.state.last_key_value();
                 let applied = last.map_or(0, |(index, _)| index + 1);

@@ -317,6 +317,28 @@ const CLOCK_SET_BACK: Situation = Situation {
     },
 };
 
+/// A leader has sent a command to one voter, and then restarted with an older disk: an empty one,
+/// or a copy from its election. It gets another command.
+const OLD_COPIES: [Situation; 2] = [
+    Situation {
+        steps: "client 0 a, 0>1 Append, lose 0, restore 0",
+        bounds: Bounds {
+            commands: [1, 0, 0],
+            timeouts: [0, 1, 0],
+            ..NOTHING
+        },
+    },
+    Situation {
+        steps: "client 1 a, timeout 1 2, copy 1, 1>2 NewTerm, 2>1 Vote, 1>0 Append, lose 1,
+            restore 1",
+        bounds: Bounds {
+            commands: [0, 1, 0],
+            timeouts: [1, 0, 0],
+            ..NOTHING
+        },
+    },
+];
+
 /// Voter 0 has dropped an entry that voter 2 lacks.
 const SNAPSHOT: Situation = Situation {
     steps: "client 0 a, 0>1 Append, 1>0 Ack, compact 0, client 0 b, 0>1 Append, 1>0 Ack,
@@ -355,6 +377,12 @@ fn every_state_after_a_forgotten_vote_is_safe_and_converges() {
 #[test]
 fn every_state_after_a_clock_is_set_back_is_safe_and_converges() {
     check_all(CLOCK_SET_BACK);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_after_a_leader_restores_an_old_copy_is_safe_and_converges() {
+    OLD_COPIES.into_iter().for_each(check_all);
 }
 
 #[test]

@@ -247,6 +247,15 @@ fn voter_with_its_clock_set_back_twice_does_not_reuse_an_incarnation() {
     );
 }
 
+/// Voter 0 has heard that voter 1 committed three entries. Then the last copy of them is lost.
+#[test]
+fn leader_follows_a_commit_index_that_an_old_copy_has_lowered() {
+    let steps =
+        "client 0 a &, client 0 b &, client 0 c, 0>1 Append, 1>0 Ack, timeout 0, 0>1 Append,
+        answered 1 c, lose 0, forget 0, timeout 0, 0>1 NewTerm, 1>0 Ack, lose 1, restore 1";
+    play(3, steps);
+}
+
 /// Voter 0 has a majority alone, but its client waits for the copy of voter 1.
 #[test]
 fn either_of_two_voters_may_lose_its_memory() {

@@ -8,6 +8,7 @@
 //! | `timeout 1`, `timeout 1 4` | the timer of voter 1 expires, once or four times |
 //! | `restart 1`, `forget 1` | voter 1 restarts with its disk, or without it |
 //! | `rewind 1` | voter 1 restarts without its disk, and its clock was set back |
+//! | `copy 1`, `restore 1` | the disk of voter 1 is copied; it restarts with that copy, or an empty one |
 //! | `compact 1`, `rewrite 1` | the caller of voter 1 takes a snapshot, or shortens its journal |
 //! | `end 1` | nothing happens, but the turn of voter 1 ends |
 //! | `lose 1` | all messages in transit from and to voter 1 are lost |
@@ -17,8 +18,8 @@
 
 use std::collections::BTreeMap;
 
-use super::super::Body;
-use super::cluster::{Cluster, Command, Envelope, Input, Violation};
+use super::super::{Body, Record};
+use super::cluster::{Cluster, Command, Envelope, Input, State, Violation};
 
 /// A small generator of random numbers (xorshift64*, Vigna 2016).
 #[derive(Clone, Debug)]
@@ -50,6 +51,8 @@ pub struct World {
     sent: BTreeMap<String, Envelope>,
     /// The number of messages of each kind on each way.
     counts: BTreeMap<String, usize>,
+    /// The last copy of each voter's disk.
+    copies: BTreeMap<usize, Vec<Record<Command, State>>>,
     /// The names of the messages in transit.
     pub in_transit: Vec<String>,
     pub steps: Vec<String>,
@@ -61,6 +64,7 @@ impl World {
             cluster: Cluster::new(voters),
             sent: BTreeMap::new(),
             counts: BTreeMap::new(),
+            copies: BTreeMap::new(),
             in_transit: Vec::new(),
             steps: Vec::new(),
         }
@@ -116,6 +120,12 @@ impl World {
             "restart" => Input::Restart,
             "forget" => Input::Forget,
             "rewind" => Input::Rewind,
+            "copy" => {
+                let disk = self.cluster.nodes[voter].disk.clone();
+                self.copies.insert(voter, disk);
+                return Ok(());
+            }
+            "restore" => Input::Restore(self.copies.remove(&voter).unwrap_or_default()),
             "compact" => Input::Compact,
             "rewrite" => Input::RewriteDisk,
             "end" => Input::EndOfTurn,

@@ -4,6 +4,9 @@
 //! waits up to [`MAX_JOIN_TIME`] for their answers. If any of them remembers an earlier process of
 //! this node, the voter starts a new incarnation, which has to be admitted before it counts.
 //!
+//! If some do not answer, the voter assumes that the cluster is new. It may be wrong, and an absent
+//! voter may hold entries from the terms it would lead. So it takes its next term from the clock.
+//!
 //! A voter that has itself restarted remembers no process of the others, so it treats every voter
 //! without a journal as having lost its memory.
 
@@ -11,7 +14,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Letter, Stage, Voter};
-use crate::consensus::{Message, Replica, is_majority};
+use crate::consensus::{Message, Replica};
 use crate::time::Instant;
 use crate::workload::Item;
 
@@ -82,16 +85,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         if let Stage::Joining(joining) = &self.stage
             && (joining.until <= now || joining.answered.len() + 1 == self.voters)
         {
-            let has_all_answers = joining.answered.len() + 1 == self.voters;
-            let decides_alone = is_majority(self.voters, [self.node.index].into_iter());
             self.start(0);
-            if let Stage::Active(replica) = &mut self.stage
-                && !has_all_answers
-                && decides_alone
-            {
-                // A voter that is away may have entries of an earlier first term.
-                replica.resume(Some(self.node.epoch));
-            }
         }
     }
 
@@ -102,6 +96,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         match std::mem::replace(&mut self.stage, Stage::New) {
             Stage::New => {}
             Stage::Joining(joining) => {
+                if incarnation == 0 && joining.answered.len() + 1 < self.voters {
+                    replica.resume(Some(self.node.epoch));
+                }
                 for command in joining.commands {
                     replica.propose(command);
                 }

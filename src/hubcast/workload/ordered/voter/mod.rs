@@ -302,7 +302,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     pub fn describe_missing(&self) -> String {
         match &self.stage {
             Stage::New | Stage::Joining(_) => "the other voters have not replied".into(),
-            Stage::Active(replica) if replica.leader() == self.node.index => {
+            // A voter that has heard from nobody is missing more than the leader.
+            Stage::Active(replica)
+                if replica.leader() == self.node.index || self.epochs.is_empty() =>
+            {
                 let tally = replica.tally();
                 let (received, total, needed) = (tally.received, tally.total, tally.needed());
                 format!("{received} of {total} votes; {needed} are needed")

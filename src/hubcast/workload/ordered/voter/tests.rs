@@ -437,6 +437,19 @@ fn older_copy_of_a_journal_is_recognised_by_the_leader_and_by_its_voters() {
     }
 }
 
+/// The others' logs are longer than the leader's, and it must not take them for the stale ones.
+#[test]
+fn leader_with_an_older_copy_does_not_reject_the_journals_of_restarted_voters() {
+    let (_, [mut copies, mut journals]) = voters_with_copies();
+    journals[0] = copies.swap_remove(0);
+    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
+    let (_, questions) = voters[1].end_turn(ms(5000));
+    voters[0].handle_packet(ms(5000), &questions[0]);
+    run(&mut voters, 5000..12_000);
+    assert_eq!(committed(&mut voters[0]), [7, 8]);
+    assert_eq!(replica(&voters[1]).incarnation(), 0);
+}
+
 /// Only the leader has the acks that voter 1 no longer remembers. Voter 2 confirms its memory.
 #[test]
 fn older_copy_of_a_journal_is_recognised_by_a_leader_that_was_away_at_the_restart() {
@@ -502,6 +515,68 @@ fn two_voters_have_the_same_log_after_the_first_one_has_decided_alone_with_an_ol
     let logs: Vec<_> = logs.collect();
     assert_eq!(logs[0], logs[1]);
     assert!(logs[0].contains(&Entry::Command(9)));
+}
+
+/// Voters 0 and 2 have lost their journals and cannot reach voter 1, so they assume that the cluster
+/// is new. Voter 1 has restarted and cannot name their earlier processes. It has a 7 from term 0.
+#[test]
+fn voters_that_wrongly_assume_a_new_cluster_do_not_reuse_its_first_term() {
+    let (_, [mut journals, _]) = voters_with_copies();
+    let journals = [Vec::new(), journals.swap_remove(1), Vec::new()];
+    let restart = |(index, journal)| voter(index, 4_000_000, journal);
+    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(restart).collect();
+    voters[0].propose(ms(4000), 9);
+    run_without(Some(1), &mut voters, 4000..9000);
+    assert_eq!(committed(&mut voters[0]), [9]);
+    run(&mut voters, 9000..20_000);
+    assert_eq!(committed(&mut voters[1]), [9]);
+}
+
+/// Every journal was deleted after the copy was made, so its terms are in use again.
+#[test]
+fn copy_from_before_the_cluster_was_wiped_is_recognised_by_the_leader() {
+    let (_, [copies, journals]) = voters_with_copies();
+    let is_uncommitted = |record: &&TestRecord| !matches!(record, Record::Commit(_));
+    let uncommitted = copies[2].iter().filter(is_uncommitted).cloned().collect();
+    let mut later: Vec<TestRecord> = copies[2].clone();
+    later.push(Record::Log {
+        term: 3,
+        part: LogPart {
+            snapshot: None,
+            start: 1,
+            entries: Vec::new(),
+            configuration: None,
+        },
+    });
+    for copy in [copies[2].clone(), journals[2].clone(), uncommitted, later] {
+        let mut voters = voters();
+        voters[0].propose(ms(0), 9);
+        run(&mut voters, 0..2000);
+        voters[2] = voter(2, 20, copy);
+        run(&mut voters, 2000..9000);
+        assert_eq!(committed(&mut voters[2]), [9]);
+    }
+}
+
+/// Voter 1's copy dates from its election, after which it gave voter 0 a 7.
+#[test]
+fn candidate_with_an_older_copy_does_not_lead_its_term_a_second_time() {
+    let first_log = Replica::<i64, i64>::new(3, 0, 0).durable().records();
+    let in_term_1 = |more: &[TestRecord]| [&first_log, &[Record::Term(1)][..], more].concat();
+    let part = LogPart {
+        snapshot: None,
+        start: 0,
+        entries: vec![Entry::Command(7)],
+        configuration: None,
+    };
+    let journals = [&[Record::Log { term: 1, part }][..], &[], &[]].map(in_term_1);
+    let restart = |(index, journal)| voter(index, 4_000_000, journal);
+    let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(restart).collect();
+    voters[1].propose(ms(4000), 9);
+    run_without(Some(0), &mut voters, 4000..9000);
+    assert_eq!(committed(&mut voters[1]), [9]);
+    run(&mut voters, 9000..20_000);
+    assert_eq!(committed(&mut voters[0]), [9]);
 }
 
 #[test]
