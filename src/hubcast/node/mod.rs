@@ -238,20 +238,22 @@ impl<W: Workload> Node<W> {
         self.gossip.links()
     }
 
-    /// The mean round trip of the links that have received anything; `None` if none has.
+    /// The mean round trip of the links that have received anything; `None` if none has. Links
+    /// without a sample have only a guess, which counts until any link has been measured.
     ///
     /// A link with a lot of jitter counts with its longest expected round trip. Its estimate is too
     /// low then, because fast messages overtake slow ones and long samples are capped, and a
     /// deadline that is too early fails requests that would have succeeded.
     fn mean_round_trip(&self) -> Option<Duration> {
-        let (sum, count) = self
-            .links()
-            .filter(|(_, link)| link.stats().received > 0)
-            .map(|(_, link)| {
-                let trip = link.round_trip();
+        let heard = || self.links().filter(|(_, link)| link.stats().received > 0);
+        let has_sample = heard().any(|(_, link)| link.round_trip().is_measured());
+        let (sum, count) = heard()
+            .map(|(_, link)| link.round_trip())
+            .filter(|trip| trip.is_measured() || !has_sample)
+            .map(|trip| {
                 let has_jitter = trip.variation() > trip.smoothed() / 2;
                 if has_jitter {
-                    trip.longest()
+                    trip.smoothed() + trip.variation()
                 } else {
                     trip.smoothed()
                 }

@@ -52,6 +52,8 @@ pub mod stories;
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use hubcast::workload::Name;
 
     use super::plan::{Plan, shrink};
@@ -110,6 +112,20 @@ mod tests {
             let plan = plan.expect("some plans are like this");
             let statistics = run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
             assert!(statistics[Counter::Parts] > 2, "{statistics}{plan}");
+        }
+    }
+
+    /// Few random plans have such a network.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn lin_kv_answers_every_request_on_a_fast_network() {
+        let plans = (0..).map(|seed| {
+            let mut plan = Plan::draw_for(Some(Name::LinKv), seed);
+            plan.network.latency = Duration::from_millis(2);
+            plan
+        });
+        for plan in plans.filter(Plan::has_fast_network).take(60) {
+            run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
         }
     }
 

@@ -12,7 +12,7 @@ use hubcast::time::Instant;
 use hubcast::tree;
 
 use crate::nodes::cluster;
-use crate::world::network::NetworkConfig;
+use crate::world::network::{Distribution, NetworkConfig};
 
 mod draw;
 mod shrink;
@@ -197,6 +197,16 @@ impl Plan {
     /// of its voters.
     fn has_majority(&self, is_alive: impl Fn(&usize) -> bool) -> bool {
         !self.has_replicated_log() || is_majority(self.nodes.min(MAX_VOTERS), is_alive)
+    }
+
+    /// Whether no node can measure a round trip above 10 ms.
+    pub fn has_fast_network(&self) -> bool {
+        let is_pause = |fault: &Fault| matches!(fault.effect, FaultEffect::Pause(_));
+        self.network.latency < Duration::from_millis(5)
+            && self.network.latency_dist == Distribution::Constant
+            && self.reorder == 0.0
+            && self.max_stall.is_zero()
+            && !self.faults.iter().any(is_pause)
     }
 
     /// Whether the workload needs the replicated log.

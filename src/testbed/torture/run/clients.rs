@@ -2,8 +2,8 @@
 //! to its checker, as in every other run of the testbed.
 //!
 //! A client waits until its node answers, or until the node is killed. Only `lin-kv` may let a
-//! request expire in silence; its client gives up once the cluster is quiet. After the faults,
-//! rounds of *final* operations show what the nodes have kept.
+//! request expire in silence, and not on a fast network; its client gives up once the cluster is
+//! quiet. After the faults, rounds of *final* operations show what the nodes have kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -113,7 +113,7 @@ impl Clients {
             needs_majority: plan.has_replicated_log(),
             may_time_out: plan.config.workload == Name::LinKv
                 && (plan.network.latency >= SLOW_LATENCY || plan.network.loss > 0.0),
-            may_be_silent: plan.config.workload == Name::LinKv,
+            may_be_silent: plan.config.workload == Name::LinKv && !plan.has_fast_network(),
             is_final: false,
         }
     }
