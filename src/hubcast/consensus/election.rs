@@ -14,6 +14,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ///
     /// After a restart it may be a later term than `term`, which this voter may have forgotten.
     pub(super) fn begin_term(&mut self, term: u64) {
+        if self.may_follow_any_term && self.leader_of(term) != self.own {
+            return self.enter_term(term);
+        }
         self.enter_term(term.max(self.min_term));
     }
 

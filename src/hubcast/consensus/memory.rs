@@ -85,14 +85,14 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         has_shown_more || is_replaced || can_judge && is_foreign
     }
 
-    /// Takes part after a restart, or after what only seems to be the cluster's first start.
+    /// Takes part after a restart, once a majority has confirmed this voter's memory.
     ///
     /// If the current term is this voter's own, it begins a new one, even if it does not remember
     /// being elected. An absent voter may hold entries from the old term, and a term must never
     /// have two logs.
     ///
     /// That voter may also hold entries from later terms that this one has forgotten. So unless all
-    /// the others have vouched for this voter's memory, pass an `epoch`: the start time of this
+    /// the others have confirmed its memory, pass an `epoch`: the start time of this
     /// process, in microseconds. The next term is then above every term begun before it.
     pub fn resume(&mut self, epoch: Option<u64>) {
         let voters = self.peers.len();
@@ -103,6 +103,16 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             self.begin_term(self.durable.term + voters as u64);
         }
         self.repeat_messages();
+    }
+
+    /// Takes part in what seems to be a new cluster, although some voters have not said so.
+    ///
+    /// As after [`resume`](Replica::resume), the terms that this voter leads come from `epoch`. But
+    /// it follows any other leader. Otherwise every cluster that starts in a partition would end up
+    /// led by whichever voter was started last.
+    pub fn assume_new_cluster(&mut self, epoch: u64) {
+        self.may_follow_any_term = true;
+        self.resume(Some(epoch));
     }
 
     /// All other voters have confirmed the memory of this one, so it has forgotten no term.

@@ -148,6 +148,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             pending: Vec::new(),
             is_patient: true,
             min_term: 0,
+            may_follow_any_term: false,
             is_watching: false,
             is_asking: false,
             is_elected_by_all: voters == 1,

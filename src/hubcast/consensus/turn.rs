@@ -48,6 +48,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             is_everywhere,
             ..
         } = message;
+        if term > self.durable.term && !matches!(message.body, Body::Append(_)) {
+            // A voter with an unproven memory may have led this term before. `min_term` alone does
+            // not rule that out, since the clock may have been set back.
+            let may_have_led = self.min_term > 0 && self.leader_of(term) == self.own;
+            self.begin_term(term + if may_have_led { voters as u64 } else { 0 });
+        }
         if term < self.durable.term {
             // A voter that takes part in a term does nothing for older ones. The answer names the
             // present term.
@@ -60,9 +66,6 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 self.handle_append(term, commit, is_everywhere, part);
             }
             return;
-        }
-        if term > self.durable.term {
-            self.begin_term(term);
         }
         if self.is_leading() && self.peers[from].acked.is_none() {
             // An old copy of the voter's journal may have lowered its commit index. A log sent from

@@ -195,7 +195,12 @@ impl Cluster {
             Input::Rewind => *node = Node::new(Replica::new(voters, voter, self.losses * 1000)),
             Input::Restore(disk) => {
                 *node = Node::new(Replica::restore(voters, voter, disk.iter().cloned()));
-                node.replica.resume(Some(self.losses * 1_000_000));
+                let epoch = self.losses * 1_000_000;
+                if disk.is_empty() {
+                    node.replica.assume_new_cluster(epoch);
+                } else {
+                    node.replica.resume(Some(epoch));
+                }
                 node.disk = disk;
             }
             Input::Compact => {

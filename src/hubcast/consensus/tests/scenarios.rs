@@ -436,3 +436,21 @@ fn commit_index_of_a_later_log_does_not_end_the_need_for_the_former_voters() {
         waiting 0 c",
     );
 }
+
+/// Voter 1 may have led term 4 and forgotten it. Its clock is right, or was set back to 0.
+#[test]
+fn vote_for_a_forgotten_term_elects_nobody() {
+    for clock in [1_000_000, 0] {
+        let mut replica = Replica::new(3, 1, 0);
+        replica.resume(Some(clock));
+        let vote = Body::Vote {
+            log_term: Some(0),
+            log: LogPart::empty(0),
+            is_admitted: true,
+        };
+        replica.handle_message(2, message(4, 0, vote));
+        replica.end_turn();
+        assert!(replica.durable().term > 4, "{clock}");
+        assert!(!replica.is_leading(), "{clock}");
+    }
+}

@@ -5,7 +5,11 @@
 //! this node, the voter starts a new incarnation, which has to be admitted before it counts.
 //!
 //! If some do not answer, the voter assumes that the cluster is new. It may be wrong, and an absent
-//! voter may hold entries from the terms it would lead. So it takes its next term from the clock.
+//! voter may hold entries from the terms it would lead. So it takes those terms from the clock.
+//!
+//! The journal records that joining has begun, as a lone `Term(0)`. If the process is killed now,
+//! the others will remember it, so its successor starts a new incarnation right away. Finding out
+//! later would cost it whatever it had committed in the meantime.
 //!
 //! A voter that has itself restarted remembers no process of the others, so it treats every voter
 //! without a journal as having lost its memory.
@@ -97,7 +101,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             Stage::New => {}
             Stage::Joining(joining) => {
                 if incarnation == 0 && joining.answered.len() + 1 < self.voters {
-                    replica.resume(Some(self.node.epoch));
+                    replica.assume_new_cluster(self.node.epoch);
                 }
                 for command in joining.commands {
                     replica.propose(command);

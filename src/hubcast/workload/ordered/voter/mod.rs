@@ -118,9 +118,13 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             has_records: !records.is_empty(),
             proof: (!records.is_empty() && voters > 1).then(Proof::new),
             must_reset: false,
-            stage: match records.is_empty() {
-                true => Stage::New,
-                false => Stage::Active(Box::new(Replica::restore(voters, node.index, records))),
+            stage: match records[..] {
+                [] => Stage::New,
+                // The previous process was killed while it was joining.
+                [Record::Term(0)] => {
+                    Stage::Active(Box::new(Replica::new(voters, node.index, node.epoch)))
+                }
+                _ => Stage::Active(Box::new(Replica::restore(voters, node.index, records))),
             },
             epochs: BTreeMap::new(),
             sent: 0,
@@ -208,6 +212,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// has created: records for the journal and packets to other voters, in this order.
     pub fn end_turn(&mut self, now: Instant) -> TurnOutput<C, S> {
         self.turn_ends_at = None;
+        let was_new = matches!(self.stage, Stage::New);
         for input in std::mem::take(&mut self.inbox) {
             match (input, &mut self.stage) {
                 (Input::Command(command), _) => self.add_command(now, command),
@@ -232,6 +237,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             }
         }
         let mut records = Vec::new();
+        if was_new && self.is_joining() {
+            records = self.records();
+        }
         if let Stage::Active(replica) = &mut self.stage {
             if !needs_proof {
                 replica.end_turn();
@@ -293,8 +301,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// all records that [`end_turn`](Voter::end_turn) has returned so far.
     pub fn records(&self) -> Vec<Record<C, S>> {
         match &self.stage {
+            Stage::New => Vec::new(),
+            Stage::Joining(_) => vec![Record::Term(0)],
             Stage::Active(replica) => replica.durable().records(),
-            _ => Vec::new(),
         }
     }
 

@@ -122,7 +122,7 @@ fn voter_that_has_lost_its_memory_gets_the_log_and_is_admitted_again() {
         },
         Record::MemoryLoss,
     ];
-    assert_eq!(stored[1][..2], loss);
+    assert_eq!(stored[1][1..3], loss);
     let admission = Entry::Admission {
         voter: 1,
         incarnation: 20,
@@ -529,6 +529,36 @@ fn voters_that_wrongly_assume_a_new_cluster_do_not_reuse_its_first_term() {
     run_without(Some(1), &mut voters, 4000..9000);
     assert_eq!(committed(&mut voters[0]), [9]);
     run(&mut voters, 9000..20_000);
+    assert_eq!(committed(&mut voters[1]), [9]);
+}
+
+/// The first voter is the hub, so commands are fastest if it leads.
+#[test]
+fn first_voter_leads_a_cluster_that_starts_in_a_partition() {
+    let start = |index| voter(index, (index as u64 + 1) * 1_000_000, Vec::new());
+    let mut voters: Vec<TestVoter> = (0..3).map(start).collect();
+    voters[0].propose(ms(0), 7);
+    run_without(Some(2), &mut voters, 0..1100);
+    assert_eq!(committed(&mut voters[0]), [7]);
+    assert!(voters[0].is_leading());
+}
+
+/// Voter 1 remembers the first processes of the others, which were killed while they joined.
+#[test]
+fn voters_killed_while_joining_commit_nothing_that_they_might_have_to_give_up() {
+    let mut voters = voters();
+    for index in [0, 2] {
+        voters[index].propose(ms(0), 7);
+        let (journal, questions) = voters[index].end_turn(ms(0));
+        assert_eq!(journal, voters[index].records());
+        let question = questions.iter().find(|packet| packet.to == 1);
+        voters[1].handle_packet(ms(0), question.expect("it asks every voter"));
+        voters[index] = voter(index, 4_000_000, journal);
+    }
+    voters[0].propose(ms(0), 9);
+    run_without(Some(1), &mut voters, 0..5000);
+    assert_eq!(committed(&mut voters[0]), []);
+    run(&mut voters, 5000..20_000);
     assert_eq!(committed(&mut voters[1]), [9]);
 }
 
