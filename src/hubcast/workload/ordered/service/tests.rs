@@ -178,7 +178,7 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
             .wait(1)
             .contains("the other voters have not replied")
     );
-    cluster.wait(1000);
+    cluster.wait(4000);
     cluster.submit(0, WRITE);
     assert_eq!(cluster.wait(900), "");
     let error = r#"{"type":"error","in_reply_to":7,"code":0,"text":"the request has not been executed yet, but may still take effect: 1 of 3 votes; 2 are needed"}"#;

@@ -1,8 +1,8 @@
 //! Joining: how a voter without a journal finds out whether it has lost its memory.
 //!
 //! Such a voter cannot tell a new cluster from one it has forgotten. It asks the other voters and
-//! waits up to [`MAX_JOIN_TIME`] for their answers. If any of them remembers an earlier process of
-//! this node, the voter starts a new incarnation, which has to be admitted before it counts.
+//! waits about [`JOIN_TIME`] for their answers. If any of them remembers an earlier process of this
+//! node, the voter starts a new incarnation, which has to be admitted before it counts.
 //!
 //! If some do not answer, the voter assumes that the cluster is new. It may be wrong, and an absent
 //! voter may hold entries from the terms it would lead. So it takes those terms from the clock.
@@ -18,15 +18,20 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Letter, Stage, Voter};
-use crate::consensus::{Message, Replica};
+use crate::consensus::{Message, Replica, is_majority};
 use crate::time::Instant;
 use crate::workload::Item;
 
 /// How long a voter without a memory waits for the others at its start.
 ///
-/// Unit: time. Where the network is cut from the first moment on, commands are answered this much
-/// later.
-pub const MAX_JOIN_TIME: Duration = Duration::from_secs(1);
+/// Unit: time. If some voters are cut off from the start, the first commands take this much longer.
+const JOIN_TIME: Duration = Duration::from_secs(1);
+
+/// How long it waits while nobody has answered, unless it is a majority on its own.
+///
+/// Unit: time. It can commit nothing alone, and the network may just be slow. Starting without the
+/// answers would cost an election.
+const MAX_JOIN_TIME: Duration = Duration::from_secs(4);
 
 /// How long a voter without a memory waits before it asks again those that have not answered.
 ///
@@ -36,10 +41,11 @@ const JOIN_PAUSE: Duration = Duration::from_millis(500);
 /// A voter that asks the others whether they remember it.
 #[derive(Clone, Debug)]
 pub(super) struct Joining<C, S> {
+    started: Instant,
     pub until: Instant,
     /// When the voter asks again those that have not answered.
     pub ask_at: Instant,
-    pub answered: BTreeSet<usize>,
+    answered: BTreeSet<usize>,
     /// The commands of this voter's clients meanwhile.
     pub commands: Vec<C>,
     /// The messages of the other voters meanwhile.
@@ -52,8 +58,15 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         if !matches!(self.stage, Stage::New) {
             return;
         }
+        let is_alone_enough = is_majority(self.voters, [self.node.index].into_iter());
+        let wait = if is_alone_enough {
+            JOIN_TIME
+        } else {
+            MAX_JOIN_TIME
+        };
         self.stage = Stage::Joining(Joining {
-            until: now + MAX_JOIN_TIME,
+            started: now,
+            until: now + wait,
             ask_at: now + JOIN_PAUSE,
             answered: BTreeSet::new(),
             commands: Vec::new(),
@@ -65,6 +78,22 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             }
         }
         self.finish_joining(now);
+    }
+
+    /// Counts another voter's answer, if this one is still joining.
+    pub(super) fn add_answer(&mut self, now: Instant, voter: usize) {
+        let Stage::Joining(joining) = &mut self.stage else {
+            return;
+        };
+        joining.answered.insert(voter);
+        let time = now - joining.started;
+        // The first answer may be the hub's. Those that pass through it take twice as long.
+        joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
+        self.timer.set_answer_time(time);
+        if time > JOIN_TIME {
+            // The default timeout would depose the first leader before its first message arrives.
+            self.timer.restart(true);
+        }
     }
 
     /// Asks again, since the network may have lost a question or its answer. Without any answer this

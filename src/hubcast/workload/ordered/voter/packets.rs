@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use super::join::{Joining, MAX_JOIN_TIME};
+use super::join::Joining;
 use super::proof::Proof;
 use super::{Letter, Packet, Stage, Voter};
 use crate::time::Instant;
@@ -52,13 +52,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         if is_remembered && !self.has_restarted() {
             self.start(self.node.epoch);
         }
-        if let Stage::Joining(joining) = &mut self.stage
-            && from < self.voters
-            && packet.peer != 0
-        {
-            joining.answered.insert(from);
-            let time = MAX_JOIN_TIME.saturating_sub(joining.until - now);
-            self.timer.set_answer_time(time);
+        if from < self.voters && packet.peer != 0 {
+            self.add_answer(now, from);
         }
         let is_log = matches!(packet.letter, Letter::Log(_));
         match packet.letter {

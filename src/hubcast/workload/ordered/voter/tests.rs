@@ -79,18 +79,28 @@ fn voters_without_a_memory_take_part_when_all_have_answered() {
 }
 
 #[test]
-fn voter_without_a_memory_asks_for_a_second_and_takes_part_if_there_is_no_answer() {
+fn voter_without_a_memory_asks_for_four_seconds_and_takes_part_if_there_is_no_answer() {
     let mut voter = voter(0, 10, Vec::new());
     voter.propose(ms(0), 7);
     let is_hello = |packet: &TestPacket| packet.letter == Letter::hello(true);
-    for now in [0, 500] {
+    for now in (0..4000).step_by(500) {
         let (_, packets) = voter.end_turn(ms(now));
         assert!(packets.len() == 2 && packets.iter().all(is_hello));
         assert_eq!(voter.end_turn(ms(now + 499)), (Vec::new(), Vec::new()));
     }
-    assert_eq!(voter.poll_timeout(), Some(ms(1000)));
-    let (_, packets) = voter.end_turn(ms(1000));
+    assert_eq!(voter.poll_timeout(), Some(ms(4000)));
+    let (_, packets) = voter.end_turn(ms(4000));
     assert!(!packets.is_empty() && !packets.iter().any(is_hello));
+}
+
+#[test]
+fn cluster_on_a_slow_network_starts_without_an_election() {
+    let mut voters = voters();
+    voters[0].propose(ms(0), 7);
+    run_without(Some(0), &mut voters, 0..1500);
+    run(&mut voters, 1500..1501);
+    assert_eq!(committed(&mut voters[0]), [7]);
+    assert_eq!(replica(&voters[0]).durable().term, 0);
 }
 
 #[test]
