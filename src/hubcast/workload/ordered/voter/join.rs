@@ -87,6 +87,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         };
         joining.answered.insert(voter);
         let time = now - joining.started;
+        if time > JOIN_TIME && self.node.index > 0 && !joining.answered.contains(&0) {
+            // The first leader is away, so the delay came from the search for a backup hub, and
+            // an election is needed anyway.
+            joining.until = now;
+            return;
+        }
         // The first answer may be the hub's. Those that pass through it take twice as long.
         joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
         self.timer.set_answer_time(time);

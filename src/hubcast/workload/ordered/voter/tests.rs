@@ -104,6 +104,15 @@ fn cluster_on_a_slow_network_starts_without_an_election() {
 }
 
 #[test]
+fn late_answer_does_not_delay_the_election_if_the_first_voter_is_away() {
+    let mut voters = voters();
+    voters[2].propose(ms(0), 7);
+    run_without(Some(2), &mut voters, 0..1500);
+    run_without(Some(0), &mut voters, 1500..3000);
+    assert_eq!(committed(&mut voters[2]), [7]);
+}
+
+#[test]
 fn voter_with_its_records_takes_part_at_once_and_returns_its_commands_again() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
