@@ -547,6 +547,7 @@ fn voters_that_wrongly_assume_a_new_cluster_do_not_reuse_its_first_term() {
     voters[0].propose(ms(4000), 9);
     run_without(Some(1), &mut voters, 4000..9000);
     assert_eq!(committed(&mut voters[0]), [9]);
+    assert_ne!(replica(&voters[0]).durable().log_term, Some(0));
     run(&mut voters, 9000..20_000);
     assert_eq!(committed(&mut voters[1]), [9]);
 }
