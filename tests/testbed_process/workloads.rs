@@ -1,6 +1,6 @@
 //! Workloads other than `broadcast`.
 
-use crate::processes::shell_node;
+use crate::processes::{empty_folder, shell_node, testbed, text};
 use crate::{read, run, write_script};
 
 #[test]
@@ -72,11 +72,24 @@ fn every_workload_passes_with_partitions_kills_and_pauses() {
 }
 
 #[test]
-fn a_paused_node_may_reply_late_even_with_maelstroms_accidents() {
-    let args = "workload broadcast --virtual --nemesis pause --nemesis-interval 5 \
-                --accidents yes --seed 1";
-    let (stdout, _) = run(0, "late", args);
-    assert!(stdout.contains("\npause "), "{stdout}");
+fn a_reply_after_a_long_pause_silences_a_node_with_accidents_yes() {
+    let output = |fault: &str, accidents: &str| {
+        let args = format!(
+            "workload broadcast --virtual --node-count 5 --time-limit 30 --nemesis {fault} \
+             --nemesis-interval 6 --seed 1 {accidents}"
+        );
+        let mut command = testbed(&empty_folder("late"), &args);
+        let stdout = text(&command.output().unwrap().stdout);
+        stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+    };
+    let silenced = output("pause", "--accidents yes");
+    assert!(silenced.contains("'s output"), "{silenced}");
+    for stdout in [output("pause", ""), output("kill", "--accidents yes")] {
+        assert!(
+            stdout.contains("PASS") && !stdout.contains("'s output"),
+            "{stdout}"
+        );
+    }
 }
 
 #[test]

@@ -129,10 +129,16 @@ impl Engine<'_> {
         request_time: Instant,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
-        if !self.faults.slots[node].was_up_since(request_time) {
-            // A node that was paused or down could not answer earlier. Maelstrom pauses no nodes.
+        // A node that was paused or down could not reply earlier, but Maelstrom does not excuse a
+        // pause.
+        let slot = &self.faults.slots[node];
+        let excuse = if slot.was_up_since(request_time) {
+            ""
+        } else if self.options.has_all_quirks() && slot.was_alive_since(request_time) {
+            " (a pause delayed the reply)"
+        } else {
             return Ok(());
-        }
+        };
         let name = &self.node_ids[node];
         let kind = body
             .get("type")
@@ -141,7 +147,7 @@ impl Engine<'_> {
         let after = (now - request_time).as_secs_f64();
         let text = format!(
             "{name} sent c{client} its {kind} for a request made {after:.1} s earlier, when the client had \
-             already given up"
+             already given up{excuse}"
         );
         if self.options.has_accidents() {
             let id = self.transport.last_id();

@@ -49,6 +49,8 @@ pub struct NodeSlot {
     pub state: State,
     /// How often the node was restarted.
     restarts: i64,
+    /// When the node was last restarted.
+    started_at: Instant,
     /// When the node was last started or resumed.
     up_since: Instant,
     /// Whether the node was restarted and has not been sent its `init` yet.
@@ -83,14 +85,19 @@ impl NodeSlot {
         self.state == State::Up && self.up_since <= time
     }
 
+    /// Whether the same process has been alive since `time`, paused or not.
+    pub fn was_alive_since(&self, time: Instant) -> bool {
+        self.state != State::Down && self.started_at <= time
+    }
+
     /// Whether this incarnation is still expected to reply to its `init`.
     fn awaits_init_ok(&self, incarnation: i64) -> bool {
         self.state == State::Starting && self.incarnation() == incarnation
     }
 
     /// Notes that the node was restarted. Returns its new incarnation.
-    fn restart(&mut self) -> i64 {
-        self.state = State::Starting;
+    fn restart(&mut self, now: Instant) -> i64 {
+        (self.state, self.started_at) = (State::Starting, now);
         (self.needs_init, self.early_requests) = (true, 0);
         self.restarts += 1;
         self.incarnation()
@@ -258,7 +265,7 @@ impl Engine<'_> {
         self.host.start(node)?;
         // Maelstrom reads the output of a new process with a new thread.
         self.outputs.ignored.remove(&node);
-        let incarnation = self.faults.slots[node].restart();
+        let incarnation = self.faults.slots[node].restart(now);
         if self.is_described {
             return self.send_second_init(now, node, incarnation);
         }

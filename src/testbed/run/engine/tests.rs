@@ -199,3 +199,38 @@ fn a_message_to_an_unknown_service_ends_the_run_and_the_error_lists_all_services
     assert!(failure.text.contains(words), "{}", failure.text);
     assert!(failure.text.contains("big-kv"), "{}", failure.text);
 }
+
+#[test]
+fn lww_kv_stays_divided_only_with_an_explicit_accidents_yes() {
+    let misses = |words: &str| {
+        let words: Vec<String> = words.split_whitespace().map(String::from).collect();
+        let options = Options::new(Job::Test).with(&words).expect("options");
+        let mut services = transport::Transport::new(&options).services;
+        let names = crate::world::services::NAMES;
+        let lww_kv = names
+            .iter()
+            .position(|name| *name == "lww-kv")
+            .expect("a service");
+        let mut ask = |body: &str| {
+            services.answer(lww_kv, "n0", &Json::parse(body.as_bytes()).expect("JSON"))
+        };
+        ask(r#"{"type":"write","key":"x","value":1}"#);
+        (0..200)
+            .map(|_| ask(r#"{"type":"read","key":"x"}"#))
+            .filter(|reply| reply.iter().any(|(field, _)| *field == "code"))
+            .count()
+    };
+    assert!((70..130).contains(&misses("--accidents yes")));
+    assert!(misses("--bin node") < 15 && misses("") < 15);
+}
+
+#[test]
+fn a_pause_excuses_a_late_reply_without_an_explicit_accidents_yes() {
+    let unread_nodes = |accidents: &str| {
+        let words = "--bin node --node-count 2 --rate 5 --time-limit 60 --nemesis pause";
+        let result = run_echo("lin-tso", &format!("{words} {accidents}")).expect("a run");
+        result.counts.unread_nodes
+    };
+    assert!(unread_nodes("--accidents yes")[0].contains("a pause delayed the reply"));
+    assert!(unread_nodes("").is_empty());
+}

@@ -52,6 +52,9 @@ impl Transport {
         if options.has_accidents() {
             services.disable_monotonic_reads();
         }
+        if options.has_all_quirks() {
+            services.disable_merging();
+        }
         Transport {
             network: Network::new(names.len(), options.network, options.seed),
             services,

@@ -316,6 +316,13 @@ impl Options {
         self.accidents.unwrap_or(self.has_other_processes())
     }
 
+    /// Whether the run also imitates the quirks that can fail a correct node: `lww-kv` never
+    /// converges, and a late reply silences a node even if a pause delayed it. This takes an
+    /// explicit `--accidents yes`.
+    pub fn has_all_quirks(&self) -> bool {
+        self.accidents == Some(true)
+    }
+
     /// Whether the nodes are processes of another program than hubcast.
     fn has_other_processes(&self) -> bool {
         self.bin.is_some() && !self.virtual_time

@@ -16,7 +16,8 @@
 //! - Maelstrom's `seq-kv` stores 32 states, and breaks its guarantee for a client that seldom sends
 //!   a request. After 32 changes by others, such a client can see older states than before. Here
 //!   this happens only after [`Services::disable_monotonic_reads`].
-//! - `lww-kv` ignores `create_if_not_exists`.
+//! - `lww-kv` ignores `create_if_not_exists`. Maelstrom's also discards every merge, so its replicas
+//!   never converge. Here that happens only after [`Services::disable_merging`].
 //! - A missing `key`, `value`, `from` or `to` is null, and null is a value like any other.
 //!
 //! One rule differs. Maelstrom's services do not answer unknown requests. Here the error 10 answers
@@ -65,6 +66,8 @@ pub struct Services {
     /// For each client and key of `seq-kv`, the last answer if it was old.
     old_answers: BTreeMap<(String, String), OldAnswer>,
     replicas: [Replica; REPLICAS],
+    /// Whether the replicas of `lww-kv` merge.
+    is_merging: bool,
     /// The next answer of `lin-tso`.
     next_time: i64,
     rng: Rng,
@@ -88,6 +91,7 @@ impl Services {
             has_monotonic_reads: true,
             old_answers: BTreeMap::new(),
             replicas: Default::default(),
+            is_merging: true,
             next_time: 0,
             rng: Rng::new(seed, "services"),
         }
@@ -101,6 +105,11 @@ impl Services {
     /// drawn, not the state that answered.
     pub fn disable_monotonic_reads(&mut self) {
         self.has_monotonic_reads = false;
+    }
+
+    /// From now on each replica of `lww-kv` knows only the writes that it handled, as in Maelstrom.
+    pub fn disable_merging(&mut self) {
+        self.is_merging = false;
     }
 
     /// The last answers of `seq-kv` that were old: each with the client, the key as JSON text, and
@@ -174,8 +183,10 @@ impl Services {
     fn answer_lww_kv(&mut self, body: &Json<'_>) -> Answer {
         let mut any = || self.rng.below(REPLICAS as u64) as usize;
         let [from, to, replica] = [any(), any(), any()];
-        let source = self.replicas[from].clone();
-        self.replicas[to].merge(source);
+        if self.is_merging {
+            let source = self.replicas[from].clone();
+            self.replicas[to].merge(source);
+        }
         self.replicas[replica].change(body)
     }
 }
