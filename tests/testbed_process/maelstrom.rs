@@ -92,6 +92,70 @@ fn a_maelstrom_that_rejects_kill_and_pause_is_explained() {
 }
 
 #[test]
+fn options_that_maelstrom_lacks_are_rejected_before_anything_starts() {
+    let name = "maelstrom-options";
+    for (command, option) in [
+        ("efficient", "--latency-dist jvm"),
+        ("efficient --maelstrom", "--latency-dist jvm"),
+        ("efficient", "--accidents no"),
+        ("efficient", "--loss 0.1"),
+        ("partition", "--nemesis-kind hub"),
+        ("challenges", "--seed 7"),
+        ("challenges --maelstrom", "--seed 7"),
+    ] {
+        let command = testbed_with_maelstrom(name, &format!("{command} {option}"), MAELSTROM);
+        let (stdout, stderr) = run_command(2, command);
+        let flag = option.split(' ').next().unwrap();
+        assert!(
+            stderr.contains(&format!("Maelstrom has no {flag}")),
+            "{stderr}"
+        );
+        assert_eq!(stdout, "");
+        assert!(!folder(&format!("{name}/target/runs")).exists());
+    }
+}
+
+#[test]
+fn a_run_on_maelstrom_does_not_inherit_journals() {
+    let name = "maelstrom-journals";
+    // The last argument is the data directory.
+    let node = r#"for data; do :; done
+case $data in /*) ;; *) exit 255 ;; esac
+[ -e "$data/n0.journal" ] && exit 255
+mkdir -p "$data"; : > "$data/n0.journal""#;
+    let script = write_script(name, &format!("{node}{MAELSTROM}"));
+    let directory = empty_folder(name);
+    for _ in 0..2 {
+        let mut command = testbed(&directory, "crash --maelstrom");
+        command.env("MAELSTROM", &script);
+        run_command(0, command);
+        assert!(
+            directory
+                .join("target/runs/maelstrom/data/n0.journal")
+                .exists()
+        );
+    }
+}
+
+#[test]
+fn a_node_that_maelstrom_stopped_reading_is_reported() {
+    let log = r#"echo 'WARN [2026-12-26 09:51:12,778] n3 stdout - maelstrom.process Error!'
+echo 'Assert failed: Invalid dest for message {:id 9, :src "n3", :dest "c7"}'
+printf '\377\n'"#;
+    let invalid = MAELSTROM.replace("\n :valid? true", "\n :valid? false");
+    for (status, results) in [(0, MAELSTROM), (1, &invalid), (1, "\nexit 255")] {
+        let script = format!("{log}{results}");
+        let command = testbed_with_maelstrom("maelstrom-unread", "crash", &script);
+        let (stdout, stderr) = run_command(status, command);
+        let output = stdout + &stderr;
+        assert!(
+            output.contains("Maelstrom stopped reading n3 after a reply"),
+            "{output}"
+        );
+    }
+}
+
+#[test]
 fn nodes_beyond_the_number_of_clients_are_initialised_but_get_no_operations() {
     for workload in ["echo", "broadcast", "g-counter", "kafka", "txn-list-append"] {
         let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 9";

@@ -16,7 +16,7 @@ use crate::commands::play::Play;
 use crate::commands::serve::Serve;
 use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
-use crate::run::options::{self, DEFAULT_SEED, Job, Options};
+use crate::run::options::{self, Job, Options};
 use help::{accepted_options, command_names, help};
 #[cfg(test)]
 pub use tests::parse_line;
@@ -193,9 +193,6 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
         return refuse(options::NOT_IN_MEMORY.into());
     }
-    if challenges.maelstrom && challenges.seed != DEFAULT_SEED {
-        return refuse("Maelstrom has no --seed option".into());
-    }
     Ok(Command::Challenges(challenges))
 }
 
@@ -329,7 +326,6 @@ mod tests {
                 "--stall-ms is for hubcast in memory",
             ),
             ("efficient --stall-every 0", "from 0.001"),
-            ("efficient --maelstrom --latency-dist jvm", "already has"),
             (
                 "partition --nemesis-kind fire",
                 "first-three, hub-unheard, hub-deaf, minority or all, not 'fire'",
@@ -387,7 +383,6 @@ mod tests {
                 "challenges --virtual --bin x",
                 "--virtual runs hubcast in memory",
             ),
-            ("challenges --maelstrom --seed 7", "Maelstrom has no --seed"),
             ("challenges -- --hubs 5", "challenges takes no node options"),
             ("efficient --seed", "needs a value"),
             ("efficient --what", "unknown option '--what'; see --help"),

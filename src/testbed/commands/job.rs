@@ -28,7 +28,7 @@ use crate::terminal::Style;
 ///
 /// [`Failure`] if a run ends without a report.
 pub fn main(options: &Options) -> Result<bool, Failure> {
-    let options = with_maelstrom(options.clone());
+    let options = with_maelstrom(options.clone())?;
     for name in &options.without_effect {
         print(&format!(
             "{name} has no effect: the nodes are processes of this machine\n"
@@ -118,9 +118,16 @@ pub fn shorten_paths(text: &str, folder: &Path) -> String {
 }
 
 /// Returns the options, with a run on the real Maelstrom if the variable `MAELSTROM` is set.
-pub fn with_maelstrom(mut options: Options) -> Options {
+///
+/// # Errors
+///
+/// [`Failure`] if the run is on Maelstrom and has options that it does not know.
+pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
     options.maelstrom |= !options.virtual_time && maelstrom::is_set();
-    options
+    if options.maelstrom {
+        maelstrom::check_options(&options)?;
+    }
+    Ok(options)
 }
 
 /// Carries out a run with its files in `folder`, and lists it among the other runs.
@@ -216,9 +223,9 @@ fn report_page(folder: &Path) -> String {
 
 /// Carries out a run on the real Maelstrom.
 fn run_on_maelstrom(mut options: Options, folder: &Path) -> Result<RunResult, Failure> {
-    // Maelstrom has no data folder for nodes. It runs all nodes in one folder, and deletes nothing.
+    // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
     if options.needs_data_dir() {
-        options.data_dir = Some("data".into());
+        options.data_dir = Some(folder.join("data").display().to_string());
         for node in options.node_ids() {
             cleanup::delete_journal(&folder.join("data"), &node);
         }

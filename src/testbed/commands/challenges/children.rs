@@ -46,7 +46,8 @@ pub fn run_if_child(challenges: &Challenges) -> bool {
     });
     let result = run
         .options(challenges)
-        .and_then(|options| job::carry_out_in(&job::with_maelstrom(options), &directory));
+        .and_then(job::with_maelstrom)
+        .and_then(|options| job::carry_out_in(&options, &directory));
     print(&format!("\n{}\n", Summary::new(&result, width).encode()));
     true
 }

@@ -196,6 +196,9 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
         return Ok(true);
     }
     challenges.check_programs()?;
+    for run in challenges.runnable() {
+        job::with_maelstrom(run.options(challenges)?)?;
+    }
     let folder = open_folder("challenges", "challenges")?;
     let mut children = Children::new(&folder.path, challenges.runnable().len());
     let mut pages = Vec::new();

@@ -4,6 +4,7 @@
 //! `results.edn`. The testbed reads that [file](results), so its report looks the same for both.
 
 mod results;
+mod unread;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,9 +12,11 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use super::{own_program, programs_on_path};
 use crate::args::caller;
+use crate::nodes::processes::with_absolute_paths;
 use crate::nodes::{Failure, describe_path};
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
+use crate::world::network::Distribution;
 
 /// The variable with the path of the real Maelstrom.
 const VARIABLE: &str = "MAELSTROM";
@@ -27,25 +30,44 @@ const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partit
 --nemesis kill or pause need a version newer than 0.2.4, such as a build of its main branch. Add \
 --nemesis partition, or run on the built-in testbed: drop --maelstrom and unset MAELSTROM";
 
-/// The options as arguments of Maelstrom.
+/// Rejects the options that a run on Maelstrom cannot honour.
 ///
 /// # Errors
 ///
-/// [`Failure`] for options that Maelstrom does not have.
-pub fn arguments(options: &Options, program: &Path) -> Result<Vec<String>, Failure> {
+/// A usage [`Failure`] that names them.
+pub fn check_options(options: &Options) -> Result<(), Failure> {
     let plain = Options::new(options.job);
-    for (given, name) in [
-        (options.network.loss > 0.0, "--loss"),
-        (options.network.duplicate > 0.0, "--duplicate"),
-        (!options.network.service.is_zero(), "--service-ms"),
+    let network = options.network;
+    let unknown: Vec<&str> = [
+        (network.loss > 0.0, "--loss"),
+        (network.duplicate > 0.0, "--duplicate"),
+        (!network.service.is_zero(), "--service-ms"),
+        (
+            network.latency_dist == Distribution::Jvm,
+            "--latency-dist jvm",
+        ),
+        (options.stall_every != plain.stall_every, "--stall-every"),
         (options.quiet != plain.quiet, "--quiet"),
         (options.seed != plain.seed, "--seed"),
         (options.nemesis_kind.is_some(), "--nemesis-kind"),
-    ] {
-        if given {
-            return Err(Failure::new(format!("Maelstrom has no {name} option")));
-        }
+        (options.accidents == Some(false), "--accidents no"),
+    ]
+    .into_iter()
+    .filter_map(|(is_given, name)| is_given.then_some(name))
+    .collect();
+    if unknown.is_empty() {
+        return Ok(());
     }
+    Err(Failure::usage(format!(
+        "Maelstrom has no {} option; leave that out, or run on the built-in testbed: drop \
+         --maelstrom and unset MAELSTROM",
+        unknown.join(" or ")
+    )))
+}
+
+/// The options as arguments of Maelstrom. They must have passed [`check_options`].
+fn arguments(options: &Options, program: &Path) -> Vec<String> {
+    let plain = Options::new(options.job);
     let mut args: Vec<String> = ["test", "-w", options.workload.name(), "--bin"]
         .map(String::from)
         .into();
@@ -100,12 +122,13 @@ pub fn arguments(options: &Options, program: &Path) -> Result<Vec<String>, Failu
     ] {
         args.extend(is_given.then(|| name.to_owned()));
     }
-    let node_args = options.program_args();
+    // Maelstrom starts the nodes in Java's temporary directory, which all runs share.
+    let node_args = with_absolute_paths(options.program_args());
     if !node_args.is_empty() {
         args.push("--".into());
         args.extend(node_args);
     }
-    Ok(args)
+    args
 }
 
 /// The path of `results.edn` for a run in `folder`. The real Maelstrom keeps its own store there.
@@ -134,7 +157,7 @@ pub fn run(options: &Options, program: &Path, folder: &Path) -> Result<RunResult
     let output = folder.join("maelstrom.log");
     let log = fs::File::create(&output).map_err(files)?;
     let status = Command::new(&maelstrom)
-        .args(arguments(options, program)?)
+        .args(arguments(options, program))
         .current_dir(folder)
         // If this is a script that leads back to hubcast, hubcast does the run itself.
         .env_remove(VARIABLE)
@@ -148,15 +171,19 @@ pub fn run(options: &Options, program: &Path, folder: &Path) -> Result<RunResult
                 maelstrom.display()
             ))
         })?;
-    let failure = |what: &str| describe_crash(what, status, &output);
+    let log = fs::read(&output).map_err(files)?;
+    let log = String::from_utf8_lossy(&log);
+    let failure = |what: &str| describe_crash(what, status, &log);
     let edn = fs::read_to_string(latest.join("results.edn"))
         .map_err(|_| failure("produced no results"))?;
-    results::read_results(options, &edn).ok_or_else(|| failure("produced unreadable results"))
+    let mut result = results::read_results(options, &edn)
+        .ok_or_else(|| failure("produced unreadable results"))?;
+    result.verdict.warnings = unread::describe_unread_nodes(&log);
+    Ok(result)
 }
 
-/// The failure if Maelstrom has left no usable results, with the last lines of its output.
-fn describe_crash(what: &str, status: ExitStatus, output: &Path) -> Failure {
-    let text = fs::read_to_string(output).unwrap_or_default();
+/// The failure if Maelstrom has left no usable results, with the last lines of its output, `text`.
+fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
     // Maelstrom lists the nemeses that it knows when it rejects one.
     if let Some(line) = text
         .lines()
@@ -166,10 +193,12 @@ fn describe_crash(what: &str, status: ExitStatus, output: &Path) -> Failure {
     }
     let lines: Vec<&str> = text.lines().collect();
     let last = &lines[lines.len().saturating_sub(10)..];
-    Failure::new(format!(
+    let mut parts = unread::describe_unread_nodes(text);
+    parts.push(format!(
         "Maelstrom {what} ({status}); its output ended with:\n{}",
         last.join("\n")
-    ))
+    ));
+    Failure::new(parts.join("\n"))
 }
 
 /// Whether the variable `MAELSTROM` asks for the real Maelstrom.
@@ -229,9 +258,7 @@ mod tests {
     fn options_become_arguments_of_maelstrom() {
         let mut options = Options::new(Job::Partition);
         options.node_args = vec!["--within-ms".into(), "300".into()];
-        let args = arguments(&options, Path::new("/x/hubcast"))
-            .expect("all known")
-            .join(" ");
+        let args = arguments(&options, Path::new("/x/hubcast")).join(" ");
         assert_eq!(
             args,
             "test -w broadcast --bin /x/hubcast --node-count 25 --time-limit 20 --rate 100 \
@@ -239,18 +266,18 @@ mod tests {
              --nemesis-interval 2 -- --within-ms 300"
         );
         let mut crash = Options::new(Job::Crash);
-        crash.data_dir = Some("data".into());
-        let args = arguments(&crash, Path::new("x")).expect("all known");
+        crash.data_dir = Some("/run/data".into());
+        let args = arguments(&crash, Path::new("x"));
         let args = args.join(" ");
         assert!(args.contains("--nemesis partition,kill,pause --nemesis-interval 1.5"));
-        assert!(args.ends_with("-- --data-dir data"), "{args}");
+        assert!(args.ends_with("-- --data-dir /run/data"), "{args}");
         let total = Options {
             workload: Name::Txn,
             concurrency: Concurrency::EachNode(2),
             availability: 1.0,
             ..Options::new(Job::Workload)
         };
-        let args = arguments(&total, Path::new("x")).expect("all known");
+        let args = arguments(&total, Path::new("x"));
         let args = args.join(" ");
         assert!(
             args.ends_with(
@@ -260,15 +287,7 @@ mod tests {
             "{args}"
         );
         options.names = Some(vec!["a".into(), "b".into()]);
-        let args = arguments(&options, Path::new("x")).expect("all known");
+        let args = arguments(&options, Path::new("x"));
         assert!(args.join(" ").contains("--bin x --nodes a,b --time-limit"));
-        options.network.loss = 0.1;
-        assert!(
-            arguments(&options, Path::new("x")).is_err(),
-            "Maelstrom cannot lose messages"
-        );
-        (options.network.loss, options.nemesis_kind) = (0.0, Some("hub"));
-        let failure = arguments(&options, Path::new("x")).expect_err("its kinds are random");
-        assert!(failure.text.contains("no --nemesis-kind"), "{failure}");
     }
 }

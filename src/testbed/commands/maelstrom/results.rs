@@ -68,7 +68,9 @@ fn problems(results: Map<'_>) -> Vec<String> {
     }
     let stats = results.wrong_part(":stats");
     let kinds = stats.and_then(|stats| stats.get(":by-f"));
-    for (name, _) in kinds.into_iter().flat_map(Map::entries) {
+    let names = kinds.into_iter().flat_map(Map::entries);
+    // kafka's `crash` operations replace a client. They never succeed, and Maelstrom ignores that.
+    for (name, _) in names.filter(|(name, _)| *name != ":crash") {
         let kind = kinds.and_then(|kinds| kinds.wrong_part(name));
         if let Some(count) = kind.and_then(|kind| kind.word(":count")) {
             let name = name.trim_start_matches(':');
@@ -240,6 +242,15 @@ mod tests {
             let edn = RESULTS.replace(" :valid? true}\n", &format!(" :valid? {verdict}}}\n"));
             assert_eq!(read(&edn).expect("readable").validity, expected);
         }
+    }
+
+    #[test]
+    fn kafkas_crash_operations_are_not_blamed() {
+        let stats = ":stats {:valid? false, :by-f {:crash {:valid? false, :count 4}, \
+                     :poll {:valid? false, :count 9}, :send {:valid? true, :count 7}}} :workload {";
+        let edn = RESULTS.replace(":workload {", &format!("{stats}:valid? true, "));
+        let problems = read(&edn).expect("readable").problems;
+        assert_eq!(problems, ["none of the 9 poll operations succeeded"]);
     }
 
     #[test]

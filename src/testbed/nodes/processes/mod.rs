@@ -377,7 +377,7 @@ fn wait_for(time: Duration, mut has_happened: impl FnMut() -> bool) {
 /// An argument is a path if it has a dot or a slash and names an existing file or folder. So is
 /// hubcast's data folder, which may not exist yet. A plain word is no path, also if a folder has
 /// this name.
-fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
+pub fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
     let absolute = |text: &str, is_data_dir: bool| {
         let is_path = is_data_dir || text.contains(['.', '/']) && Path::new(text).exists();
         match std::path::absolute(text) {

@@ -6,7 +6,6 @@ use super::nodes::NodeOptions;
 use super::{Concurrency, HELP, Options, WORKLOAD, node_config};
 use crate::args;
 use crate::workloads::{self, Group};
-use crate::world::network::Distribution;
 
 /// The maximum number of nodes with real processes. Each needs three pipes and three threads.
 const MAX_PROCESSES: usize = 500;
@@ -66,12 +65,6 @@ impl Options {
         }
         if !self.stall.is_zero() && (!self.virtual_time || self.bin.is_some()) {
             return refuse("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");
-        }
-        if self.maelstrom && self.network.latency_dist == Distribution::Jvm {
-            return refuse(
-                "--latency-dist jvm simulates delays that the real Maelstrom already has; use \
-                 constant",
-            );
         }
         if self.log_stderr && self.virtual_time {
             return refuse(

@@ -1,0 +1,184 @@
+//! Finds the nodes that Maelstrom stopped reading, in its log.
+//!
+//! One thread reads each node's output, and the first exception ends it. The run goes on and
+//! `results.edn` does not mention it, so the node seems to have hung or lost data:
+//!
+//! ```text
+//! WARN [2026-12-26 09:51:12,778] n1 stdout - maelstrom.process Error!
+//! java.lang.AssertionError: Assert failed: Invalid dest for message {:src "n1", :dest "c7", …}
+//! ```
+
+use std::collections::BTreeMap;
+
+use hubcast::message::clip;
+
+/// How many nodes a warning names. It counts the others.
+const MAX_NAMED: usize = 5;
+
+/// Why Maelstrom stopped reading a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Reason<'a> {
+    /// A message to a client that no longer exists.
+    LateReply,
+    /// A message to this name, which is not a client's.
+    UnknownDestination(&'a str),
+    /// A line that is not JSON, or not a message.
+    MalformedLine,
+    /// Any other exception, with its first line.
+    Other(&'a str),
+}
+
+impl<'a> Reason<'a> {
+    /// Classifies the first line of an exception.
+    fn parse(line: &'a str) -> Reason<'a> {
+        let is_client = |name: &str| {
+            name.strip_prefix('c')
+                .is_some_and(|number| number.parse::<u64>().is_ok())
+        };
+        let malformed = ["not well-formed JSON", "Malformed network message"];
+        match undeliverable_field(line, ":dest \"") {
+            Some(dest) if is_client(dest) => Reason::LateReply,
+            Some(dest) => Reason::UnknownDestination(dest),
+            None if malformed.iter().any(|text| line.contains(text)) => Reason::MalformedLine,
+            None => Reason::Other(line),
+        }
+    }
+
+    fn describe(self) -> String {
+        match self {
+            Reason::LateReply => "a reply to a client that was gone (Invalid dest), as happens \
+                                  when a node is paused or slow for more than 5 s"
+                .into(),
+            Reason::UnknownDestination(name) => {
+                format!(
+                    "a message to the unknown name {} (Invalid dest)",
+                    clip(name)
+                )
+            }
+            Reason::MalformedLine => "a line on stdout that is not a message".into(),
+            Reason::Other(line) => format!("an error ({})", clip(line)),
+        }
+    }
+}
+
+/// A string field of the message in an `Invalid dest` error. `start` is the text before its value.
+fn undeliverable_field<'a>(line: &'a str, start: &str) -> Option<&'a str> {
+    let (_, message) = line.split_once("Invalid dest")?;
+    let (_, rest) = message.split_once(start)?;
+    Some(rest.split_once('"')?.0)
+}
+
+/// The node whose reading thread logged this line, if it announces an exception.
+fn failed_reader(line: &str) -> Option<&str> {
+    let start = line.strip_suffix(" stdout - maelstrom.process Error!")?;
+    Some(start.split_once("] ")?.1)
+}
+
+/// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.
+pub fn describe_unread_nodes(log: &str) -> Vec<String> {
+    let mut unread: BTreeMap<Reason<'_>, Vec<&str>> = BTreeMap::new();
+    let mut is_shutting_down = false;
+    let mut previous = "";
+    for line in log.lines() {
+        // Nodes are removed one by one at the end, so messages to them fail without harm.
+        if line.contains(" - maelstrom.db Tearing down ") {
+            is_shutting_down = true;
+        } else if line.contains(" - maelstrom.process launching ") {
+            is_shutting_down = false;
+        }
+        let node = failed_reader(previous).or_else(|| undeliverable_field(line, ":src \""));
+        if let Some(node) = node.filter(|_| !is_shutting_down) {
+            let nodes = unread.entry(Reason::parse(line)).or_default();
+            if !nodes.contains(&node) {
+                nodes.push(node);
+            }
+        }
+        previous = line;
+    }
+    unread
+        .into_iter()
+        .map(|(reason, nodes)| {
+            let mut names = nodes[..nodes.len().min(MAX_NAMED)].join(", ");
+            if nodes.len() > MAX_NAMED {
+                names += &format!(" and {} more", nodes.len() - MAX_NAMED);
+            }
+            format!(
+                "Maelstrom stopped reading {names} after {}. It dropped all later output of such \
+                 a process, which can lose acknowledged values; see maelstrom.log",
+                reason.describe()
+            )
+        })
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn error(node: &str, exception: &str) -> String {
+        format!(
+            "WARN [2026-12-26 09:51:12,778] {node} stdout - maelstrom.process Error!\n\
+             {exception}\n\tat maelstrom.net$validate_msg.invoke(net.clj:165)\n"
+        )
+    }
+
+    fn invalid_dest(src: &str, dest: &str) -> String {
+        let exception = format!(
+            "java.lang.AssertionError: Assert failed: Invalid dest for message \
+             #maelstrom.net.message.Message{{:id 9, :src \"{src}\", :dest \"{dest}\", :body {{}}}}"
+        );
+        error(src, &exception)
+    }
+
+    #[test]
+    fn nodes_are_grouped_by_reason_and_named_once() {
+        let log = [
+            invalid_dest("n1", "c7"),
+            error(
+                "n2",
+                "Node n2 printed a line which was not well-formed JSON:",
+            ),
+            invalid_dest("n3", "c12"),
+            invalid_dest("n1", "c20"),
+            invalid_dest("n4", "cache"),
+            error("n0", "java.lang.NullPointerException"),
+        ];
+        let warnings = describe_unread_nodes(&log.concat());
+        let expected = [
+            "reading n1, n3 after a reply to a client that was gone",
+            "reading n4 after a message to the unknown name cache",
+            "reading n2 after a line on stdout that is not a message",
+            "reading n0 after an error (java.lang.NullPointerException)",
+        ];
+        assert_eq!(warnings.len(), expected.len(), "{warnings:?}");
+        for (warning, part) in warnings.iter().zip(expected) {
+            assert!(warning.contains(part), "{warning}");
+        }
+    }
+
+    #[test]
+    fn a_long_list_of_nodes_is_counted() {
+        let log: String = (0..25)
+            .map(|i| invalid_dest(&format!("n{i}"), "c1"))
+            .collect();
+        let warnings = describe_unread_nodes(&log);
+        assert!(
+            warnings[0].contains("n3, n4 and 20 more after"),
+            "{warnings:?}"
+        );
+    }
+
+    #[test]
+    fn errors_during_the_shutdown_are_not_reported() {
+        let teardown =
+            "INFO [2026-12-26 09:51:12,770] jepsen node n0 - maelstrom.db Tearing down n0\n";
+        let launch =
+            "INFO [2026-12-26 09:51:12,771] jepsen node n0 - maelstrom.process launching x []\n";
+        let error = invalid_dest("n1", "n0");
+        assert!(describe_unread_nodes(&format!("{launch}{teardown}{error}")).is_empty());
+        assert_eq!(
+            describe_unread_nodes(&format!("{teardown}{launch}{error}")).len(),
+            1
+        );
+    }
+}
