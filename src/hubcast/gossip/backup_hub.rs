@@ -13,8 +13,8 @@
 //! 4. Meanwhile the node and its own hub probe each other as [suspects](super::recovery). When the
 //!    hub answers, the node leaves its backup hub. If the backup hub stops first, it searches again.
 //!
-//! One timeout shows that a hub does not answer. If its round trip was never measured, either two
-//! are required or one after a ping ([`is_unreachable`](link::Link::is_unreachable)).
+//! One timeout shows that a hub does not answer. If its round trip was never measured, that
+//! timeout is a long guess, which a ping or the [handover](super::handover) cuts short.
 //!
 //! For example, n0 is the hub of 25 nodes and does not answer. Then n5 probes n1, after that n2
 //! and n3, then n4, and at last n6 to n24.

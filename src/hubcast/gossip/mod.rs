@@ -26,7 +26,8 @@
 //!
 //! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
 //! node whose own hub stops responding probes the nodes ahead of it in that list, and the first to
-//! respond becomes its backup hub (`backup_hub.rs`).
+//! respond becomes its backup hub (`backup_hub.rs`). A hub that dies with items it has not
+//! forwarded is noticed within about two seconds (`handover.rs`).
 //!
 //! **Watch.** While any of a hub's neighbours may be missing an item, a few others monitor the hub.
 //! If it dies, they notice, and the item still reaches every node (`watch.rs`).
@@ -49,6 +50,7 @@
 mod backup_hub;
 mod batches;
 mod catch_up;
+mod handover;
 mod neighbours;
 mod recovery;
 #[cfg(test)]
@@ -69,6 +71,7 @@ use crate::workload::{Item, Route};
 use backup_hub::{BackupHubs, BackupLink, LinkKind};
 use batches::Batches;
 use catch_up::CatchUp;
+use handover::Handover;
 use neighbours::{Neighbour, Neighbours};
 pub use recovery::PROBE_INTERVAL;
 use recovery::Suspects;
@@ -92,6 +95,7 @@ pub struct Gossip<I> {
     catch_up: CatchUp,
     suspects: Suspects,
     watch: Watch,
+    handover: Handover,
     backup_hubs: BackupHubs,
     /// The latency target: how long a value may take to reach all nodes.
     within: Duration,
@@ -138,6 +142,7 @@ impl<I: Item> Gossip<I> {
             catch_up,
             suspects: Suspects::new(now),
             watch: Watch::new(&neighbours),
+            handover: Handover::new(config.within),
             backup_hubs: BackupHubs::default(),
             neighbours,
             within: config.within,
@@ -340,9 +345,13 @@ impl<I: Item> Gossip<I> {
             self.catch_up
                 .handle_earlier_incarnation(&mut self.neighbours);
         }
-        if is_in_tree && self.neighbours[from].is_parent && !segment.items.is_empty() {
-            let trip = self.neighbours[from].link.round_trip();
-            self.batches.handle_departure(now, segment, trip);
+        if is_in_tree && self.neighbours[from].is_parent {
+            let link = &self.neighbours[from].link;
+            self.handover.handle_segment(now, segment, link);
+            if !segment.items.is_empty() {
+                self.batches
+                    .handle_departure(now, segment, link.round_trip());
+            }
         }
         if is_in_tree && segment.digest {
             self.catch_up.handle_digest(from, &mut self.neighbours);
@@ -422,6 +431,7 @@ impl<I: Item> Gossip<I> {
         self.catch_up.handle_timeout(now, neighbours);
         self.batches.depart(now, neighbours, events);
         self.suspects.handle_timeout(now, neighbours);
+        self.handover.handle_timeout(now, neighbours);
         neighbours.handle_timeouts(now);
         let has_lost_hub_below = self.suspects.add_new(now, neighbours, events);
         self.catch_up.update(neighbours);
@@ -446,6 +456,7 @@ impl<I: Item> Gossip<I> {
             };
             let retransmitted = link.stats().retransmitted;
             let has_taken_over = link.has_new_items();
+            let nxt = link.nxt();
             let Some(mut segment) = link.poll_transmit(self.now, may_send_digest) else {
                 self.finish_polling(index);
                 continue;
@@ -457,6 +468,10 @@ impl<I: Item> Gossip<I> {
                 if !neighbour.is_parent && neighbour.kind == LinkKind::Tree {
                     segment.next = announcement;
                 }
+            }
+            if neighbour.is_parent && neighbour.kind == LinkKind::Tree && segment.items_end() > nxt
+            {
+                self.handover.begin(self.now);
             }
             segment.need = neighbour.kind.need();
             let peer = neighbour.id.clone();
@@ -499,6 +514,7 @@ impl<I: Item> Gossip<I> {
             self.catch_up.poll_timeout(),
             self.suspects.poll_timeout(),
             self.backup_hubs.poll_timeout(),
+            self.handover.poll_timeout(&self.neighbours),
         ];
         timers.into_iter().flatten().min()
     }

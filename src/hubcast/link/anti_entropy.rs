@@ -92,6 +92,8 @@ impl<I: Item> Link<I> {
 
     /// Sends a probe to find out soon whether the neighbour is still reachable.
     pub fn ping(&mut self) {
+        // There is a reason to hurry now, even if a routine ping is in flight.
+        self.is_watch_ping = false;
         if !self.is_suspect() && !self.is_pinging {
             self.is_pinging = true;
             self.is_probe_due = true;

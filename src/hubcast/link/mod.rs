@@ -463,6 +463,11 @@ impl<I: Item> Link<I> {
         self.incoming.received()
     }
 
+    /// The first offset of the outgoing stream that has never been sent.
+    pub(crate) fn nxt(&self) -> u64 {
+        self.outgoing.nxt()
+    }
+
     /// Whether items have arrived for which no ack was sent yet.
     pub fn has_new_items(&self) -> bool {
         self.items_since_ack > 0
@@ -625,8 +630,9 @@ impl<I: Item> Link<I> {
         self.is_echo_wanted |= is_ack_delayed && !self.round_trip.is_measured();
         if self.watch_at.take_if(|at| *at <= now).is_some() {
             self.watch_pings += 1;
-            self.is_watch_ping = !self.is_awaiting_answer();
+            let is_routine = !self.is_awaiting_answer();
             self.ping();
+            self.is_watch_ping = is_routine;
         }
         if self.retry_at.take_if(|at| *at <= now).is_some() {
             if !self.is_suspect() {

@@ -74,16 +74,26 @@ impl<I: Item> Link<I> {
 
     /// Whether this node awaits an immediate answer, without an ack delay: to a ping or to a sync
     /// request.
-    pub(super) fn has_open_request(&self) -> bool {
+    pub(crate) fn has_open_request(&self) -> bool {
         self.sync_request.is_some() || self.is_pinging
     }
 
     /// Since when this node awaits the present answer: when it sent the last probe or sync request,
     /// or the oldest items without an ack. `None` if nothing was sent.
     pub fn awaiting_since(&self) -> Option<Instant> {
-        let oldest = self.outgoing.flights.front();
-        let oldest = oldest.filter(|_| !self.has_open_request());
-        oldest.map(|flight| flight.sent_at).or(self.probed_at)
+        self.in_flight_since()
+            .filter(|_| !self.has_open_request())
+            .or(self.probed_at)
+    }
+
+    /// When the oldest items in flight were last sent.
+    pub(crate) fn in_flight_since(&self) -> Option<Instant> {
+        self.outgoing.flights.front().map(|flight| flight.sent_at)
+    }
+
+    /// Makes the retransmission timer expire at `now`.
+    pub(crate) fn expire_timer(&mut self, now: Instant) {
+        self.retry_at = Some(now);
     }
 
     /// Takes a round-trip sample from the segment's echo: the time since the echoed timestamp,
@@ -103,7 +113,12 @@ impl<I: Item> Link<I> {
             return None;
         }
         self.measured_at = Some(now);
+        let was_measured = self.round_trip.is_measured();
         self.round_trip.sample(now - start, self.is_suspect());
+        if !was_measured && !self.has_open_request() {
+            // The running timer was set from a guess.
+            self.retry_at = self.retry_at.map(|at| at.min(now + self.timeout()));
+        }
         Some(now - start)
     }
 

@@ -8,6 +8,7 @@
 //! ```
 
 mod deadline;
+mod failover;
 mod outages;
 mod partitions;
 mod promises;

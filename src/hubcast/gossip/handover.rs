@@ -1,0 +1,78 @@
+//! Handover: how a node soon notices that its parent has died with items it has not forwarded.
+//!
+//! Normally the retransmission timer shows that, about one ack delay after the items were sent. In
+//! two cases it does not:
+//!
+//! - The link has no round-trip sample yet, so its timeout is a long guess. The node then allows
+//!   only the [loss delay](Link::loss_delay) for the round trip.
+//! - The parent has acknowledged the items while they may still be waiting for its next flush,
+//!   because it had to send an ack anyway. Unless it sends something later, the node pings it.
+
+use std::time::Duration;
+
+use super::neighbours::Neighbours;
+use crate::link::{self, Link, Segment};
+use crate::time::Instant;
+use crate::workload::Item;
+
+/// The items that this node has most recently handed over to its parent in the tree.
+#[derive(Clone, Debug)]
+pub(super) struct Handover {
+    /// The latency target.
+    within: Duration,
+    /// When they were first sent; `None` once the parent must have forwarded them.
+    sent_at: Option<Instant>,
+}
+
+impl Handover {
+    pub(super) fn new(within: Duration) -> Handover {
+        Handover {
+            within,
+            sent_at: None,
+        }
+    }
+
+    /// Records that new items have left for the parent.
+    pub(super) fn begin(&mut self, now: Instant) {
+        self.sent_at = Some(now);
+    }
+
+    /// Handles a segment from the parent, after its `link` has.
+    pub(super) fn handle_segment<I: Item>(
+        &mut self,
+        now: Instant,
+        segment: &Segment<I>,
+        link: &Link<I>,
+    ) {
+        // A delta is part of a flush, and without `watch` no other neighbour lacks anything.
+        let has_flushed = !segment.items.is_empty() || !segment.watch;
+        self.sent_at
+            .take_if(|at| link.unacked() == 0 && (has_flushed || now >= *at + self.within));
+    }
+
+    /// When to stop waiting for the parent's ack, or to ping the parent after an early one.
+    pub(super) fn poll_timeout(&self, neighbours: &Neighbours<impl Item>) -> Option<Instant> {
+        let link = &neighbours.parent()?.link;
+        let ack_delay = link::ack_delay(self.within);
+        if link.is_suspect() || link.has_open_request() {
+            None
+        } else if link.unacked() == 0 {
+            Some(self.sent_at? + ack_delay)
+        } else if link.round_trip().is_measured() {
+            None
+        } else {
+            Some(link.in_flight_since()? + ack_delay + link.loss_delay())
+        }
+    }
+
+    /// Does what is due at `now`. The link's own timers must be handled afterwards.
+    pub(super) fn handle_timeout(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
+        if self.poll_timeout(neighbours).is_some_and(|at| at <= now) {
+            let link = &mut neighbours.touch(0).link;
+            link.ping();
+            if link.unacked() > 0 {
+                link.expire_timer(now);
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! How long a value takes to reach every running node when the hub dies, at any moment.
+
+use super::*;
+
+/// The longest time from a broadcast to its arrival at the last running node.
+const BOUND: Duration = secs(3);
+
+/// What the cluster does from its start, apart from the value that is timed.
+#[derive(Clone, Copy, Debug)]
+enum Traffic {
+    Nothing,
+    /// One value, given to this node at the start.
+    OneValue(usize),
+    /// This many values a second, given to the leaves.
+    Steady(u64),
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Case {
+    nodes: usize,
+    traffic: Traffic,
+    killed_at: Duration,
+    /// The leaf that gets the timed value.
+    leaf: usize,
+    given_at: Duration,
+}
+
+impl Case {
+    /// How long the value takes to reach every leaf.
+    fn spread_time(self) -> Duration {
+        let mut test = TestCluster::new(self.nodes, ms(100), Distribution::Constant);
+        match self.traffic {
+            Traffic::Nothing => {}
+            Traffic::OneValue(node) => test.send_value(node),
+            Traffic::Steady(rate) => test.add_load(rate, self.given_at + BOUND, 1..self.nodes),
+        }
+        if self.killed_at <= self.given_at {
+            test.run(Instant::ZERO + self.killed_at);
+            test.cluster.kill(HUB, 0);
+        }
+        test.run(Instant::ZERO + self.given_at);
+        let mut value = IntervalSet::new();
+        value.insert(test.all_values.len() as i64);
+        test.send_value(self.leaf);
+        let leaves: Vec<usize> = (1..self.nodes).collect();
+        if self.killed_at > self.given_at {
+            test.run(Instant::ZERO + self.killed_at);
+            test.cluster.kill(HUB, 0);
+        }
+        test.run_until_complete(&leaves, &value);
+        test.now() - (Instant::ZERO + self.given_at)
+    }
+
+    /// Draws a case. The hub dies in the first seconds, up to half a second after the broadcast.
+    fn draw(rng: &mut Rng) -> Case {
+        let nodes = [3, 4, 5, 9, 25][rng.below(5) as usize];
+        let traffic = match rng.below(4) {
+            0 => Traffic::Nothing,
+            1 | 2 => Traffic::OneValue(rng.below(nodes as u64) as usize),
+            _ => Traffic::Steady(1 + rng.below(10)),
+        };
+        let killed_at = ms(rng.below(5000));
+        let spread = [600, 1000, 6000][rng.below(3) as usize];
+        Case {
+            nodes,
+            traffic,
+            killed_at,
+            leaf: 1 + rng.below(nodes as u64 - 1) as usize,
+            given_at: (killed_at + ms(rng.below(spread))).saturating_sub(ms(500)),
+        }
+    }
+}
+
+fn check_failovers(cases: usize) {
+    let mut rng = Rng::new(1, "failover");
+    let mut times: Vec<(Duration, Case)> = (0..cases)
+        .map(|_| Case::draw(&mut rng))
+        .map(|case| (case.spread_time(), case))
+        .collect();
+    times.sort_by_key(|(time, _)| *time);
+    let (median, (longest, _)) = (times[cases / 2].0, times[cases - 1]);
+    println!("{cases} failovers: median {median:?}, maximum {longest:?} (bound {BOUND:?})");
+    times.retain(|(time, _)| *time > BOUND);
+    assert!(
+        times.is_empty(),
+        "{} are late: {:?}",
+        times.len(),
+        times.last()
+    );
+}
+
+#[test]
+fn a_value_spreads_within_3_s_whenever_the_hub_dies() {
+    check_failovers(100);
+}
+
+#[test]
+fn rare_coincidences_do_not_delay_a_failover() {
+    for (nodes, source, killed_at, leaf, given_at) in [
+        // The leaf gets its first sample while the value is in flight.
+        (5, 4, 1867, 2, 1683),
+        // The hub acknowledges the value just before its flush.
+        (5, 0, 3211, 2, 2924),
+        // The guards are in the middle of a routine ping.
+        (9, 0, 996, 3, 6181),
+    ] {
+        let case = Case {
+            nodes,
+            traffic: Traffic::OneValue(source),
+            killed_at: ms(killed_at),
+            leaf,
+            given_at: ms(given_at),
+        };
+        assert!(case.spread_time() <= BOUND, "{case:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_value_spreads_within_3_s_in_thousands_of_failovers() {
+    check_failovers(crate::test_size::full_or_reduced(20_000, 1000));
+}
