@@ -1,6 +1,7 @@
 //! How the text of nodes and stories is quoted.
 
 use std::fs;
+use std::os::unix::process::CommandExt;
 
 use crate::processes::{empty_folder, shell_node, testbed};
 use crate::{run, run_command, write_script};
@@ -48,4 +49,29 @@ fn an_error_reply_is_quoted_without_control_codes() {
     let node = write_script("red-error", &shell_node(reply));
     let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
     assert_plain(&run(1, "red-error", &args).0, "no luck");
+}
+
+#[test]
+fn file_names_and_stderr_are_never_rewritten() {
+    let folder = empty_folder("verbatim");
+    let run = |status, args: &str| {
+        let mut command = testbed(&folder, args);
+        command.arg0("hubcast");
+        run_command(status, command).1
+    };
+    for name in ["./run.sh", "old/target/release/star"] {
+        let stderr = run(2, &format!("test -w echo --bin {name}"));
+        assert!(stderr.contains(&format!("program at {name}")), "{stderr}");
+    }
+    let script = "echo \"no ./run.sh or target/release/flood in $(pwd -P)\" >&2; exit 3";
+    let node = write_script("verbatim", script);
+    let stderr = run(1, &format!("test -w echo --node-count 1 --bin {node}"));
+    let directory = folder.join("store/latest").canonicalize().unwrap();
+    let line = format!(
+        "no ./run.sh or target/release/flood in {}",
+        directory.display()
+    );
+    assert!(stderr.contains(&line), "{stderr}");
+    assert!(stderr.contains("report: store/latest/"), "{stderr}");
+    assert!(run(2, "jump").contains("; hubcast help lists"));
 }

@@ -86,6 +86,8 @@ pub fn is_maelstrom() -> bool {
 
 /// Returns `text` with the program name that the user typed. An installed `hubcast` has no folder
 /// `target`, but `flood` and `star` beside itself.
+///
+/// Pass only the testbed's own words: a user's file may also be called `./run.sh`.
 pub fn adapt_text(text: &str) -> String {
     let program = &caller().program;
     let text = match is_hubcast() {

@@ -50,6 +50,12 @@ pub fn parse_with_words<'a>(
         }
         let (name, given) = split_option(help, arg);
         let Some(head) = find_head(help, name) else {
+            if find_head(&node_options(), name).is_some() {
+                return refuse(format!(
+                    "{name} is a node option, which only efficient, partition, crash, workload \
+                     and test take"
+                ));
+            }
             let options = heads(help).flatten().filter(|word| word.starts_with("--"));
             let similar = find_similar(&format!("--{}", name.trim_start_matches('-')), options);
             let hint = similar.map_or("see --help".into(), |name| format!("did you mean {name}?"));
@@ -91,6 +97,17 @@ pub fn parse_with_words<'a>(
         })?;
     }
     Ok((words, rest))
+}
+
+/// The node's options that a run passes on, in the form of a help text. That excludes `--workload`,
+/// which the testbed sets, and includes `--pace`, which the node's help leaves out.
+pub fn node_options() -> String {
+    hubcast::config::HELP
+        .lines()
+        .filter(|line| !line.starts_with("  --workload") && !line.starts_with("  --version"))
+        .chain(["  --pace MODE"])
+        .flat_map(|line| [line, "\n"])
+        .collect()
 }
 
 /// Splits a command line before `--`, which starts the nodes' arguments.

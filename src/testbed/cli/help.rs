@@ -38,7 +38,7 @@ pub fn help(topic: &str) -> Option<String> {
 /// each one's help shows only those that are useful for it.
 pub fn accepted_options(command: &str) -> String {
     match command {
-        "test" | "efficient" | "partition" | "crash" | "workload" => options::HELP.into(),
+        "test" | "efficient" | "partition" | "crash" | "workload" => options::accepted(),
         _ => page(command),
     }
 }

@@ -9,7 +9,7 @@ use hubcast::config::{UsageError, find_similar};
 use hubcast::workload::Name;
 
 use crate::args::lookalikes;
-use crate::args::{self, Given};
+use crate::args::{self, Given, caller};
 use crate::commands::challenges::Challenges;
 use crate::commands::picture::Picture;
 use crate::commands::play::Play;
@@ -105,7 +105,9 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         "picture" => parse_picture(args),
         "examples" => match parse_options(command, args, 1, |_| Ok(()))?.pop() {
             Some(folder) if !folder.is_empty() => Ok(Command::Examples(folder.into())),
-            _ => refuse("examples needs a directory, as in ./run.sh examples lesson".into()),
+            _ => refuse(caller::adapt_text(
+                "examples needs a directory, as in ./run.sh examples lesson",
+            )),
         },
         "play" => parse_with_shorthand(command, args, Play::set, play_option).map(Command::Play),
         "serve" => parse_with_shorthand(command, args, Serve::set, |_| "-p").map(Command::Serve),
@@ -120,8 +122,9 @@ fn show_help(topic: &str) -> Result<Command, UsageError> {
 fn refuse_command<T>(name: &str) -> Result<T, UsageError> {
     let question = find_similar(name, command_names());
     let question = question.map_or(String::new(), |similar| format!("did you mean {similar}? "));
+    let help = caller::adapt_text("./run.sh help");
     refuse(format!(
-        "unknown command '{name}'; {question}./run.sh help lists all commands"
+        "unknown command '{name}'; {question}{help} lists all commands"
     ))
 }
 
@@ -191,7 +194,7 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
         challenges.select(&word)?;
     }
     if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
-        return refuse(options::NOT_IN_MEMORY.into());
+        return refuse(caller::adapt_text(options::NOT_IN_MEMORY));
     }
     Ok(Command::Challenges(challenges))
 }
@@ -286,6 +289,15 @@ mod tests {
             ("serve 8000", "serve --port 8000"),
             ("torture kafka", "torture -w kafka"),
             ("workload -w kafka", "workload kafka"),
+            (
+                "efficient --within-ms 1700",
+                "efficient -- --within-ms 1700",
+            ),
+            (
+                "crash --hubs=2 --rate 5 --pace lazy -- --log warn",
+                "crash --rate 5 -- --hubs 2 --pace lazy --log warn",
+            ),
+            ("test --data-dir d", "test -- --data-dir d"),
             ("--help", "help"),
             ("-h trace", "trace --help"),
         ] {
@@ -384,6 +396,9 @@ mod tests {
                 "--virtual runs hubcast in memory",
             ),
             ("challenges -- --hubs 5", "challenges takes no node options"),
+            ("challenges --hubs 5", "--hubs is a node option, which only"),
+            ("efficient --witin-ms 5", "did you mean --within-ms?"),
+            ("efficient --hubs 0", "node option: --hubs takes a whole"),
             ("efficient --seed", "needs a value"),
             ("efficient --what", "unknown option '--what'; see --help"),
             ("efficient --node-cout 5", "did you mean --node-count?"),

@@ -107,11 +107,18 @@ fn report_abort(
 }
 
 /// Replaces the run's timestamped directory in `text` with `store/latest`, if that link leads there.
+/// Absolute paths stay as they are: those are what a node knows, and its words may be in `text`.
 pub fn shorten_paths(text: &str, folder: &Path) -> String {
     let latest = caller::runs_folder().join("latest");
     match (latest.canonicalize(), folder.canonicalize()) {
         (Ok(target), Ok(own)) if target == own => {
-            text.replace(&*folder.to_string_lossy(), &latest.to_string_lossy())
+            let folder = folder.to_string_lossy();
+            text.split_inclusive(char::is_whitespace)
+                .map(|word| match word.strip_prefix(&*folder) {
+                    Some(rest) => format!("{}{rest}", latest.display()),
+                    None => word.to_owned(),
+                })
+                .collect()
         }
         _ => text.to_owned(),
     }

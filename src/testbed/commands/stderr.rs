@@ -15,8 +15,7 @@ const GLUE: &str = "\u{fdd0}";
 /// Prints an error to stderr, after the program's name. Files and pipes get it unwrapped.
 pub fn print_error(text: &str) {
     let program = caller::program_name();
-    let mut text = format!("{program}: {}\n", caller::adapt_text(text));
-    text = terminal::strip_controls(&text);
+    let mut text = terminal::strip_controls(&format!("{program}: {text}\n"));
     if io::stderr().is_terminal() {
         // Paths come from these, and may contain spaces.
         let verbatim: Vec<String> = std::env::args_os()

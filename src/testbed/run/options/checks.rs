@@ -3,8 +3,8 @@
 use hubcast::config::UsageError;
 
 use super::nodes::NodeOptions;
-use super::{Concurrency, HELP, Options, WORKLOAD, node_config};
-use crate::args;
+use super::{Concurrency, HELP, Options, WORKLOAD, accepted, node_config};
+use crate::args::{self, caller};
 use crate::workloads::{self, Group};
 
 /// The maximum number of nodes with real processes. Each needs three pipes and three threads.
@@ -24,21 +24,30 @@ impl Options {
     /// each other.
     pub fn with(mut self, args: &[String]) -> Result<Options, UsageError> {
         let mut nodes = NodeOptions::default();
-        let (words, behind) =
-            args::parse_with_words(HELP, args, |given| self.set(given, &mut nodes))?;
+        let mut node_options = Vec::new();
+        let (mut words, behind) = args::parse_with_words(&accepted(), args, |given| {
+            if args::find_head(HELP, given.name).is_some() {
+                return self.set(given, &mut nodes);
+            }
+            node_options.extend([given.name, given.value].map(String::from));
+            Ok(())
+        })?;
         nodes.apply(&mut self)?;
         if self.bin.is_none()
             && let Some(word) = words.first()
         {
             return Err(args::unexpected_word(HELP, word));
         }
-        self.node_args = [&words, behind].concat();
+        self.node_args = [&words, &node_options, behind].concat();
         if self.bin.is_none() {
             // Other code looks for hubcast's options by their names.
             let parts = |arg: &str| if arg.starts_with("--") { 2 } else { 1 };
             let args = self.node_args.iter();
             let args = args.flat_map(|arg| arg.splitn(parts(arg), '='));
             self.node_args = args.map(String::from).collect();
+        } else {
+            // Another program may not know them, so the user is told where they went.
+            words.extend(node_options);
         }
         self.words = words;
         if let Some(group) = workloads::entry(self.workload).group
@@ -61,7 +70,7 @@ impl Options {
             .as_ref()
             .is_none_or(|program| program.is_built_in() && self.is_broadcast());
         if self.virtual_time && (self.maelstrom || !can_run_in_memory) {
-            return refuse(NOT_IN_MEMORY);
+            return refuse(caller::adapt_text(NOT_IN_MEMORY));
         }
         if !self.stall.is_zero() && (!self.virtual_time || self.bin.is_some()) {
             return refuse("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");

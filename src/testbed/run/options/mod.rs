@@ -15,6 +15,7 @@ use std::time::Duration;
 use hubcast::config::{self, Config, UsageError};
 use hubcast::workload::Name;
 
+use crate::args::{self, caller};
 use crate::nodes::cluster;
 use crate::nodes::processes::DATA_DIR;
 use crate::nodes::program::{Kind, Program};
@@ -30,6 +31,11 @@ pub use concurrency::Concurrency;
 
 /// The help for all options of a run. It also tells the parser which options exist.
 pub const HELP: &str = include_str!("../../cli/run-options.txt");
+
+/// The text that lists every option that a run accepts: its own, then the node's.
+pub fn accepted() -> String {
+    HELP.to_owned() + &args::node_options()
+}
 
 /// The default seed.
 pub const DEFAULT_SEED: u64 = 1;
@@ -353,9 +359,9 @@ impl Options {
 pub fn node_config(args: &[String]) -> Result<Config, UsageError> {
     match config::parse_args(args) {
         Ok(config::Command::Run(config)) => Ok(config),
-        Ok(_) => Err(UsageError(
-            "only node options may follow --; see ./run.sh --help".into(),
-        )),
+        Ok(_) => Err(UsageError(caller::adapt_text(
+            "only node options may follow --; see ./run.sh help node",
+        ))),
         Err(UsageError(text)) => Err(UsageError(format!("node option: {text}"))),
     }
 }

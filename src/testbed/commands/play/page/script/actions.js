@@ -34,7 +34,7 @@ const openStory = async text => {
 /** @type {(step: () => string) => Promise<void>} Adds a step at the time on screen, and discards all later ones. */
 const act = async step => {
   if (DATA.run) {
-    showError(`This page is a recording. To continue the story, run: ${DATA.command.replace(/ trace (?!-)/, ' play --story ').replace(' trace', ' play')}`);
+    showError(`This page is a recording. To continue the story, run: ${DATA.command.replace(/ trace( (?!-)|(?= |$))/, (_, space) => (space ? ' play --story ' : ' play'))}`);
     return;
   }
   const [wasFollowing, at] = [isFollowing, t];
