@@ -42,7 +42,7 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
     let kills = both(with_faults(Tool::Kill, "one"))?;
     let patient = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
 
-    cleanup::delete(folder);
+    cleanup::delete(folder, &[]);
 
     let messages = |result: &RunResult| match result.messages_per_op {
         Some(messages) => format!("{messages:.2}"),

@@ -65,7 +65,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         Ok(result) => result,
         Err(failure) => return report_abort(options, failure, &folder.path, layout),
     };
-    if let Some(table) = comparison::table(&result, &folder.path.join("comparison"))? {
+    if let Some(table) = comparison::table(&result, &folder.path.join(cleanup::COMPARISON))? {
         print(&format!("{table}\n"));
     }
     let text = report(&result, &folder.path, layout);

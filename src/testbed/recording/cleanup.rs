@@ -1,7 +1,9 @@
 //! Which files in a run's directory may be deleted.
 //!
 //! Users keep notes and stories next to a run, so a directory is never removed wholesale. The
-//! testbed deletes its own files by name, and the directory only once it is empty.
+//! testbed deletes its own files by name, and the directory only once it is empty. It never follows
+//! a symlink. A finished run in the store is [sealed](seal), so that a file that the user adds later
+//! is safe even if it has one of those names.
 //!
 //! The directory is also the nodes' working directory. When it is reused, the new nodes must not
 //! find the state of the old ones, so the files that appear while nodes are running are listed in
@@ -34,17 +36,46 @@ const OWN_FILES: [&str; 12] = [
 /// The list of the files and directories that nodes created: relative paths, separated by NUL.
 const NODE_FILES: &str = ".node-files";
 
+/// The list of everything in a run's directory when the run ended, in the same format.
+const SEAL: &str = ".run-files";
+
+/// The subdirectory for the runs that `--verbose` compares with.
+pub const COMPARISON: &str = ".comparison";
+
+/// The files that a hubcast node keeps in its data directory, after its name and a dot.
+const JOURNAL_FILES: [&str; 3] = ["journal", "journal.new", "lock"];
+
 /// The directories in which nodes are running, each with the paths that it held before they started.
 static WATCHED: Mutex<BTreeMap<PathBuf, BTreeSet<PathBuf>>> = Mutex::new(BTreeMap::new());
 
-/// Deletes the testbed's files from a run's directory, and the directory if nothing else is in it.
-/// Whatever cannot be deleted stays.
-pub fn delete(directory: &Path) {
-    let _ = delete_own_files(directory);
+/// Records what a finished run has left in its directory. [`delete`] spares everything else.
+pub fn seal(directory: &Path) {
+    write_list(&directory.join(SEAL), list_paths(directory).iter());
+}
+
+/// Deletes the testbed's files from a run's directory and from its `parts`, which are
+/// subdirectories with runs of their own. Directories go too, once they are empty. Whatever cannot be
+/// deleted stays.
+pub fn delete(directory: &Path, parts: &[PathBuf]) {
+    // Interrupted runs and those of older versions have no seal.
+    let sealed = read_list(&directory.join(SEAL));
+    let is_from_run = |path: &PathBuf| {
+        let name = path.strip_prefix(directory).unwrap_or(path);
+        sealed.as_ref().is_none_or(|names| names.contains(name))
+    };
+    let runs = parts.iter().map(PathBuf::as_path).chain([directory]);
+    for path in runs.flat_map(own_paths).filter(is_from_run) {
+        let _ = delete_path(&path);
+    }
+    for part in parts.iter().filter(|part| is_from_run(part)) {
+        let _ = fs::remove_dir(part);
+    }
+    let _ = delete_path(&directory.join(SEAL));
     let _ = fs::remove_dir(directory);
 }
 
 /// Prepares a directory for another run: deletes the files of the testbed and of the previous nodes.
+/// A symlink through which the run would overwrite something is renamed, as in `data.1`.
 ///
 /// # Errors
 ///
@@ -52,11 +83,7 @@ pub fn delete(directory: &Path) {
 pub fn clear(directory: &Path) -> io::Result<()> {
     let list = directory.join(NODE_FILES);
     let modified = |path: &Path| path.symlink_metadata()?.modified();
-    if let (Ok(names), Ok(listed_at)) = (fs::read(&list), modified(&list)) {
-        let names: BTreeSet<&Path> = names
-            .split(|byte| *byte == 0)
-            .map(|name| Path::new(OsStr::from_bytes(name)))
-            .collect();
+    if let (Some(names), Ok(listed_at)) = (read_list(&list), modified(&list)) {
         // In reverse order, a directory comes after its contents.
         for name in list_paths(directory).iter().rev() {
             let path = directory.join(name);
@@ -69,36 +96,95 @@ pub fn clear(directory: &Path) -> io::Result<()> {
             }
         }
     }
-    delete_own_files(directory)
+    let data = directory.join("data");
+    let is_journal = |entry: fs::DirEntry| entry.path().extension() == Some("journal".as_ref());
+    let journals = entries(&data).any(is_journal).then_some("data");
+    for path in own_paths(directory) {
+        delete_path(&path)?;
+    }
+    let names = OWN_FILES
+        .into_iter()
+        .chain(["node-logs", COMPARISON])
+        .chain(journals);
+    names
+        .map(|name| directory.join(name))
+        .filter(|path| path.is_symlink())
+        .try_for_each(|link| move_aside(&link).map(drop))
 }
 
-fn delete_own_files(directory: &Path) -> io::Result<()> {
-    let logs = directory.join("node-logs");
-    for entry in entries(&logs) {
-        if let Some(node) = entry.file_name().to_string_lossy().strip_suffix(".times") {
-            delete_journal(&directory.join("data"), node);
-            delete_file(&logs.join(format!("{node}.log")))?;
-            delete_file(&entry.path())?;
+/// Renames a file to the first free name of `NAME.1`, `NAME.2` and so on. Returns its new path.
+///
+/// # Errors
+///
+/// An error of the file system.
+pub fn move_aside(path: &Path) -> io::Result<PathBuf> {
+    let numbered = |number: u32| {
+        let mut name = path.as_os_str().to_owned();
+        name.push(format!(".{number}"));
+        PathBuf::from(name)
+    };
+    let free = (1..)
+        .map(numbered)
+        .find(|name| name.symlink_metadata().is_err());
+    let free = free.unwrap_or_default();
+    fs::rename(path, &free).map(|()| free)
+}
+
+/// The paths that a run may have created in its directory, each directory after its contents. None
+/// of them leads through a symlink.
+fn own_paths(directory: &Path) -> Vec<PathBuf> {
+    let (logs, data) = (directory.join("node-logs"), directory.join("data"));
+    let mut paths = Vec::new();
+    if !logs.is_symlink() {
+        for entry in entries(&logs) {
+            if let Some(node) = entry.file_name().to_string_lossy().strip_suffix(".times") {
+                paths.extend(journal_paths(&data, node));
+                paths.extend([logs.join(format!("{node}.log")), entry.path()]);
+            }
         }
     }
-    let _ = fs::remove_dir(logs);
-    OWN_FILES
-        .iter()
-        .try_for_each(|name| delete_file(&directory.join(name)))
+    paths.push(logs);
+    paths.extend(OWN_FILES.map(|name| directory.join(name)));
+    paths
+}
+
+/// The files of a hubcast node, followed by its data directory. Empty if that is a symlink.
+fn journal_paths(data_dir: &Path, node: &str) -> Vec<PathBuf> {
+    if data_dir.is_symlink() {
+        return Vec::new();
+    }
+    let files = JOURNAL_FILES.map(|extension| data_dir.join(format!("{node}.{extension}")));
+    files.into_iter().chain([data_dir.to_owned()]).collect()
 }
 
 /// Deletes the journal of a hubcast node, and its data directory if nothing else is in it.
 pub fn delete_journal(data_dir: &Path, node: &str) {
-    for extension in ["journal", "journal.new", "lock"] {
-        let _ = fs::remove_file(data_dir.join(format!("{node}.{extension}")));
+    for path in journal_paths(data_dir, node) {
+        let _ = delete_path(&path);
     }
-    let _ = fs::remove_dir(data_dir);
 }
 
-fn delete_file(path: &Path) -> io::Result<()> {
-    match fs::remove_file(path) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        result => result,
+/// Deletes a file or an empty directory. A symlink stays, because a run creates none.
+fn delete_path(path: &Path) -> io::Result<()> {
+    match path.symlink_metadata() {
+        Ok(found) if found.is_dir() => drop(fs::remove_dir(path)),
+        Ok(found) if !found.is_symlink() => fs::remove_file(path)?,
+        _ => {}
+    }
+    Ok(())
+}
+
+fn read_list(file: &Path) -> Option<BTreeSet<PathBuf>> {
+    let bytes = fs::read(file).ok()?;
+    let names = bytes.split(|byte| *byte == 0);
+    Some(names.map(|name| OsStr::from_bytes(name).into()).collect())
+}
+
+/// Writes a list of paths, unless it is empty. Cleaning up also works without one.
+fn write_list<'a>(file: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
+    let names: Vec<&[u8]> = paths.map(|path| path.as_os_str().as_bytes()).collect();
+    if !names.is_empty() {
+        let _ = fs::write(file, names.join(&0));
     }
 }
 
@@ -163,7 +249,7 @@ fn watched() -> MutexGuard<'static, BTreeMap<PathBuf, BTreeSet<PathBuf>>> {
 
 fn write_node_files(directory: &Path, before: &BTreeSet<PathBuf>) {
     let after = list_paths(directory);
-    let names: Vec<&[u8]> = after
+    let created = after
         .difference(before)
         .filter(|path| !path.starts_with("node-logs"))
         .filter(|path| !OWN_FILES.iter().any(|own| path.as_os_str() == *own))
@@ -171,13 +257,8 @@ fn write_node_files(directory: &Path, before: &BTreeSet<PathBuf>) {
         .filter(|path| {
             path.extension()
                 .is_none_or(|end| end != "story" && end != "html")
-        })
-        .map(|path| path.as_os_str().as_bytes())
-        .collect();
-    if !names.is_empty() {
-        // Without the list, the files stay.
-        let _ = fs::write(directory.join(NODE_FILES), names.join(&0));
-    }
+        });
+    write_list(&directory.join(NODE_FILES), created);
 }
 
 #[cfg(test)]
@@ -210,7 +291,7 @@ mod tests {
                 "data/n0.journal",
             ];
             write(run, &own);
-            delete(run);
+            delete(run, &[]);
             assert!(!run.exists());
 
             let others = [
@@ -221,9 +302,50 @@ mod tests {
             ];
             write(run, &own);
             write(run, &others);
-            delete(run);
+            delete(run, &[]);
             assert_eq!(files(run), others);
         });
+    }
+
+    #[test]
+    fn files_added_to_a_sealed_run_stay_whatever_their_names() {
+        in_scratch_folder(|run| {
+            write(run, &["report.html", "node-logs/n0.times", "1/results.edn"]);
+            seal(run);
+            let added = ["2/results.edn", "data/n0.journal", "story.svg"];
+            write(run, &added);
+            delete(run, &[run.join("1"), run.join("2")]);
+            assert_eq!(files(run), added);
+            assert!(!run.join("1").exists());
+        });
+    }
+
+    #[test]
+    fn symlinks_are_neither_followed_nor_deleted() {
+        for (link, target) in [("data", ""), ("node-logs", ""), ("report.html", "n0.log")] {
+            in_scratch_folder(|root| {
+                let (run, outside) = (root.join("run"), root.join("outside"));
+                let mine = ["n0.journal", "n0.log", "n0.times"];
+                write(&outside, &mine);
+                let prepare = || {
+                    write(&run, &["results.edn"]);
+                    if link != "node-logs" {
+                        write(&run, &["node-logs/n0.times"]);
+                    }
+                };
+                prepare();
+                std::os::unix::fs::symlink(outside.join(target), run.join(link)).expect("a link");
+                delete(&run, &[]);
+                assert!(run.join(link).is_symlink(), "{link}");
+                prepare();
+                clear(&run).expect("a directory");
+                assert_eq!(
+                    Vec::from_iter(list_paths(&run)),
+                    [PathBuf::from(format!("{link}.1"))]
+                );
+                assert_eq!(files(&outside), mine, "{link}");
+            });
+        }
     }
 
     #[test]

@@ -7,16 +7,13 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
-use super::listing::{PAGE, RUN};
+use super::listing::{PAGE, RUN, WARNED};
 use crate::recording::cleanup;
 
 /// How many runs of one [`Kind`] are kept.
 pub const MAX_RUNS: usize = 10;
-
-/// The line in `runs.js` that records that the user was warned about eviction.
-const WARNED: &str = "// Older runs are deleted.";
 
 /// Runs only evict runs of their own kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,20 +90,21 @@ pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> 
 
 fn delete(store: &Path, run: &str) {
     let directory = store.join(run);
-    for part in cleanup::subdirectories(&directory) {
+    let is_part = |part: &PathBuf| {
         let name = part.file_name().unwrap_or_default().to_string_lossy();
         // A challenge is named like `1`, `3b` or `3d-partition`.
         let is_challenge = name_of(run) == "challenges"
             && name.trim_end_matches("-partition").len() <= 2
             && name.starts_with(|c: char| c.is_ascii_digit());
-        if is_challenge || name == "comparison" {
-            cleanup::delete(&part);
-        }
-    }
-    cleanup::delete(&directory);
+        is_challenge || name == cleanup::COMPARISON
+    };
+    let parts: Vec<PathBuf> = cleanup::subdirectories(&directory)
+        .filter(is_part)
+        .collect();
+    cleanup::delete(&directory, &parts);
     // After the user has deleted a newer run by hand, its link may be left over.
     let link = directory.with_file_name("latest");
-    if link.is_symlink() && !link.exists() {
+    if super::is_run_link(&link) && !link.exists() {
         let _ = fs::remove_file(link);
     }
 }

@@ -1,10 +1,10 @@
 //! The reports in `store/runs.js`, one per line. It is valid JavaScript, because the reports of older
-//! versions load it as a script.
+//! versions load it as a script. If `runs.js` is somebody else's file, the list is `hubcast-runs.js`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{BufRead, BufReader, Read};
-use std::path::Path;
+use std::io::{self, BufRead, BufReader, Read, Seek, Write};
+use std::path::{Path, PathBuf};
 
 use hubcast::json::Json;
 
@@ -13,6 +13,12 @@ pub(super) const RUN: &str = "hubcastRun(\"";
 
 /// The start of a line that lists a page.
 pub(super) const PAGE: &str = "hubcastPage(";
+
+/// The line that records that the user was warned about eviction.
+pub(super) const WARNED: &str = "// Older runs are deleted.";
+
+/// The first line of a new list.
+const HEADER: &str = "// The runs that hubcast keeps here.";
 
 /// The maximum length of the first line of a script that names its interpreter. Unit: bytes.
 const MAX_FIRST_LINE: u64 = 256;
@@ -24,6 +30,47 @@ pub struct Listed {
     pub verdict: String,
     /// The node's program; empty for a story, and in lines of older versions.
     pub program: String,
+}
+
+/// The path of the list, which may not exist yet.
+pub(super) fn path(store: &Path) -> PathBuf {
+    let numbered = |number: u32| match number {
+        0 => store.join("runs.js"),
+        1 => store.join("hubcast-runs.js"),
+        _ => store.join(format!("hubcast-runs-{number}.js")),
+    };
+    // The list stays where it is, even if the user's `runs.js` has gone since.
+    let existing = (0..2).map(numbered).find(|path| is_list(path));
+    let is_usable = |path: &PathBuf| path.symlink_metadata().is_err() || is_list(path);
+    existing
+        .or_else(|| (0..).map(numbered).find(is_usable))
+        .unwrap_or_default()
+}
+
+/// Whether hubcast wrote this file. Lists of older versions have no header.
+fn is_list(path: &Path) -> bool {
+    let mut start = Vec::new();
+    path.symlink_metadata().is_ok_and(|file| file.is_file())
+        && File::open(path)
+            .and_then(|file| file.take(HEADER.len() as u64).read_to_end(&mut start))
+            .is_ok()
+        && [HEADER, RUN, PAGE, WARNED]
+            .iter()
+            .any(|line| start.starts_with(line.as_bytes()))
+}
+
+/// Opens the list for reading and appending, and creates it if there is none.
+pub(super) fn open(path: &Path) -> io::Result<File> {
+    let mut list = File::options()
+        .read(true)
+        .append(true)
+        .create(true)
+        .open(path)?;
+    if list.metadata()?.len() == 0 {
+        writeln!(list, "{HEADER}")?;
+        list.rewind()?;
+    }
+    Ok(list)
 }
 
 /// The line of the page at this path below `store`.
@@ -38,7 +85,7 @@ pub fn line(page: &str, listed: &Listed) -> String {
 
 /// The listed runs and parts of runs, by the path of their folder below `store`.
 pub fn read(store: &Path) -> BTreeMap<String, Listed> {
-    let list = fs::read_to_string(store.join("runs.js")).unwrap_or_default();
+    let list = fs::read_to_string(path(store)).unwrap_or_default();
     list.lines().filter_map(parse).collect()
 }
 

@@ -25,6 +25,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use crate::args::caller;
 use crate::nodes::{Failure, with_path};
+use crate::recording::cleanup;
 use eviction::{Kind, MAX_RUNS};
 use listing::{Listed, RUN};
 
@@ -74,11 +75,10 @@ impl RunFolder {
 
     fn new_in_store(store: &Path, name: &str) -> io::Result<RunFolder> {
         fs::create_dir_all(store)?;
-        let mut list = File::options()
-            .read(true)
-            .append(true)
-            .create(true)
-            .open(store.join("runs.js"))?;
+        // Runs start one at a time, or one could find the list empty and take it for the user's.
+        let _turn = File::open(store).inspect(|directory| drop(directory.lock()));
+        let list_path = listing::path(store);
+        let mut list = listing::open(&list_path)?;
         // Each run has a shared lock. So if this process gets the exclusive one, there is no other
         // run.
         let mut warnings = Vec::new();
@@ -108,7 +108,7 @@ impl RunFolder {
         index::write(store)?;
         let mut links = vec![(store.join(name).join("latest"), time.as_str())];
         // After a story or a session, `store/latest` is still the run that the user is investigating.
-        let text = fs::read_to_string(store.join("runs.js"))?;
+        let text = fs::read_to_string(list_path)?;
         let is_test = Kind::of(name) == Kind::Test;
         let newest_test = if is_test {
             Some(run.as_str())
@@ -117,7 +117,7 @@ impl RunFolder {
             runs.rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
         };
         for link in ["current", "latest"].map(|link| store.join(link)) {
-            let is_dangling = link.is_symlink() && !link.exists();
+            let is_dangling = is_run_link(&link) && !link.exists();
             match newest_test {
                 Some(run) if is_test || is_dangling => links.push((link, run)),
                 None if is_dangling => drop(fs::remove_file(link)),
@@ -189,6 +189,14 @@ impl RunFolder {
     }
 }
 
+impl Drop for RunFolder {
+    fn drop(&mut self) {
+        if self.list.is_some() {
+            cleanup::seal(&self.path);
+        }
+    }
+}
+
 /// The path of the page that lists all runs: `index.html`, unless that is somebody else's file.
 /// `None` if the fallback name is taken too.
 pub fn index_path(store: &Path) -> Option<PathBuf> {
@@ -239,8 +247,8 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
     let new = link.with_extension(format!("{}.tmp", std::process::id()));
     let replaced = symlink(run, &new).and_then(|()| {
         // The user has put this here, or a program that copies links as directories.
-        let is_taken = link.exists() && !link.is_symlink();
-        let moved = is_taken.then(|| move_aside(link)).transpose();
+        let is_taken = link.symlink_metadata().is_ok() && !is_run_link(link);
+        let moved = is_taken.then(|| cleanup::move_aside(link)).transpose();
         moved
             .and_then(|moved| fs::rename(&new, link).map(|()| moved))
             .inspect_err(|_| drop(fs::remove_file(&new)))
@@ -251,7 +259,13 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
                 "{} was a {}, perhaps from a copy of store/. It was moved to {} and \
                  replaced with a link to the latest run",
                 link.display(),
-                if moved.is_dir() { "directory" } else { "file" },
+                if moved.is_symlink() {
+                    "symlink to something else"
+                } else if moved.is_dir() {
+                    "directory"
+                } else {
+                    "file"
+                },
                 moved.display()
             )
         }),
@@ -262,12 +276,12 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
     }
 }
 
-/// Gives a folder the first free name of `latest.1`, `latest.2` and so on. Returns its new path.
-fn move_aside(folder: &Path) -> io::Result<PathBuf> {
-    let mut names = (1..).map(|number: u32| folder.with_extension(number.to_string()));
-    let free = names.find(|name| !name.exists() && !name.is_symlink());
-    let free = free.unwrap_or_default();
-    fs::rename(folder, &free).map(|()| free)
+/// Whether this is a symlink to a run of hubcast or Maelstrom. Both name runs after their start time.
+fn is_run_link(link: &Path) -> bool {
+    let target = fs::read_link(link).unwrap_or_default();
+    let name = target.file_name().unwrap_or_default().to_string_lossy();
+    name.split_once('T')
+        .is_some_and(|(date, _)| date.len() == 8 && date.parse::<u32>().is_ok())
 }
 
 /// The name of a folder for this time since 1970, in UTC: `20261218T051822.123Z`.
@@ -299,169 +313,4 @@ fn time_name(since_1970: Duration) -> String {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::tests::in_scratch_folder;
-
-    #[test]
-    fn the_name_of_a_folder_is_the_date_and_time_in_utc() {
-        let name = |seconds| time_name(Duration::from_secs(seconds));
-        assert_eq!(name(0), "19700101T000000.000Z");
-        assert_eq!(name(951_782_400), "20000229T000000.000Z");
-        assert_eq!(name(1_767_225_599), "20251231T235959.000Z");
-    }
-
-    #[test]
-    fn a_folder_that_cannot_be_written_is_named() {
-        in_scratch_folder(|folder| {
-            fs::create_dir_all(folder).expect("a folder");
-            let runs = folder.join("runs");
-            fs::write(&runs, "").expect("a file is in the way");
-            let error = lock(&runs, "echo").expect_err("no folder").to_string();
-            assert!(error.contains(&runs.display().to_string()), "{error}");
-        });
-    }
-
-    #[test]
-    fn the_last_ten_runs_the_newest_of_each_workload_and_maelstroms_runs_stay() {
-        in_scratch_folder(|folder| {
-            let store = folder.join("store");
-            let maelstrom_run = store.join("echo/20200101T000000.000Z");
-            fs::create_dir_all(&maelstrom_run).expect("a folder");
-            let begin = |name| RunFolder::new_in_store(&store, name).expect("a folder");
-            let first = begin("kafka").path;
-            let only_echo = begin("echo").path;
-            let runs: Vec<PathBuf> = (0..MAX_RUNS).map(|_| begin("kafka").path).collect();
-            assert!(!first.exists() && only_echo.exists() && maelstrom_run.exists());
-            assert!(runs.iter().all(|run| run.exists()));
-            let latest = store.join("latest").canonicalize().expect("a link");
-            assert_eq!(latest, runs[MAX_RUNS - 1].canonicalize().expect("a run"));
-        });
-    }
-
-    #[test]
-    fn the_user_is_told_once_that_old_runs_are_deleted_and_before_the_first_one_is() {
-        in_scratch_folder(|store| {
-            let told: Vec<usize> = (1..=MAX_RUNS + 2)
-                .filter(|_| {
-                    !RunFolder::new_in_store(store, "echo")
-                        .expect("a folder")
-                        .warnings
-                        .is_empty()
-                })
-                .collect();
-            assert_eq!(told, [MAX_RUNS]);
-        });
-    }
-
-    #[test]
-    fn after_a_story_the_latest_run_is_still_the_one_before_it() {
-        in_scratch_folder(|folder| {
-            let run = RunFolder::new_in_store(folder, "kafka").expect("a folder");
-            let story = RunFolder::new_in_store(folder, "trace").expect("a folder");
-            let target = |link: &str| folder.join(link).canonicalize().expect("a link");
-            assert_eq!(target("latest"), target(&run.path.display().to_string()));
-            assert_eq!(
-                target("trace/latest"),
-                target(&story.path.display().to_string())
-            );
-        });
-    }
-
-    #[test]
-    fn a_folder_in_the_place_of_a_link_is_moved_aside_and_never_deleted() {
-        in_scratch_folder(|store| {
-            let old = store.join("latest/results.edn");
-            for content in ["first", "second"] {
-                let _ = fs::remove_file(store.join("latest"));
-                fs::create_dir_all(store.join("latest")).expect("a folder");
-                fs::write(&old, content).expect("a file");
-                let run = RunFolder::new_in_store(store, "echo").expect("a run");
-                assert!(run.warnings[0].contains("latest was a directory"));
-                assert!(store.join("latest").is_symlink() && !old.exists());
-            }
-            for (copy, content) in [("latest.1", "first"), ("latest.2", "second")] {
-                let path = store.join(copy).join("results.edn");
-                assert_eq!(fs::read_to_string(path).expect("a file"), content);
-            }
-            let next = RunFolder::new_in_store(store, "echo").expect("a run");
-            assert!(next.warnings.is_empty());
-        });
-    }
-
-    #[test]
-    fn no_run_is_deleted_while_another_process_uses_the_store() {
-        in_scratch_folder(|folder| {
-            let begin = || RunFolder::new_in_store(folder, "echo").expect("a folder");
-            let first = begin();
-            let others: Vec<PathBuf> = (0..MAX_RUNS + 2).map(|_| begin().path).collect();
-            assert!(first.path.exists() && others.iter().all(|path| path.exists()));
-            drop(first);
-            let last = begin();
-            // With the link `latest`.
-            let entries = fs::read_dir(folder.join("echo")).expect("runs").count();
-            assert_eq!(entries, MAX_RUNS + 1);
-            assert!(last.path.exists());
-        });
-    }
-
-    #[test]
-    fn folders_outside_the_store_are_not_deleted_even_if_the_list_has_them() {
-        in_scratch_folder(|folder| {
-            let (store, other) = (folder.join("store"), folder.join("other"));
-            for path in [&store, &other] {
-                fs::create_dir_all(path).expect("a folder");
-            }
-            let line = format!("{RUN}../other\");\n{RUN}{}\");\n", other.display());
-            fs::write(store.join("runs.js"), line.repeat(MAX_RUNS + 1)).expect("a list");
-            RunFolder::new_in_store(&store, "echo").expect("a folder");
-            assert!(other.exists());
-        });
-    }
-
-    #[test]
-    fn stories_and_sessions_evict_only_their_own_kind_and_repair_a_dangling_link() {
-        in_scratch_folder(|store| {
-            let begin = |name| RunFolder::new_in_store(store, name).expect("a folder").path;
-            let tests = [begin("echo"), begin("echo"), begin("echo")];
-            fs::remove_dir(&tests[2]).expect("the user deletes the newest run");
-            for name in ["trace", "play"] {
-                let runs: Vec<PathBuf> = (0..=MAX_RUNS).map(|_| begin(name)).collect();
-                assert!(!runs[0].exists() && runs[1].exists());
-            }
-            assert!(tests[0].exists());
-            let target = |path: &Path| path.canonicalize().expect("a run");
-            assert_eq!(target(&store.join("latest")), target(&tests[1]));
-        });
-    }
-
-    #[test]
-    fn the_users_files_survive() {
-        in_scratch_folder(|store| {
-            let begin = || {
-                RunFolder::new_in_store(store, "echo")
-                    .expect("a folder")
-                    .path
-            };
-            let first = begin();
-            let (story, report) = (first.join("bug.story"), first.join("report.html"));
-            let (index, list) = (store.join("index.html"), store.join("runs.js"));
-            fs::remove_file(store.join("current")).expect("a link");
-            for path in [&story, &report, &index, &store.join("current")] {
-                fs::write(path, "mine").expect("a file");
-            }
-            let text = fs::read_to_string(&list).expect("the list");
-            fs::write(&list, text + "// mine\n").expect("the list");
-            for _ in 0..MAX_RUNS {
-                begin();
-            }
-            assert!(!report.exists() && store.join("hubcast-index.html").exists());
-            for path in [story, index, list, store.join("current.1")] {
-                assert!(
-                    fs::read_to_string(&path).expect("a file").contains("mine"),
-                    "{path:?}"
-                );
-            }
-        });
-    }
-}
+mod tests;

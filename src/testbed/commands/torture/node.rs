@@ -61,7 +61,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
         program,
         folder: folder.join("plays"),
     };
-    player.delete_old_plays();
+    player.delete_old_plays(&stories);
     handle_signals();
     let bin = quote_path(program);
     let count = stories.chunk_by(|a, b| a.name == b.name).count();

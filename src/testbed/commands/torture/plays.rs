@@ -57,12 +57,16 @@ struct Running<'scope> {
 
 impl Player<'_> {
     /// Deletes the plays of an earlier command, so that they are not mistaken for new ones.
-    pub fn delete_old_plays(&self) {
+    pub fn delete_old_plays(&self, stories: &[BuiltIn]) {
         for play in cleanup::subdirectories(&self.folder) {
             let name = play.file_name().unwrap_or_default().to_string_lossy();
-            if name.starts_with("running-") || name.starts_with("replay-") {
+            if let ["running" | "replay", number, story] =
+                name.splitn(3, '-').collect::<Vec<_>>()[..]
+                && number.parse::<usize>().is_ok()
+                && stories.iter().any(|each| each.name == story)
+            {
                 let _ = cleanup::clear(&play);
-                cleanup::delete(&play);
+                cleanup::delete(&play, &[]);
             }
         }
     }
