@@ -5,6 +5,7 @@ mod test_size;
 
 mod explanations;
 mod faulty_nodes;
+mod interruptions;
 mod maelstrom;
 mod own_programs;
 mod quoted_text;

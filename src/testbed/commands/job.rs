@@ -232,9 +232,13 @@ fn report_page(folder: &Path) -> String {
 fn run_on_maelstrom(mut options: Options, folder: &Path) -> Result<RunResult, Failure> {
     // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
     if options.needs_data_dir() {
-        options.data_dir = Some(folder.join("data").display().to_string());
+        let data = folder.join("data");
+        if data.is_symlink() {
+            cleanup::move_aside(&data)?;
+        }
+        options.data_dir = Some(data.display().to_string());
         for node in options.node_ids() {
-            cleanup::delete_journal(&folder.join("data"), &node);
+            cleanup::delete_journal(&data, &node);
         }
     }
     maelstrom::run(&options, &find_node(&options)?, folder)

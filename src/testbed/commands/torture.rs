@@ -110,9 +110,11 @@ fn run_random_plans(test: &Torture) -> bool {
     };
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
     std::thread::scope(|scope| {
-        for _ in 0..workers {
-            scope.spawn(work);
+        for _ in 1..workers {
+            // Under a tight ulimit, fewer threads do the same work.
+            let _ = std::thread::Builder::new().spawn_scoped(scope, work);
         }
+        work();
     });
     terminal::clear_progress();
     let ((total, done), failures) = (&*locked(&passed), locked(&failures));

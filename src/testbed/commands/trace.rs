@@ -16,10 +16,11 @@ use super::{bin_option, job, open_folder, print};
 use crate::args::{Given, caller};
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
-use crate::causes::ending::{Findings, describe_read, judge};
+use crate::causes::ending::{Findings, describe_read, find_missing, judge};
 use crate::nodes::Failure;
 use crate::nodes::program::Program;
-use crate::recording::reader::{Files, Message, Operation, Party, Recorded};
+use crate::nodes::stalls::suspended_time;
+use crate::recording::reader::{Files, Message, Operation, Outcome, Party, Recorded};
 use crate::store::RunFolder;
 use crate::store::listing::Listed;
 use crate::story::{Action, Story};
@@ -241,8 +242,34 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
     };
     let warning = |text: &String| labeled(Style::Warning, "warning:", text);
     let warnings: String = warnings.iter().map(warning).collect();
+    let suspended = suspended_time(&run.stalls);
+    let stall = (!suspended.is_zero()).then(|| {
+        format!(
+            "the testbed was suspended or starved of CPU for {:.1} s",
+            suspended.as_secs_f64()
+        )
+    });
     if !story.expects_all {
-        return (warnings, true);
+        let stall = stall.map(|stall| warning(&format!("{stall}, which delayed the story")));
+        return (warnings + &stall.unwrap_or_default(), true);
+    }
+    // A stall can make a value or a reply late, but it cannot make a reply wrong.
+    let may_be_late = || {
+        !find_missing(run).is_empty()
+            || run
+                .operations
+                .iter()
+                .any(|each| each.outcome != Outcome::Ok)
+    };
+    if let Some(stall) = stall.filter(|_| !problems.is_empty() && may_be_late()) {
+        let text = format!(
+            "{}, but {stall}, which may be the reason. Run the story again.",
+            problems.join("; ")
+        );
+        return (
+            warnings + &labeled(Style::Warning, "INCONCLUSIVE:", &text),
+            false,
+        );
     }
     if !problems.is_empty() {
         let verdict = labeled(Style::Fail, "FAIL:", &problems.join("; "));

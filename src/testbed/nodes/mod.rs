@@ -6,11 +6,13 @@
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
 //! | [`simulation`] | both of these as the [`Host`] of a run |
+//! | [`memory_limit`] | `ulimit -v`, as a cause of errors |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 pub mod cluster;
 pub mod disk;
 pub mod lesson;
+pub mod memory_limit;
 mod node_log;
 pub mod processes;
 pub mod program;
@@ -164,6 +166,14 @@ impl Failure {
     /// The failure of a node that has exited.
     pub fn died(node: usize) -> Failure {
         Failure::of(node, "died").with_kind(FailureKind::Died)
+    }
+
+    /// The failure of the testbed to start a thread.
+    pub fn no_thread(error: io::Error) -> Failure {
+        Failure::new(format!(
+            "cannot start a thread: {error}{}",
+            processes::error_hint(&error)
+        ))
     }
 
     /// The same failure, of this kind.

@@ -1,6 +1,7 @@
 //! A queue ordered by time.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hubcast::time::Instant;
 
@@ -25,6 +26,14 @@ impl<T> Queue<T> {
     pub fn schedule(&mut self, time: Instant, item: T) {
         self.scheduled += 1;
         self.items.insert((time, self.scheduled), item);
+    }
+
+    /// Makes every item due this much later.
+    pub fn postpone(&mut self, delay: Duration) {
+        self.items = std::mem::take(&mut self.items)
+            .into_iter()
+            .map(|((time, order), item)| ((time + delay, order), item))
+            .collect();
     }
 
     /// When the first item is due.

@@ -6,20 +6,22 @@
 #![allow(unsafe_code)]
 
 use std::collections::BTreeSet;
-use std::ffi::{c_int, c_ulong};
+use std::ffi::{c_int, c_ulong, c_void};
 use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStderr, ChildStdin, ChildStdout, Command, ExitStatus};
 use std::sync::atomic::{AtomicI32, Ordering};
-use std::sync::{Mutex, MutexGuard, Once, PoisonError};
+use std::sync::{Mutex, MutexGuard, Once, OnceLock, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 unsafe extern "C" {
     fn signal(number: c_int, handler: usize) -> usize;
     fn kill(process: c_int, number: c_int) -> c_int;
+    fn raise(number: c_int) -> c_int;
+    fn write(file: c_int, bytes: *const c_void, length: usize) -> isize;
     fn ioctl(file: c_int, request: c_ulong, ...) -> c_int;
 }
 
@@ -45,25 +47,96 @@ extern "C" fn store_signal(number: c_int) {
     SIGNAL.store(number, Ordering::Relaxed);
 }
 
-/// SIGHUP.
-const HANG_UP: c_int = 1;
+/// SIGINT (Ctrl-C), SIGQUIT (Ctrl-\\) and SIGTERM. A shell ignores the first two for a script's
+/// background jobs, but they must still be able to stop a run.
+const STOP_REQUESTS: [c_int; 3] = [2, 3, 15];
+
+/// The other signals that end a process without being a crash: SIGHUP, SIGALRM, SIGXCPU, SIGXFSZ,
+/// SIGVTALRM, SIGPROF, SIGUSR1 and SIGUSR2.
+const OTHER_FATAL: [c_int; 8] = if IS_LINUX {
+    [1, 14, 24, 25, 26, 27, 10, 12]
+} else {
+    [1, 14, 24, 25, 26, 27, 30, 31]
+};
+
+/// SIGABRT, which is also how Rust ends a process that is out of memory.
+const ABORT: c_int = 6;
+
+/// SIG_DFL: the signal has its default effect.
+const DEFAULT: usize = 0;
 
 /// SIG_IGN: the signal is ignored.
 const IGNORED: usize = 1;
 
-/// From now on SIGHUP, SIGINT (Ctrl-C) and SIGTERM do not end the process. They are stored for
-/// [`signal_received`]. After `nohup`, SIGHUP is still ignored.
+/// From now on, signals that would end the process are stored for [`signal_received`] instead. After
+/// `nohup`, SIGHUP is still ignored.
 pub fn store_signals() {
     let handler = store_signal as extern "C" fn(c_int) as usize;
-    for number in [HANG_UP, 2, 15] {
-        // SAFETY: the handler only stores to an atomic, which a signal handler may do. The three
-        // numbers and SIG_IGN are the same on every Unix.
+    for number in STOP_REQUESTS.into_iter().chain(OTHER_FATAL) {
+        // SAFETY: the handler only stores to an atomic, which a signal handler may do.
         unsafe {
-            if signal(number, handler) == IGNORED && number == HANG_UP {
+            if signal(number, handler) == IGNORED && OTHER_FATAL.contains(&number) {
                 signal(number, IGNORED);
             }
         }
     }
+}
+
+/// Waits until a signal has been stored, and returns its number.
+pub fn wait_for_signal() -> i32 {
+    loop {
+        match signal_received() {
+            Some(number) => return number,
+            None => thread::sleep(WATCHDOG_INTERVAL),
+        }
+    }
+}
+
+/// Ends the process as this signal would have, had it not been stored.
+pub fn die_of(number: i32) -> ! {
+    raise_unhandled(number);
+    // Process 1 of a container is immune to unhandled signals.
+    std::process::exit(128 + number)
+}
+
+fn raise_unhandled(number: c_int) {
+    // SAFETY: neither call accesses this process's memory, and a signal handler may make both.
+    unsafe {
+        signal(number, DEFAULT);
+        raise(number);
+    }
+}
+
+/// From now on, an abort kills every [`Group`] and writes `last_words` to stderr.
+pub fn handle_abort(last_words: String) {
+    static LAST_WORDS: OnceLock<String> = OnceLock::new();
+    // This must neither allocate nor block: the aborting thread may hold any lock.
+    extern "C" fn on_abort(number: c_int) {
+        let try_groups = |_| {
+            GROUPS
+                .try_lock()
+                .inspect_err(|_| thread::sleep(Duration::from_millis(1)))
+                .ok()
+        };
+        if let Some(text) = LAST_WORDS.get() {
+            // SAFETY: the pointer and the length are those of a string that is never dropped.
+            unsafe { write(2, text.as_ptr().cast(), text.len()) };
+        }
+        let Some(groups) = (0..100).find_map(try_groups) else {
+            // This thread may be starting a node. abort(3) ends the process anyway, and a signal
+            // from outside is left to the watchdog.
+            return store_signal(number);
+        };
+        for &id in groups.iter() {
+            signal_group(id, KILL);
+        }
+        // No other thread may start a node now.
+        std::mem::forget(groups);
+        raise_unhandled(number);
+    }
+    let _ = LAST_WORDS.set(last_words);
+    // SAFETY: the handler only uses atomics and system calls that a signal handler may make.
+    unsafe { signal(ABORT, on_abort as extern "C" fn(c_int) as usize) };
 }
 
 /// How long the process has to react to a stored signal before the watchdog ends it.
@@ -73,8 +146,9 @@ const GRACE: Duration = Duration::from_millis(350);
 const WATCHDOG_INTERVAL: Duration = Duration::from_millis(25);
 
 /// The groups whose leaders have not been reaped.
+static GROUPS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
+
 fn live_groups() -> MutexGuard<'static, BTreeSet<u32>> {
-    static GROUPS: Mutex<BTreeSet<u32>> = Mutex::new(BTreeSet::new());
     GROUPS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -85,12 +159,7 @@ pub fn store_signals_with_watchdog(last_words: fn(i32)) {
     static WATCHDOG: Once = Once::new();
     store_signals();
     let watch = move || {
-        let number = loop {
-            match signal_received() {
-                Some(number) => break number,
-                None => thread::sleep(WATCHDOG_INTERVAL),
-            }
-        };
+        let number = wait_for_signal();
         thread::sleep(GRACE);
         // While this lock is held, no group is started or reaped.
         let groups = live_groups();
@@ -98,15 +167,16 @@ pub fn store_signals_with_watchdog(last_words: fn(i32)) {
             signal_group(id, KILL);
         }
         // Writing to stderr may block.
-        let speaker = thread::spawn(move || last_words(number));
+        let speaker = thread::Builder::new().spawn(move || last_words(number));
         for _ in 0..8 {
-            if !speaker.is_finished() {
+            if speaker.as_ref().is_ok_and(|speaker| !speaker.is_finished()) {
                 thread::sleep(WATCHDOG_INTERVAL);
             }
         }
         std::process::exit(1);
     };
-    WATCHDOG.call_once(|| drop(thread::spawn(watch)));
+    // If there is no thread to be had, starting the nodes fails too, and says why.
+    WATCHDOG.call_once(|| drop(thread::Builder::new().spawn(watch)));
 }
 
 /// Sends a signal to a [`Group`] whose leader has not been reaped.

@@ -13,6 +13,9 @@
 //! stalls. So a stall counts only if the nodes, with all threads and processes of their groups,
 //! used less than a quarter of the time of all processors. A node that sleeps does not wait for a
 //! processor, so there is no stall.
+//!
+//! **Suspension.** A testbed that is stopped, as by Ctrl-Z, neither runs nor waits for a processor.
+//! Nodes cannot cause that by being busy, so it is always a stall.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,6 +29,9 @@ use hubcast::time::Instant;
 /// A wait for a processor is a stall if it is longer than this. The promise allows values on a real
 /// machine to be late by the same time.
 pub const MARGIN: Duration = Duration::from_millis(10);
+
+/// A stall of the testbed that is at least this long is a *suspension*: the run's schedule waits for it.
+pub const SUSPENSION: Duration = Duration::from_millis(500);
 
 /// The time between two samples. It is some times the margin, so that many short waits in one
 /// sample do not add up to a stall. It is short enough to know when a stall was.
@@ -58,6 +64,15 @@ impl Stall {
     }
 }
 
+/// The total length of the [suspensions](SUSPENSION) among these stalls.
+pub fn suspended_time(stalls: &[Stall]) -> Duration {
+    stalls
+        .iter()
+        .filter(|stall| stall.node.is_none() && stall.time >= SUSPENSION)
+        .map(|stall| stall.time)
+        .sum()
+}
+
 /// How long a node has waited for a processor, as the end of a sentence. Empty if it was less than a
 /// second.
 pub fn describe_waits(stalls: &[Stall], node: usize) -> String {
@@ -79,11 +94,13 @@ pub struct Watch {
     thread: Option<JoinHandle<()>>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Shared {
     /// The nodes' process groups.
     groups: Mutex<Vec<u32>>,
     stalls: Mutex<Vec<Stall>>,
+    /// The time up to which `stalls` is complete.
+    sampled_at: Mutex<Clock>,
     is_over: AtomicBool,
 }
 
@@ -91,7 +108,12 @@ impl Watch {
     /// Starts to watch a run that began at this time. If the system creates no thread, no stall is
     /// found.
     pub fn start(began: Clock) -> Watch {
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(Shared {
+            groups: Mutex::default(),
+            stalls: Mutex::default(),
+            sampled_at: Mutex::new(began),
+            is_over: AtomicBool::default(),
+        });
         let thread_shared = Arc::clone(&shared);
         let thread = thread::Builder::new().spawn(move || thread_shared.watch(began));
         Watch {
@@ -109,8 +131,17 @@ impl Watch {
         groups[node] = group;
     }
 
-    /// All stalls so far.
+    /// All stalls so far, including a suspension that has only just ended.
     pub fn stalls(&self) -> Vec<Stall> {
+        let is_watching = || {
+            self.thread
+                .as_ref()
+                .is_some_and(|thread| !thread.is_finished())
+        };
+        let now = Clock::now();
+        while is_watching() && now - *locked(&self.shared.sampled_at) >= SUSPENSION {
+            thread::sleep(Duration::from_millis(1));
+        }
         locked(&self.shared.stalls).clone()
     }
 }
@@ -131,6 +162,7 @@ impl Shared {
         let mut last_search = None;
         let mut groups = Vec::new();
         let mut samples = VecDeque::new();
+        let mut was_active = active_time();
         while !self.is_over.load(Ordering::Relaxed) {
             let asleep = Clock::now();
             thread::sleep(SAMPLE_INTERVAL);
@@ -147,13 +179,27 @@ impl Shared {
                 time: asleep.elapsed(),
             });
             samples.truncate(SAMPLES);
+            // This also covers a suspension that began while this thread was awake.
+            let (now, active) = (Clock::now(), active_time());
+            let stopped = (now - *locked(&self.sampled_at))
+                .saturating_sub(SAMPLE_INTERVAL + active.saturating_sub(was_active));
+            was_active = active;
+            let is_suspended = stopped >= SUSPENSION;
+            let late = if is_suspended {
+                late.max(stopped)
+            } else {
+                late
+            };
             let own = waits.get(&None).copied().unwrap_or_default().max(late);
             let others = waits.into_iter().filter(|(node, _)| node.is_some());
             let waits = others.chain([(None, own)]);
-            let end = Instant::ZERO + began.elapsed();
+            let end = Instant::ZERO + (now - began);
             let found = waits.map(|(node, time)| Stall { node, end, time });
-            let found = found.filter(|stall| is_stall(stall.time, &samples, processors));
+            let found = found.filter(|stall| {
+                (is_suspended && stall.node.is_none()) || is_stall(stall.time, &samples, processors)
+            });
             locked(&self.stalls).extend(found);
+            *locked(&self.sampled_at) = now;
         }
     }
 }
@@ -214,6 +260,12 @@ fn parse_times(schedstat: &str) -> Option<[u64; 2]> {
 
 fn read_times(path: &str) -> Option<[u64; 2]> {
     parse_times(&std::fs::read_to_string(path).ok()?)
+}
+
+/// How long this thread has been running or waiting for a processor; zero if the system does not say.
+fn active_time() -> Duration {
+    let [ran, waited] = read_times("/proc/thread-self/schedstat").unwrap_or_default();
+    Duration::from_nanos(ran + waited)
 }
 
 impl Threads {

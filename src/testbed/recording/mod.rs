@@ -14,6 +14,7 @@ pub mod cleanup;
 mod encoded;
 pub mod event;
 pub mod reader;
+pub mod scratch;
 pub mod shown;
 pub mod stream;
 #[cfg(test)]

@@ -75,7 +75,9 @@ impl Recording {
     pub fn create(folder: &Path) -> io::Result<Recording> {
         let named = with_path(folder);
         super::cleanup::clear(folder).map_err(&named)?;
+        let delay = super::scratch::delay_removal();
         fs::create_dir_all(folder.join("node-logs")).map_err(&named)?;
+        drop(delay);
         Ok(Recording {
             folder: folder.to_owned(),
             messages: LineFile::create(&folder.join(MESSAGES)).map_err(&named)?,

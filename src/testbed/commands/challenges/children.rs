@@ -22,6 +22,7 @@ use super::scoreboard::notes_width;
 use super::summary::Summary;
 use crate::args::caller;
 use crate::commands::{job, print};
+use crate::nodes::processes::error_hint;
 use crate::nodes::{Failure, signals};
 use crate::terminal;
 
@@ -40,12 +41,13 @@ pub fn run_if_child(challenges: &Challenges) -> bool {
     let Some((run, width, directory)) = assignment() else {
         return false;
     };
-    thread::spawn(|| {
+    let watcher = thread::Builder::new().spawn(|| {
         let _ = io::copy(&mut io::stdin(), &mut io::sink());
         signals::terminate_self();
     });
-    let result = run
-        .options(challenges)
+    let result = watcher
+        .map_err(Failure::no_thread)
+        .and_then(|_| run.options(challenges))
         .and_then(job::with_maelstrom)
         .and_then(|options| job::carry_out_in(&options, &directory));
     print(&format!("\n{}\n", Summary::new(&result, width).encode()));
@@ -111,11 +113,11 @@ impl Children {
             .stderr(writer)
             .spawn()?;
         let sender = self.sender.clone();
-        thread::spawn(move || {
+        thread::Builder::new().spawn(move || {
             let mut output = Vec::new();
             let _ = reader.read_to_end(&mut output);
             let _ = sender.send((id, String::from_utf8_lossy(&output).into_owned()));
-        });
+        })?;
         Ok(child)
     }
 
@@ -180,7 +182,10 @@ impl Runner for Children {
         let summary = summary.unwrap_or_else(|| {
             let reason = match status {
                 Ok(status) => format!("the testbed ended without a result ({status})\n{output}"),
-                Err(error) => format!("cannot start a testbed process: {error}"),
+                Err(error) => format!(
+                    "cannot start a testbed process: {error}{}",
+                    error_hint(&error)
+                ),
             };
             Summary::new(&Err(Failure::new(reason)), notes_width(id))
         });

@@ -36,12 +36,13 @@ use hubcast::json::Json;
 use super::serve::browser;
 use super::serve::http::{self, Body, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
-use super::{bin_option, job, open_folder, print};
+use super::{bin_option, job, open_folder, print, print_error};
 use crate::args::Given;
 use crate::causes;
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, locked};
+use crate::nodes::{Failure, locked, signals};
 use crate::recording::reader::Files;
+use crate::recording::scratch::Scratch;
 use crate::show::page::string;
 use crate::story::{BadLine, Story};
 use live::Live;
@@ -119,16 +120,19 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         last_run: Mutex::default(),
         live,
     });
+    let shared = Arc::clone(&site);
+    signals::store_signals();
+    let server = thread::Builder::new().spawn(move || serve(&listener, &shared));
+    server.map_err(Failure::no_thread)?;
     let url = format!("http://{address}/");
     print(&format!("Open {url} in a browser. Press Ctrl-C to stop.\n"));
     browser::open(&url);
-    let (Some(live), Some(program), Some(orders)) = (&site.live, &site.program, &orders) else {
-        serve(&listener, &site);
-        return Ok(());
-    };
-    let shared = Arc::clone(&site);
-    thread::spawn(move || serve(&listener, &shared));
-    live.run(&story, program, orders)
+    if let (Some(live), Some(program), Some(orders)) = (&site.live, &site.program, &orders) {
+        return live.run(&story, program, orders);
+    }
+    let signal = signals::wait_for_signal();
+    Scratch::remove_all();
+    signals::die_of(signal)
 }
 
 /// Answers all connections, each in a thread of its own.
@@ -136,7 +140,10 @@ fn serve(listener: &TcpListener, site: &Arc<Site>) {
     for mut stream in http::connections(listener) {
         let site = Arc::clone(site);
         // The other end may be gone. That matters to nobody else.
-        thread::spawn(move || http::answer(&mut stream, |request| site.answer(request)));
+        let answer = move || http::answer(&mut stream, |request| site.answer(request));
+        if let Err(error) = thread::Builder::new().spawn(answer) {
+            print_error(&Failure::no_thread(error).text);
+        }
     }
 }
 

@@ -16,7 +16,7 @@ pub fn open(url: &str) {
         // In its own process group, the browser survives Ctrl-C.
         command.stderr(Stdio::null()).process_group(0);
         if let Ok(mut opener) = command.spawn() {
-            thread::spawn(move || opener.wait());
+            let _ = thread::Builder::new().spawn(move || opener.wait());
             return;
         }
     }

@@ -11,6 +11,7 @@ use crate::causes::diagram::fill;
 use crate::causes::{self, ending};
 use crate::commands::{job, stories::story_options};
 use crate::nodes::program::Program;
+use crate::nodes::stalls::suspended_time;
 use crate::nodes::{Failure, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::reader::Files;
@@ -25,7 +26,8 @@ use crate::transcript::findings;
 pub const MAX_NODES: usize = 45;
 
 /// How often a story is started before a node that fails during setup is given up on. A busy
-/// machine can delay the reply to `init`, which says nothing about the node.
+/// machine can delay the reply to `init`, which says nothing about the node. Neither does a story
+/// that fails after the testbed was suspended.
 const MAX_STARTS: usize = 3;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -116,7 +118,9 @@ impl Player<'_> {
                     let has_begun = Arc::<AtomicBool>::default();
                     let flag = Arc::clone(&has_begun);
                     let play = move || self.play(story, &self.folder.join(folder), &flag);
-                    let thread = scope.spawn(play);
+                    let thread = thread::Builder::new()
+                        .spawn_scoped(scope, play)
+                        .map_err(Failure::no_thread)?;
                     running.push(Running {
                         index,
                         has_begun,
@@ -159,7 +163,13 @@ impl Player<'_> {
                 run(&options, &mut nodes, recording, false).inspect(|_| nodes.stop())
             };
             match ended {
-                Ok((result, _)) => return check(story, &result, folder),
+                Ok((result, _)) => {
+                    let finding = check(story, &result, folder)?;
+                    let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
+                    if finding.is_none() || !was_suspended || starts == MAX_STARTS {
+                        return Ok(finding);
+                    }
+                }
                 Err(failure) if failure.node.is_none() => return Err(failure),
                 Err(failure) if has_begun.load(Ordering::Relaxed) => {
                     return Ok(Some(Finding::abort(&failure)));
@@ -174,9 +184,17 @@ impl Player<'_> {
 impl Finding {
     /// A node has ended the story early, for example by crashing.
     pub fn abort(failure: &Failure) -> Finding {
+        // Indented lines are the node's stderr.
+        let wrap = |line: &str| {
+            if line.starts_with(' ') {
+                format!("{line}\n")
+            } else {
+                fill(line)
+            }
+        };
         Finding {
             summary: format!("n{} aborted the story", failure.node.unwrap_or_default()),
-            details: failure.text.lines().map(fill).collect(),
+            details: failure.text.lines().map(wrap).collect(),
             may_be_late: false,
         }
     }

@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use crate::nodes::memory_limit;
+
 /// How much of a program is read to recognise a script in a wrong form. Unit: bytes. Hardly any
 /// first line is longer.
 const MAX_START: u64 = 200;
@@ -70,8 +72,8 @@ pub fn script_hint(program: &Path) -> String {
 }
 
 /// Explains, for the end of a sentence, why the system cannot start a program.
-pub fn error_hint(error: &io::Error) -> &'static str {
-    match error.raw_os_error() {
+pub fn error_hint(error: &io::Error) -> String {
+    let hint = match error.raw_os_error() {
         Some(ENOENT) => "; the interpreter in its #! line does not exist",
         Some(ENOEXEC) => {
             "; a script needs a #! line, such as #!/usr/bin/env python3, and a binary must be \
@@ -82,9 +84,15 @@ pub fn error_hint(error: &io::Error) -> &'static str {
         }
         // EMFILE is the limit of this process, ENFILE that of the whole system.
         Some(EMFILE | ENFILE) => "; each node needs 4 open files: see ulimit -n",
-        Some(EAGAIN) => "; each node needs a process and 3 threads: see ulimit -u",
+        // A thread without room for its stack gets the same error as one thread too many.
+        Some(EAGAIN) => match memory_limit::describe() {
+            Some(limit) => &format!("; {limit}; otherwise see ulimit -u"),
+            None => "; each node needs a process and 3 threads: see ulimit -u",
+        },
+        Some(ENOMEM) => &memory_limit::hint(),
         _ => "",
-    }
+    };
+    hint.to_owned()
 }
 
 /// Whether a line of stderr names the error that ended the program: `panic: ...` of Go, `TypeError:
@@ -116,6 +124,7 @@ pub fn is_error(line: &str) -> bool {
 // The numbers are from <errno.h>. Linux, macOS and the BSDs have the same ones, except the last.
 const ENOENT: i32 = 2;
 const ENOEXEC: i32 = 8;
+const ENOMEM: i32 = 12;
 const EACCES: i32 = 13;
 const ENFILE: i32 = 23;
 const EMFILE: i32 = 24;

@@ -30,10 +30,10 @@ use std::time::Duration;
 
 use super::{Failure, FailureKind, Host, NodeLog, describe_path, locked, log_path, log_warnings};
 use crate::nodes::stalls::{Stall, Watch, describe_waits};
-use crate::nodes::{is_reply, signals};
+use crate::nodes::{is_reply, memory_limit, signals};
 use crate::workloads::plural;
-pub use hints::build_hint;
-use hints::{error_hint, is_plain_script, script_hint};
+pub use hints::{build_hint, error_hint};
+use hints::{is_plain_script, script_hint};
 use hubcast::json::Json;
 use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
@@ -146,7 +146,7 @@ impl Processes {
         let process = process.map_err(|error| {
             let mut hint = script_hint(&self.program);
             if hint.is_empty() {
-                hint += error_hint(&error);
+                hint = error_hint(&error);
             }
             Failure::new(format!(
                 "cannot start {}: {error}{hint}",
@@ -306,6 +306,10 @@ impl Host for Processes {
             // Perhaps the node could not find a file.
             end += &script_hint(&self.program);
             hints += &format!("\nits working directory was {}", self.folder.display());
+        }
+        if has_ended && let Some(limit) = memory_limit::describe() {
+            // The runtimes of Go, Java and JavaScript reserve gigabytes when they start.
+            hints += &format!("\n{limit}");
         }
         end + &partial_line + &self.nodes[index].last_log_lines(has_ended) + &hints
     }

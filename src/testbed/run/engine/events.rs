@@ -57,14 +57,13 @@ pub struct Packet {
 impl Engine<'_> {
     /// Handles all events that are due.
     pub(super) fn handle_due_events(&mut self) -> Result<(), Failure> {
-        while self
-            .queue
-            .next_time()
-            .is_some_and(|due| due <= self.host.now())
-        {
+        loop {
+            self.allow_for_suspension();
+            if self.queue.next_time().is_none_or(|due| due > self.awake_at) {
+                return Ok(());
+            }
             self.handle_next_event()?;
         }
-        Ok(())
     }
 
     /// Handles the first event of the queue.
@@ -107,7 +106,7 @@ impl Engine<'_> {
             Event::BeginOfStory => self.recording.record_begin(now)?,
             Event::Step(action) => {
                 self.host.handle_step(&action);
-                let at = (due - self.load_start).saturating_sub(self.options.warm_up);
+                let at = self.load_time(due).saturating_sub(self.options.warm_up);
                 self.perform(now, at, action)?;
             }
             Event::Poll => self.poll(now)?,

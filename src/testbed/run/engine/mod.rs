@@ -32,6 +32,7 @@ mod progress;
 mod requests;
 mod snapshots;
 mod story;
+mod suspension;
 mod transport;
 
 use std::time::Duration;
@@ -91,6 +92,10 @@ pub struct Engine<'a> {
     phase: Phase,
     load: Box<dyn Load>,
     load_start: Instant,
+    /// When the engine last checked for a [`suspension`].
+    awake_at: Instant,
+    /// How far suspensions have moved the schedule back since the load began.
+    postponed: Duration,
     clients: Clients,
     transport: Transport,
     faults: Faults,
@@ -131,6 +136,8 @@ impl<'a> Engine<'a> {
             queue: Queue::default(),
             phase: Phase::Init,
             load_start: Instant::ZERO,
+            awake_at: Instant::ZERO,
+            postponed: Duration::ZERO,
             clients: Clients::new(options),
             transport: Transport::new(options),
             faults: Faults::new(options),
@@ -227,6 +234,7 @@ impl<'a> Engine<'a> {
             };
             let before = self.host.now();
             let received = self.host.wait(until);
+            self.allow_for_suspension();
             let handled = received.and_then(|received| match received {
                 Some((node, line)) => self.handle_line(node, &line),
                 // A node may have received values before the wait, and sent nothing.

@@ -47,6 +47,7 @@ impl Engine<'_> {
     fn begin_load(&mut self) {
         let now = self.host.now();
         (self.phase, self.load_start) = (Phase::Load, now);
+        self.postponed = Duration::ZERO;
         let is_empty = |(_, action): &(Duration, Action)| matches!(action, Action::Say(_));
         self.waits_for_order = self.orders.is_some() && self.options.steps.iter().all(is_empty);
         if !self.waits_for_order {

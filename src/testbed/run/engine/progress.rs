@@ -57,7 +57,7 @@ impl Engine<'_> {
             _ => "checking",
         };
         let total = (self.options.time_limit + self.quiet_time()).as_secs_f64();
-        let elapsed = (self.host.now() - self.load_start).as_secs_f64().min(total);
+        let elapsed = self.load_time(self.host.now()).as_secs_f64().min(total);
         let ops = self.counts.ops;
         let messages_per_op = self.counts.server.total as f64 / ops.max(1) as f64;
         let mut details =
