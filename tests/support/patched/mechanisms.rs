@@ -50,8 +50,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "items that are early for a slot do not wait for it",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "oldest + self.time_left(network) + MARGIN;",
-        wrong: "oldest + self.time_left(network).min(self.lazy_period());",
+        right: "oldest + self.time_left(network.smoothed * self.round_trips) + saved;",
+        wrong: "{ let _ = saved; oldest + self.lazy_period() };",
     },
     Patch {
         mistake: "the worst link's variation counts for all links",

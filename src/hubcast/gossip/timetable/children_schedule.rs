@@ -6,7 +6,6 @@ use super::slots::Slots;
 use super::{Announcement, MARGIN, Network};
 use crate::config::BatchMode;
 use crate::event::Event;
-use crate::link::INITIAL_ROUND_TRIP;
 use crate::time::Instant;
 
 /// The time that a late item counts as having waited already.
@@ -30,12 +29,11 @@ const SLOT_MARGIN_DIVISOR: u32 = 75;
 /// on a machine that has just started the nodes.
 const FIRST_MARGIN_DIVISOR: u32 = 40;
 
-/// The part of the promise that is left for batching before the first measurement, if the
-/// [initial estimate](INITIAL_ROUND_TRIP) of the round trip leaves less.
+/// Before the first measurement, the period is the latency target divided by this, and by the number
+/// of round trips that a value takes.
 ///
-/// Unit: the denominator of a fraction, for each round trip that a value takes. Under one hub the
-/// network may take five sixths of the promise then. This lasts until the first round trip is
-/// complete.
+/// Under one hub, the first values therefore meet the target if the network takes at most five
+/// sixths of it. Meeting it on any network would mean sending each of them to all children at once.
 const UNMEASURED_DIVISOR: u32 = 6;
 
 /// The weight that the load before a departure keeps after it.
@@ -145,10 +143,15 @@ impl ChildrenSchedule {
             return Some(Instant::ZERO);
         }
         let oldest = self.oldest?;
-        // An item that has arrived before the slot has had a quick trip. So it may wait for the
-        // slot as long as the smoothed round trip allows, which is longer than a period.
-        let network = self.network.unwrap_or_default().smoothed * self.round_trips;
-        let latest_slot = oldest + self.time_left(network) + MARGIN;
+        // An item that has arrived before the slot may wait for it as long as the smoothed round trip
+        // allows, which is longer than a period. If trips vary, this one was quick and saved some more.
+        let network = self.network.unwrap_or_default();
+        let saved = if network.is_even() {
+            Duration::ZERO
+        } else {
+            MARGIN
+        };
+        let latest_slot = oldest + self.time_left(network.smoothed * self.round_trips) + saved;
         if let Some(slots) = self.slots
             && slots.next <= latest_slot
         {
@@ -289,8 +292,8 @@ impl ChildrenSchedule {
     /// The same for a value whose trip took longer than expected, by `delay`.
     fn lazy_period_after(&self, delay: Duration) -> Duration {
         let Some(network) = self.network else {
-            let longest = self.within - self.within / (UNMEASURED_DIVISOR * self.round_trips);
-            return self.time_left((INITIAL_ROUND_TRIP * self.round_trips).min(longest));
+            let period = self.within / (UNMEASURED_DIVISOR * self.round_trips);
+            return self.time_left(self.within - period);
         };
         let quick = self.time_left(network.shortest() * self.round_trips);
         // The slowest of many messages takes longer than the first sample.
@@ -432,7 +435,7 @@ mod tests {
 
     #[test]
     fn the_first_measurement_changes_the_departure_of_a_waiting_batch() {
-        for (within, before, trip, after) in [(600, 107, 200, 392), (6000, 5007, 2000, 3857)] {
+        for (within, before, trip, after) in [(600, 107, 200, 392), (6000, 1007, 2000, 3857)] {
             let mut schedule = ChildrenSchedule::new(ms(within), BatchMode::Cheaper, 24, 24);
             schedule.add_item(at(7), ms(0), ms(0));
             assert_eq!(schedule.departs_at(), Some(at(before)));
@@ -481,10 +484,18 @@ mod tests {
     #[test]
     fn an_item_that_arrives_before_a_slot_waits_for_it() {
         let (schedule, _, slot) = with_slots();
-        for (before, waited) in [(14, 386), (2, 386), (19, 386), (100, 0)] {
+        for (before, waited) in [(14, 386), (2, 386), (100, 0)] {
             let departs = departure_with(&schedule, slot - before, waited);
             assert_eq!(departs, slot, "{before}");
         }
+    }
+
+    #[test]
+    fn a_slot_just_beyond_the_target_is_awaited_only_if_trips_vary() {
+        let (mut schedule, _, slot) = with_slots();
+        assert!(departure_with(&schedule, slot - 17, 386) < slot);
+        schedule.network = Network::of([&trips(&[200, 208, 192])].into_iter());
+        assert_eq!(departure_with(&schedule, slot - 17, 386), slot);
     }
 
     #[test]

@@ -4,6 +4,10 @@ use std::time::Duration;
 
 use crate::link::RoundTrip;
 
+/// The variation that rounding alone can cause: four deviations of a millisecond, the unit of a
+/// segment's `held` field.
+const ROUNDING: Duration = Duration::from_millis(4);
+
 /// The round trips to a hub's neighbours.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Network {
@@ -40,6 +44,11 @@ impl Network {
     /// values that are late there.
     pub fn longest(self) -> Duration {
         self.smoothed + self.variation / 2
+    }
+
+    /// Whether all round trips take the same time, as far as a node can tell.
+    pub(super) fn is_even(self) -> bool {
+        self.variation < ROUNDING
     }
 
     /// A quick round trip: two mean deviations below the smoothed one. On an even network it
