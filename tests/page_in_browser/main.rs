@@ -105,6 +105,11 @@ fn the_report_page_works_in_a_browser() {
     check_names_and_tables(&mut page);
     check_dark_and_reduced_motion(&mut page);
     check_narrow_window(&mut page, "efficient");
+    page.open("slow", "efficient --virtual --latency 190 --time-limit 2");
+    page.check(
+        "a maximum above the latency target is explained",
+        "/400 ms.*First round trip 4.. ms: met .446 ms allowed/.test($('target').textContent)",
+    );
     page.finish();
 }
 

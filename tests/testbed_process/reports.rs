@@ -259,7 +259,7 @@ fn partition_says_that_nothing_was_lost_and_keeps_the_rows_that_scripts_read() {
         "messages per operation       2.70",
         "stable latency, median     572 ms",
         "stable latency, maximum   3113 ms",
-        "PASS: no values lost; all 976 reached all 25 nodes despite 5 partitions",
+        "PASS: no values lost; all 976 reached all 25 nodes despite 6 partitions",
     ] {
         assert!(stdout.lines().any(|each| each == line), "{line}: {stdout}");
     }

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use crate::commands::series::{efficient, measure, metrics};
 use crate::run::options::Options;
-use crate::run::result::Validity;
+use crate::run::result::{Outcome, Validity};
 use crate::test_size::full_or_reduced;
 use crate::tests::in_scratch_folder;
 use crate::world::network::Distribution;
+use crate::world::rng::Rng;
 
 /// The minimum of operations of a run, half of which are values. Unit: operations.
 const MIN_OPERATIONS: f64 = 1000.0;
@@ -28,7 +29,62 @@ fn check_no_wrong_rows(wrong: &[String]) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Measurements of hubcast before it had a  target (7e1d2e7). At that time leaves sent at once,
+/// A short run on a healthy network, which takes up to all of the target and at most a second for a
+/// round trip. Most draws leave little time for batching, because those are the hard ones.
+fn draw_healthy_run(seed: u64) -> Options {
+    let mut rng = Rng::new(seed, "healthy run");
+    let mut pick = |choices: &[u64]| choices[rng.below(choices.len() as u64) as usize];
+    let nodes = pick(&[2, 3, 5, 10, 25, 40]);
+    let hubs = if nodes < 5 { 1 } else { pick(&[1, 1, 2, 3]) };
+    let within = pick(&[50, 150, 400, 400, 585, 1000, 1700]);
+    let hops = if hubs == 1 { 2 } else { 4 };
+    let percent = pick(&[0, 25, 50, 75, 83, 85, 90, 95, 98, 100]);
+    let rate = pick(&[3, 10, 30, 100, 300, 1000]);
+    let mut options = Options {
+        seed,
+        nodes: nodes as usize,
+        rate: rate as f64,
+        time_limit: Duration::from_secs((200 / rate).clamp(2, 20)),
+        ..efficient(&format!("--within-ms {within} --hubs {hubs}"))
+    };
+    options.network.latency = Duration::from_millis((within * percent / 100 / hops).min(500));
+    options
+}
+
+/// Fails unless each of these runs is valid and meets the target, as `efficient` checks it.
+fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
+    for options in runs {
+        let result = in_scratch_folder(|folder| measure(&options, folder).expect("a run"));
+        assert_eq!(
+            (result.validity, result.target_outcome()),
+            (Validity::Valid, Some(Outcome::Pass)),
+            "{options:?}\n{}",
+            result.text()
+        );
+    }
+}
+
+#[test]
+fn the_first_values_pass_on_a_network_that_takes_most_of_the_target() {
+    let runs = [(400, 170), (400, 200), (1700, 600)].map(|(within, latency)| {
+        let mut options = Options {
+            nodes: 5,
+            time_limit: Duration::from_secs(2),
+            ..efficient(&format!("--within-ms {within}"))
+        };
+        options.network.latency = Duration::from_millis(latency);
+        options
+    });
+    check_target_is_met(runs);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn the_target_is_met_at_random_latencies_rates_and_cluster_sizes() {
+    check_target_is_met((1..=full_or_reduced(500, 60)).map(draw_healthy_run));
+}
+
+/// Measurements of hubcast before it had a target (7e1d2e7). At that time leaves sent at once,
 /// and the hub always waited for 150 ms.
 ///
 /// Each row has the distribution of the latency, the loss, the messages per operation, and the

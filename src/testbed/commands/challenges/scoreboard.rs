@@ -37,6 +37,7 @@ pub fn run(
         failed.extend((summary.outcome == Outcome::Fail).then_some(run));
         finish(run, &summary)
     })?;
+    notes += &describe_pairs(&runs);
     let skipped = challenges.without_program();
     if !skipped.is_empty() {
         notes += &format!("no program in the directory for {}\n", skipped.join(" "));
@@ -71,6 +72,23 @@ pub fn run(
     passing.retain(|run| !not_passed.contains(&run.number()));
     print(&suggest_torture(challenges, &passing));
     Ok(has_passed)
+}
+
+/// Names the runs that have a row each, but count as one challenge in the verdict.
+fn describe_pairs(runs: &[&Challenge]) -> String {
+    let pairs: Vec<String> = runs
+        .iter()
+        .filter(|run| run.id != run.number())
+        .map(|run| format!("{} and {}", run.number(), run.id))
+        .collect();
+    if pairs.is_empty() {
+        return String::new();
+    }
+    format!(
+        "counted as one challenge: {}
+",
+        pairs.join("; ")
+    )
 }
 
 /// The command that runs only these challenges again, with the same settings.

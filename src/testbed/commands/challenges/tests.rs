@@ -275,7 +275,8 @@ fn an_inconclusive_run_is_repeated_once_alone_and_shows_its_figures() {
             result(options)
         }
     });
-    assert!(text.ends_with("\n\nPASS: 2 of 2 passed\n"), "{text}");
+    let end = "\ncounted as one challenge: 3d and 3d-partition\n\nPASS: 2 of 2 passed\n";
+    assert!(text.ends_with(end), "{text}");
     assert!(!text.contains("3d: "), "{text}");
 }
 

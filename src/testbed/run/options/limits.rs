@@ -20,6 +20,9 @@ pub struct Promise {
     /// holds only with constant latency, without faults and stalls, and if the network is fast
     /// enough for it.
     pub allowed: Option<Duration>,
+    /// The same for the values of the first round trip. The hub has not measured the network yet,
+    /// and may batch them for a sixth of the target however little time the network leaves.
+    pub allowed_at_first: Option<Duration>,
 }
 
 impl Options {
@@ -78,8 +81,9 @@ impl Options {
             && self.network.duplicate == 0.0
             && self.stall.is_zero()
             && self.nemesis.is_empty();
-        let is_checked =
-            self.job == Job::Efficient && is_steady && !self.maelstrom && within >= network;
+        // Even two nodes expect a reply within the target, although a value takes only one hop.
+        let is_fast = within >= network && (hops != 1 || within >= network * 2);
+        let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
         // The messages of all other nodes may arrive at an inbox at the same time.
         let inbox = self.network.service * (self.nodes as u32 - 1);
         // Real processes are a little late. (The threads of Maelstrom are later at times.)
@@ -88,10 +92,12 @@ impl Options {
         } else {
             stalls::MARGIN
         };
+        let guess = Duration::from_millis(within.as_millis() as u64 / 6);
         Some(Promise {
             within,
             network,
             allowed: is_checked.then_some(within + inbox + machine),
+            allowed_at_first: is_checked.then_some(within.max(network + guess) + inbox + machine),
         })
     }
 }

@@ -203,6 +203,7 @@ fn the_promise_limits_latencies_only_on_a_steady_and_fast_network() {
         "efficient --virtual --stall-ms 25",
         "efficient --maelstrom",
         "efficient --latency 201",
+        "efficient --latency 201 --node-count 2",
         "efficient -- --hubs 5 --within-ms 399",
     ] {
         assert_eq!(promise(line).map(|promise| promise.1), Some(None), "{line}");

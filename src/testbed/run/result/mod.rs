@@ -7,6 +7,7 @@ mod challenge_limits;
 mod counts;
 mod outcome;
 mod stalls;
+mod target;
 #[cfg(test)]
 mod tests;
 

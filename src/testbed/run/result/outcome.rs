@@ -35,6 +35,8 @@ pub enum Metric {
     Maximum,
     /// The maximum stable latency, compared with hubcast's own latency target.
     Target,
+    /// The same for the values of the first round trip, where they have a higher limit.
+    FirstRoundTrip,
 }
 
 /// A measured figure, compared with its limit.
@@ -48,6 +50,27 @@ pub struct Check {
     pub limit: f64,
     /// The result of the comparison.
     pub outcome: Outcome,
+}
+
+impl Check {
+    /// Compares a figure with its limit. `best_case` is what it might have been without stalls.
+    pub(super) fn new(metric: Metric, measured: f64, best_case: f64, limit: f64) -> Check {
+        let may_equal = matches!(metric, Metric::Target | Metric::FirstRoundTrip);
+        let is_within = |figure| figure < limit || (may_equal && figure == limit);
+        let outcome = if is_within(measured) {
+            Outcome::Pass
+        } else if is_within(best_case) {
+            Outcome::Inconclusive
+        } else {
+            Outcome::Fail
+        };
+        Check {
+            metric,
+            measured,
+            limit,
+            outcome,
+        }
+    }
 }
 
 impl RunResult {
@@ -87,10 +110,12 @@ impl RunResult {
         self.stable_latency.is_none() && !deciding(&self.options).is_empty()
     }
 
-    /// The comparisons that decide the verdict: each figure with its strictest limit.
+    /// The comparisons that decide the verdict: each figure with its strictest limit. hubcast's own
+    /// target is not held against a run if stalls can explain why it was missed.
     pub fn checks(&self) -> Vec<Check> {
         let mut checks = self.check_limits(deciding(&self.options));
-        checks.extend(self.check_target());
+        let target = self.check_target().into_iter();
+        checks.extend(target.filter(|check| check.outcome != Outcome::Inconclusive));
         checks
     }
 
@@ -122,26 +147,12 @@ impl RunResult {
         .collect()
     }
 
-    /// Compares the maximum latency with hubcast's latency target; `None` if that is not checked.
-    pub fn check_target(&self) -> Option<Check> {
-        let allowed = self.options.promise()?.allowed?.as_micros() as f64 / 1e3;
-        let [.., max] = self.stable_latency?;
-        Some(self.check(Metric::Target, max as f64, allowed))
-    }
-
-    fn check(&self, metric: Metric, measured: f64, limit: f64) -> Check {
-        let is_within = |figure| figure < limit || (metric == Metric::Target && figure == limit);
-        let outcome = match self.stall_effect {
-            _ if is_within(measured) => Outcome::Pass,
-            Some(effect) if is_within(effect.best_case(metric, measured)) => Outcome::Inconclusive,
-            _ => Outcome::Fail,
-        };
-        Check {
-            metric,
-            measured,
-            limit,
-            outcome,
-        }
+    /// Compares a figure over all values with its limit.
+    pub(super) fn check(&self, metric: Metric, measured: f64, limit: f64) -> Check {
+        let best_case = self
+            .stall_effect
+            .map_or(measured, |effect| effect.best_case(metric, measured));
+        Check::new(metric, measured, best_case, limit)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Metric, quantiles};
+use super::{Metric, RunResult, quantiles};
 use crate::nodes::stalls::Stall;
 use crate::run::options::Options;
 use crate::workloads::{StableItem, Verdict};
@@ -60,10 +60,19 @@ impl StallEffect {
             }
             (Metric::Median, Some([_, median, ..])) => median as f64,
             (Metric::Median, None) => measured - longest * MAX_MEDIAN_STALLS,
-            (Metric::Maximum | Metric::Target, Some([.., max])) => max as f64,
+            (_, Some([.., max])) => max as f64,
             // Even a short stall can make one value miss its batch, or wait for a retransmission.
-            (Metric::Maximum | Metric::Target, None) => 0.0,
+            (_, None) => 0.0,
         }
+    }
+}
+
+impl RunResult {
+    /// Whether stalls can explain any latency of this value.
+    pub(super) fn may_have_stalled(&self, value: &StableItem) -> bool {
+        self.stall_effect.is_some_and(|effect| {
+            effect.unaffected.is_none() || is_affected(&self.options, &self.counts.stalls, value)
+        })
     }
 }
 

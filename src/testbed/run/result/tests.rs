@@ -81,13 +81,18 @@ fn a_run_fails_if_fewer_operations_succeed_than_the_user_requires() {
     let expected =
         "FAIL: --availability 0.97 requires 97.00% of operations to succeed, but 95.00% did";
     assert!(text.contains(expected), "{text}");
+    let table = with_95_percent(0.97).metrics_table(BRIEF);
+    assert!(
+        table.ends_with("availability               95.00%\n"),
+        "{table}"
+    );
 }
 
 #[test]
 fn the_table_shows_the_promise_also_if_the_network_makes_it_impossible() {
     let text = result(390, &options("--within-ms 585")).metrics_table(Layout::FILE);
     let last = text.lines().next_back();
-    assert_eq!(last, Some("latency target             585 ms"));
+    assert_eq!(last, Some("latency target             585 ms  met"));
     let impossible = result(390, &options("--within-ms 150"));
     let text = impossible.metrics_table(Layout::FILE);
     let row = "150 ms  impossible: the network takes 200 ms\n";
@@ -122,17 +127,120 @@ fn stalled(options: &Options, stalls: &[(u64, u64)]) -> RunResult {
     RunResult::new(options, counts, verdict)
 }
 
+/// The layout of a terminal without `--verbose`.
+const BRIEF: Layout = Layout {
+    is_verbose: false,
+    ..Layout::FILE
+};
+
 #[test]
-fn under_maelstroms_own_command_a_stall_explains_late_values_and_nothing_else() {
-    let options = Options {
-        bin: Some(crate::nodes::program::Program::resolve("node")),
-        ..Options::new(Job::Test)
-    };
-    let line = |stalls: &[(u64, u64)]| stalled(&options, stalls).stalls_text();
-    let expected = "the machine stalled 1 time (worst: n4, 20 ms at 9.3 s); this may \
+fn stalls_that_cannot_have_changed_the_verdict_need_verbose() {
+    for (job, stall, outcome) in [
+        (Job::Partition, (9300, 20), Outcome::Pass),
+        (Job::Partition, (9300, 2000), Outcome::Pass),
+        (Job::Efficient, (2500, 20), Outcome::Fail),
+    ] {
+        let result = stalled(&Options::new(job), &[stall]);
+        assert_eq!(result.outcome(), outcome);
+        let (brief, verbose) = (result.report(BRIEF), result.text());
+        assert!(!brief.contains("stall"), "{brief}");
+        assert!(
+            verbose.contains("\nthe machine stalled 1 time"),
+            "{verbose}"
+        );
+    }
+    let note = stalled(&Options::new(Job::Partition), &[(9300, 20)]).stall_note();
+    let expected = "the machine stalled 1 time (worst: n3, 20 ms at 9.3 s); this may \
                     have delayed 1 of 10 values";
-    assert_eq!(line(&[(9300, 20)]).as_deref(), Some(expected));
-    assert_eq!(line(&[(20_000, 20)]), None, "no value was on its way");
+    assert_eq!(note.as_deref(), Some(expected));
+}
+
+#[test]
+fn a_long_stall_is_a_warning_if_values_were_lost() {
+    for (length, is_warning) in [(999, false), (1000, true)] {
+        let mut result = stalled(&Options::new(Job::Partition), &[(9300, length)]);
+        (result.validity, result.verdict.lost) = (Validity::NotValid, vec![10]);
+        let text = result.report(BRIEF);
+        assert!(text.contains(", 1 value lost\n"), "{text}");
+        assert_eq!(text.contains("why the run failed"), is_warning, "{text}");
+    }
+}
+
+#[test]
+fn a_run_passes_if_stalls_explain_why_it_missed_only_the_target() {
+    let with_maximum = |max, stalls: &[(u64, u64)]| RunResult {
+        messages_per_op: Some(2.0),
+        stable_latency: Some([0, 300, max, max, max]),
+        ..stalled(&Options::new(Job::Efficient), stalls)
+    };
+    let excused = with_maximum(450, &FREQUENT_STALLS);
+    let text = excused.report(BRIEF);
+    let row = "\nlatency target             400 ms  missed; stalls explain it (410 ms allowed)\n";
+    assert!(excused.passes() && text.contains(row), "{text}");
+    assert!(!text.contains("warning"), "{text}");
+    let json = excused.to_json().to_string();
+    assert!(json.contains(r#""kept":null"#), "{json}");
+    for (max, outcome, row) in [
+        (400, Outcome::Pass, "2000 ms ok\n"),
+        (410, Outcome::Pass, "400 ms  met (410 ms allowed)\n"),
+        (411, Outcome::Fail, "400 ms  missed (410 ms allowed)\n"),
+    ] {
+        let result = with_maximum(max, &[]);
+        let table = result.metrics_table(BRIEF);
+        assert_eq!(result.outcome(), outcome);
+        assert!(table.ends_with(row), "{table}");
+    }
+}
+
+/// The result of `efficient` with this one-way latency, in which the value at `late_at` took `took`
+/// and all others 390 ms. The first value is known at 1000 ms. All times are in milliseconds.
+fn with_late_value(latency: u64, late_at: u64, took: u64) -> RunResult {
+    let mut options = options("");
+    options.network.latency = Duration::from_millis(latency);
+    let stable = [(1000, 390), (late_at, took), (5000, 390), (8000, 390)];
+    let stable = stable.map(|(known, latency)| StableItem {
+        value: known as i64,
+        known: Instant::from_millis(known),
+        latency: Duration::from_millis(latency),
+    });
+    let verdict = Verdict {
+        stable: stable.into(),
+        ..Verdict::default()
+    };
+    RunResult::new(&options, Counts::default(), verdict)
+}
+
+#[test]
+fn only_the_first_round_trip_may_exceed_the_target() {
+    let table = with_late_value(190, 1380, 446).metrics_table(BRIEF);
+    let rows = "\nlatency target             400 ms  higher until the network is measured\
+                \n  first round trip         446 ms  met (446 ms allowed)\
+                \n  later values             390 ms  met (400 ms allowed)\n";
+    assert!(table.ends_with(rows), "{table}");
+    for (latency, late_at, took, verdict) in [
+        (190, 1380, 446, "PASS"),
+        (190, 1380, 447, "FAIL: a value of the first round trip took"),
+        (190, 1381, 401, "FAIL: a value took 401 ms"),
+        (160, 1100, 401, "FAIL: a value took 401 ms"),
+    ] {
+        let line = with_late_value(latency, late_at, took).verdict_line();
+        assert!(line.starts_with(verdict), "{line}");
+    }
+}
+
+#[test]
+fn a_stall_explains_only_the_late_values_near_it() {
+    for (end, outcome) in [(3100, Outcome::Pass), (8100, Outcome::Fail)] {
+        let mut late = with_late_value(190, 3000, 500);
+        late.verdict.stable[0].latency = Duration::from_millis(440);
+        late.counts.stalls.push(Stall {
+            node: None,
+            end: Instant::from_millis(end),
+            time: Duration::from_millis(100),
+        });
+        let result = RunResult::new(&late.options, late.counts, late.verdict);
+        assert_eq!(result.outcome(), outcome, "{}", result.text());
+    }
 }
 
 /// Stalls of 20 ms that may have delayed most values.
@@ -147,9 +255,10 @@ fn a_late_value_is_inconclusive_only_if_a_stall_may_have_delayed_it() {
     assert!(!delayed.passes() && delayed.exits_successfully());
     assert_eq!(
         delayed.verdict_line(),
-        "INCONCLUSIVE: maximum latency of 700 ms, over the limit of 600 ms; a value took 700 ms, \
-         over the latency target of 400 ms (410 ms allowed); no values lost"
+        "INCONCLUSIVE: maximum latency of 700 ms, over the limit of 600 ms; no values lost"
     );
+    let text = delayed.verdict_text(BRIEF);
+    assert!(text.starts_with("warning: the machine stalled"), "{text}");
     let table = delayed.metrics_table(Layout::FILE);
     assert!(table.contains("maximum    700 ms"), "{table}");
     let json = delayed.to_json().to_string();
@@ -174,7 +283,7 @@ fn frequent_stalls_explain_only_so_much() {
         (result.outcome(), result.exits_successfully())
     };
     assert_eq!(outcome(2.0, 300, 400), (Outcome::Pass, true));
-    assert_eq!(outcome(2.0, 300, 411), (Outcome::Inconclusive, true));
+    assert_eq!(outcome(2.0, 300, 600), (Outcome::Inconclusive, true));
     assert_eq!(outcome(2.0, 459, 900), (Outcome::Inconclusive, true));
     assert_eq!(outcome(2.0, 460, 900), (Outcome::Fail, false));
     assert_eq!(outcome(31.0, 300, 400), (Outcome::Inconclusive, false));

@@ -70,11 +70,19 @@ fn run_members(result: &RunResult) -> Vec<Member> {
     let settings = settings(options)
         .into_iter()
         .map(|(name, value)| strings(&[name.into(), value]));
+    let target = result
+        .target_rows(false)
+        .into_iter()
+        .map(|row| strings(&[row.name.trim().into(), row.figure, row.remark]));
     vec![
         ("results", result.to_json().to_string()),
         ("outcome", string(result.outcome().label())),
         ("verdict", string(&result.verdict_line())),
-        ("stalls", string(&result.stalls_text().unwrap_or_default())),
+        (
+            "stalls",
+            string(&result.stall_warning().unwrap_or_default()),
+        ),
+        ("target_rows", list(target)),
         ("other_problems", strings(&result.unexplained_problems())),
         ("command", string(&options.command_line())),
         ("settings", list(settings)),

@@ -92,6 +92,7 @@ impl RunResult {
                 time.as_secs_f64()
             ));
         }
+        text.extend(self.stall_note().map(|note| layout.sentence(&note)));
         text
     }
 }

@@ -139,7 +139,7 @@ impl RunResult {
         let Some(promise) = self.options.promise() else {
             return Json::Null;
         };
-        let kept = self.check_target().map(|check| is_met(check.outcome));
+        let kept = self.target_outcome().map(is_met);
         object([
             ("within_ms", ms(promise.within)),
             ("network_ms", ms(promise.network)),

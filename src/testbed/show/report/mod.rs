@@ -4,6 +4,8 @@ mod details;
 mod faults;
 mod json;
 mod layout;
+mod stalls;
+mod target;
 mod text;
 mod verdict;
 

@@ -1,7 +1,6 @@
 //! The printed report: faults, metrics, a one-line summary, and the verdict.
 
-use super::{Layout, millis, percent};
-use crate::run::options::Job;
+use super::{Layout, percent};
 use crate::run::result::{Limits, RunResult, limits};
 use crate::terminal::Style;
 use crate::workloads::{Role, plural};
@@ -17,8 +16,7 @@ impl RunResult {
         let mut sections = Vec::new();
         // Maelstrom reports only the metrics.
         let has_counts = !self.options.maelstrom;
-        let wants_faults = layout.is_verbose || self.options.job != Job::Test;
-        if has_counts && wants_faults && !self.counts.faults.is_empty() {
+        if has_counts && !self.counts.faults.is_empty() {
             sections.push(self.faults_table(layout));
         }
         sections.push(self.metrics_table(layout));
@@ -70,20 +68,14 @@ impl RunResult {
             text += &row("stable latency, median", &format!("{median} ms"), &cells);
             let cells = compare(max as f64, |limits| limits.maximum as f64, "ms");
             text += &row("stable latency, maximum", &format!("{max} ms"), &cells);
-            if let Some(target) = self.options.promise() {
-                let within = millis(target.within);
-                if target.within < target.network {
-                    let why = format!("  impossible: the network takes {}", millis(target.network));
-                    text += &row("latency target", &within, &why);
-                } else if layout.is_verbose {
-                    text += &row("latency target", &within, "");
-                }
-            }
+        }
+        for target in self.target_rows(layout.is_verbose) {
+            text += &row(target.name, &target.figure, &format!("  {}", target.remark));
         }
         // Clients that the testbed crashes on purpose lower the figure, through no fault of the node.
+        let is_telling = !self.options.nemesis.is_empty() && !self.counts.has_crashes();
         if let Some(share) = self.availability
-            && !self.options.nemesis.is_empty()
-            && !self.counts.has_crashes()
+            && (is_telling || !self.is_available())
         {
             text += &row("availability", &percent(share), "");
         }
@@ -117,6 +109,9 @@ impl RunResult {
             (server.dropped, "dropped"),
             (server.duplicated, "duplicated"),
         ]));
+        if !self.verdict.lost.is_empty() {
+            parts.push(plural(self.verdict.lost.len(), self.verdict.item) + " lost");
+        }
         if self.verdict.never_read > 0 {
             parts.push(plural(self.verdict.never_read, self.verdict.item) + " never read");
         }

@@ -49,10 +49,8 @@ impl RunResult {
     pub fn verdict_text(&self, layout: Layout) -> String {
         let outcome = self.outcome();
         let (summary, problems) = self.reasons();
-        let stalls = self
-            .stalls_text()
-            .filter(|_| layout.is_verbose || self.stall_effect.is_some());
-        let mut text: String = stalls
+        let mut text: String = self
+            .stall_warning()
             .into_iter()
             .chain(self.warnings())
             .map(|warning| layout.labeled(Style::Warning, "warning", &warning))
@@ -185,6 +183,9 @@ impl RunResult {
                 };
                 format!("a value took {measured} ms, over the latency target of {target}")
             }
+            Metric::FirstRoundTrip => format!(
+                "a value of the first round trip took {measured} ms, over the {limit} ms allowed"
+            ),
         }
     }
 
@@ -239,17 +240,15 @@ impl RunResult {
         .into()
     }
 
-    /// " despite 6 partitions and 2 kills", or nothing if there were no faults. A partition that
-    /// separated no nodes does not count.
+    /// " despite 6 partitions and 2 kills", as in the table of faults, or nothing if there were none.
+    /// If no partition separated any nodes, they prove nothing and are left out.
     fn describe_faults(&self) -> String {
         let counts: Vec<String> = Tool::ALL
             .into_iter()
+            .filter(|&tool| tool != Tool::Partition || self.counts.separations > 0)
             .filter_map(|tool| {
                 let faults = self.counts.faults.iter();
-                let count = match tool {
-                    Tool::Partition => self.counts.separations,
-                    _ => faults.filter(|fault| fault.tool == tool).count(),
-                };
+                let count = faults.filter(|fault| fault.tool == tool).count();
                 (count > 0).then(|| plural(count, tool.name()))
             })
             .collect();
@@ -257,33 +256,5 @@ impl RunResult {
             [] => String::new(),
             _ => format!(" despite {}", list(&counts)),
         }
-    }
-
-    /// Describes the machine's stalls and their effect; `None` if there is nothing to report.
-    pub fn stalls_text(&self) -> Option<String> {
-        let stalls = &self.counts.stalls;
-        let worst = stalls.iter().max_by_key(|stall| stall.time)?;
-        let name = match worst.node {
-            Some(node) => self.options.node_ids()[node].clone(),
-            None => "testbed".into(),
-        };
-        let effect = match self.stall_effect {
-            None if self.checks().is_empty() => return None,
-            None => "no result is affected".into(),
-            Some(_) if self.outcome() == Outcome::Inconclusive => {
-                "this may be why a limit was exceeded, so rerun when it is idle".into()
-            }
-            Some(effect) => {
-                let (all, item) = (self.verdict.stable.len(), self.verdict.item);
-                let affected = (effect.share * all as f64).round();
-                format!("this may have delayed {affected} of {all} {item}s")
-            }
-        };
-        Some(format!(
-            "the machine stalled {} (worst: {name}, {} ms at {:.1} s); {effect}",
-            plural(stalls.len(), "time"),
-            worst.time.as_millis(),
-            worst.end.as_secs_f64(),
-        ))
     }
 }

@@ -13,6 +13,7 @@ use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
+use crate::show::report::Layout;
 use crate::test_size::full_or_reduced;
 use crate::tests::in_scratch_folder;
 
@@ -166,6 +167,23 @@ fn a_run_that_separates_nodes_counts_its_partitions_and_has_no_warning() {
         result.verdict_line().ends_with("despite 1 partition"),
         "{}",
         result.verdict_line()
+    );
+}
+
+#[test]
+fn the_verdict_counts_the_partitions_in_the_table() {
+    let line = "--node-count 5 --rate 5 --time-limit 60 --nemesis partition --nemesis-interval 2";
+    let result = run_built_in(&parse(Job::Test, line));
+    let text = result.report(Layout {
+        is_verbose: false,
+        ..Layout::FILE
+    });
+    let rows = text.lines().skip(1).take_while(|row| !row.is_empty());
+    let count = rows.count();
+    assert!(result.counts.separations < count, "no ring: {text}");
+    assert!(
+        text.contains(&format!("despite {count} partitions")),
+        "{text}"
     );
 }
 

@@ -12,7 +12,7 @@ const showResults = () => {
   $('verdict').textContent = capitalizeUnlessName(headline) + (/[.:]$/.test(headline) ? '' : '.');
   if (logLines.length)
     $('problems').append(element('p', {className: 'note bad log'}, logLines.join('\n')));
-  if (data.outcome === 'INCONCLUSIVE')
+  if (data.stalls)
     $('problems').append(element('p', {className: 'note'}, `${capitalize(data.stalls)}.`));
   $('problems').append(...results.causes.map(causeNote), ...listProblems());
   $('problems').append(...mistakes.map(mistakeNote));
@@ -121,6 +121,12 @@ const showMetrics = () => {
     const label = element('span', {className: 'soft small'}, name);
     const bar = data.limits_apply && limitIndex ? limitBar(value, limitIndex, unit) : [];
     $('figures').append(element('div', {className: 'figure'}, number, label, ...bar));
+  }
+  if (data.target_rows.length) {
+    const rows = data.target_rows.map(
+      ([name, figure, remark]) => `${capitalize(name)} ${figure}: ${remark}.`,
+    );
+    $('figures').after(element('p', {id: 'target', className: 'soft small'}, rows.join(' ')));
   }
 };
 

@@ -1,0 +1,63 @@
+//! What the report says about the machine's stalls.
+
+use std::time::Duration;
+
+use crate::run::result::{Outcome, RunResult};
+use crate::workloads::plural;
+
+/// A stall of this length can make a request time out, or hold a value back until the final reads.
+const LONG_STALL: Duration = Duration::from_secs(1);
+
+impl RunResult {
+    /// Warns about stalls that may have changed the verdict.
+    pub fn stall_warning(&self) -> Option<String> {
+        let has_long_stall = self.counts.stalls.iter().any(|it| it.time >= LONG_STALL);
+        let consequence = match self.outcome() {
+            Outcome::Inconclusive => "a limit was exceeded",
+            Outcome::Fail if has_long_stall && self.may_fail_by_delay() => "the run failed",
+            _ => return None,
+        };
+        let stalls = self.describe_stalls()?;
+        Some(format!(
+            "{stalls}; this may be why {consequence}, so rerun when it is idle"
+        ))
+    }
+
+    /// Describes stalls that deserve no [warning](RunResult::stall_warning), for `--verbose`.
+    pub fn stall_note(&self) -> Option<String> {
+        if self.stall_warning().is_some() {
+            return None;
+        }
+        let stalls = self.describe_stalls()?;
+        let Some(effect) = self.stall_effect else {
+            return Some(stalls);
+        };
+        let (all, item) = (self.verdict.stable.len(), self.verdict.item);
+        let affected = (effect.share * all as f64).round();
+        Some(format!(
+            "{stalls}; this may have delayed {affected} of {all} {item}s"
+        ))
+    }
+
+    /// Whether the run has a kind of problem that a mere delay can cause.
+    fn may_fail_by_delay(&self) -> bool {
+        let has_timeouts = self.counts.timeouts > 0 && self.lacks_successes();
+        has_timeouts || !self.verdict.lost.is_empty()
+    }
+
+    /// How often the machine stalled, and its worst stall; `None` if it never did.
+    fn describe_stalls(&self) -> Option<String> {
+        let stalls = &self.counts.stalls;
+        let worst = stalls.iter().max_by_key(|stall| stall.time)?;
+        let name = match worst.node {
+            Some(node) => self.options.node_ids()[node].clone(),
+            None => "testbed".into(),
+        };
+        Some(format!(
+            "the machine stalled {} (worst: {name}, {} ms at {:.1} s)",
+            plural(stalls.len(), "time"),
+            worst.time.as_millis(),
+            worst.end.as_secs_f64(),
+        ))
+    }
+}

@@ -1,0 +1,72 @@
+//! The rows about hubcast's latency target, for the terminal and for the report page.
+
+use super::millis;
+use crate::run::result::{Check, Metric, Outcome, RunResult};
+
+/// A row of the metrics table.
+pub struct TargetRow {
+    /// What the row is about.
+    pub name: &'static str,
+    /// The target or a measured latency, with its unit.
+    pub figure: String,
+    /// How the run compares with the target; may be empty.
+    pub remark: String,
+}
+
+impl RunResult {
+    /// The latency target and whether the run met it, followed by the latencies that were checked
+    /// separately, if any. Unless `is_verbose`, there are rows only if the target is impossible, or
+    /// if it is checked and a value took longer.
+    pub fn target_rows(&self, is_verbose: bool) -> Vec<TargetRow> {
+        let (Some(target), Some([.., max])) = (self.options.promise(), self.stable_latency) else {
+            return Vec::new();
+        };
+        let is_impossible = target.within < target.network;
+        let is_exceeded = target.allowed.is_some() && u128::from(max) > target.within.as_millis();
+        if !(is_verbose || is_impossible || is_exceeded) {
+            return Vec::new();
+        }
+        let row = |remark| TargetRow {
+            name: "latency target",
+            figure: millis(target.within),
+            remark,
+        };
+        let checks = self.check_target();
+        match checks[..] {
+            [] if is_impossible => {
+                let network = millis(target.network);
+                vec![row(format!("impossible: the network takes {network}"))]
+            }
+            [] => vec![row("not checked in this run".into())],
+            [check] if check.metric == Metric::Target && target.allowed == Some(target.within) => {
+                vec![row(describe_outcome(check.outcome).into())]
+            }
+            [check] if check.metric == Metric::Target => vec![row(describe_check(&check))],
+            _ => {
+                let mut rows = vec![row("higher until the network is measured".into())];
+                rows.extend(checks.iter().map(|check| TargetRow {
+                    name: match check.metric {
+                        Metric::FirstRoundTrip => "  first round trip",
+                        _ => "  later values",
+                    },
+                    figure: format!("{} ms", check.measured),
+                    remark: describe_check(check),
+                }));
+                rows
+            }
+        }
+    }
+}
+
+fn describe_check(check: &Check) -> String {
+    let outcome = describe_outcome(check.outcome);
+    format!("{outcome} ({} ms allowed)", check.limit)
+}
+
+fn describe_outcome(outcome: Outcome) -> &'static str {
+    match outcome {
+        Outcome::Pass => "met",
+        Outcome::Inconclusive => "missed; stalls explain it",
+        Outcome::Fail => "missed",
+    }
+}
