@@ -75,6 +75,12 @@ fn main() -> ExitCode {
         ));
         return ExitCode::from(2);
     }
+    if let Some(line) = with_command_first(&args) {
+        log_final_line(&format!(
+            "hubcast: a command goes before the options, as in: hubcast {line}"
+        ));
+        return ExitCode::from(2);
+    }
     let result = match config::parse_args(&args) {
         Ok(Command::Help) => print(config::HELP),
         Ok(Command::Version) => print(concat!("hubcast ", env!("CARGO_PKG_VERSION"), "\n")),
@@ -93,6 +99,16 @@ fn main() -> ExitCode {
         return ExitCode::FAILURE;
     }
     ExitCode::SUCCESS
+}
+
+/// The corrected arguments, if node options come before a command that would pass them on.
+fn with_command_first(args: &[String]) -> Option<String> {
+    const COMMANDS: [&str; 5] = ["efficient", "partition", "crash", "workload", "test"];
+    let is_after_options =
+        |at: usize| matches!(config::parse_args(&args[..at]), Ok(Command::Run(_)));
+    let at = (0..args.len())
+        .find(|&at| COMMANDS.contains(&args[at].as_str()) && is_after_options(at))?;
+    Some([&args[at..], &args[..at]].concat().join(" "))
 }
 
 fn print(text: &str) -> io::Result<()> {

@@ -120,3 +120,13 @@ fn a_second_run_at_the_same_time_is_refused_and_a_killed_run_leaves_no_lock() {
     first.wait().unwrap();
     run_command(0, testbed(&folder, "efficient --virtual"));
 }
+
+#[test]
+fn a_node_option_before_the_command_is_shown_in_its_place() {
+    let command = crate::processes::hubcast(&["--data-dir", "test", "efficient", "--virtual"]);
+    let (_, stderr) = crate::run_command(2, command);
+    assert!(
+        stderr.ends_with(": hubcast efficient --virtual --data-dir test\n"),
+        "{stderr}"
+    );
+}
