@@ -8,6 +8,7 @@ mod deprecated;
 pub mod event;
 pub mod gossip;
 pub mod journal;
+pub mod limits;
 pub mod link;
 #[cfg(test)]
 mod model_checker;

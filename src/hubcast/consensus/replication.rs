@@ -5,7 +5,8 @@ use std::fmt::Debug;
 use super::configuration::{Configuration, count_jointly};
 use super::durable::Record;
 use super::log::{Entry, LogPart};
-use super::{Committed, MAX_UNCOMMITTED, Replica, Tally};
+use super::{Committed, Replica, Tally};
+use crate::limits::Limit;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Replaces the log by that of the leader of `term`, from the start of `part` on.
@@ -136,7 +137,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// dropped, the commands are ignored. The voter repeats them with a higher commit index.
     fn append_commands(&mut self, commands: Vec<C>, commit: u64) {
         let log = &self.durable.log;
-        if commit < log.first() || log.end() - self.durable.commit >= MAX_UNCOMMITTED {
+        if commit < log.first() || self.is_log_full() {
             return;
         }
         let mut entries: Vec<Entry<C>> = Vec::new();
@@ -152,14 +153,20 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
+    /// Whether so many entries are uncommitted that new commands have to wait.
+    fn is_log_full(&self) -> bool {
+        let uncommitted = self.durable.log.end() - self.durable.commit;
+        self.limits
+            .is_reached(Limit::UncommittedEntries, uncommitted as usize)
+    }
+
     /// Appends the commands of the leader's own clients, and an admission for each voter that has
     /// lost its memory.
     ///
     /// So the first message of a term already has the admissions of all that have voted for it. A
     /// voter that stores them ignores older messages of these voters.
     pub(super) fn append_own(&mut self) {
-        let room = MAX_UNCOMMITTED.saturating_sub(self.durable.log.end() - self.durable.commit);
-        if room > 0 {
+        if !self.is_log_full() {
             let pending = self.pending.iter_mut().filter(|pending| !pending.is_sent);
             let commands = pending.map(|pending| {
                 pending.is_sent = true;

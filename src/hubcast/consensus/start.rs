@@ -7,6 +7,7 @@ use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
 use super::{Committed, Configuration, MAX_VOTERS, Replica};
+use crate::limits::Limits;
 
 /// The largest step from one incarnation to the next one that does not come from the clock.
 ///
@@ -143,6 +144,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         );
         Replica {
             own,
+            limits: Limits::default(),
             durable: Durable::new(voters),
             peers: (0..voters).map(|_| peer()).collect(),
             pending: Vec::new(),

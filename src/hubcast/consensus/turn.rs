@@ -2,12 +2,13 @@
 
 use std::fmt::Debug;
 
+use super::Replica;
 use super::configuration::count_jointly;
 use super::durable::Record;
 use super::log::{Entry, Log, LogPart};
 use super::message::{Body, Message};
 use super::peer::{Peer, Vote};
-use super::{MAX_REPEATED, Replica};
+use crate::limits::{Limit, Limits};
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Handles a message from the voter with the index `from`.
@@ -163,7 +164,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let Some(start) = peer.start().filter(|_| voter != self.own) else {
                 continue;
             };
-            let is_long = is_long(log, start);
+            let is_long = is_long(log, start, &self.limits);
             let is_needed = quorum.contains(&voter) || is_long;
             // New entries wait until the last ones are committed, and are sent with this news. To a
             // voter that lacks many, they are not repeated. So they wait for its ack.
@@ -272,7 +273,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         };
         let mut commands = Vec::new();
         for (index, pending) in self.pending.iter_mut().enumerate() {
-            let is_repeated = index < MAX_REPEATED as usize && !is_in_log(&pending.command);
+            let is_repeated =
+                index < self.limits.get(Limit::RepeatedEntries) && !is_in_log(&pending.command);
             if !std::mem::replace(&mut pending.is_sent, true) || is_repeated {
                 commands.push(pending.command.clone());
             }
@@ -288,7 +290,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let Some(start) = peer.start() else {
             return Body::NewTerm;
         };
-        let is_long = is_long(log, start);
+        let is_long = is_long(log, start, &self.limits);
         if is_long && peer.is_silent {
             // The voter may be unreachable for a long time. A question costs less than the log.
             return Body::NewTerm;
@@ -314,6 +316,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 }
 
 /// Whether the log from `start` on is too long to be sent again without need.
-fn is_long<C: Clone, S: Clone>(log: &Log<C, S>, start: u64) -> bool {
-    start < log.first() || log.end().saturating_sub(start) > MAX_REPEATED
+fn is_long<C: Clone, S: Clone>(log: &Log<C, S>, start: u64, limits: &Limits) -> bool {
+    let entries = log.end().saturating_sub(start) as usize;
+    start < log.first() || limits.is_exceeded(Limit::RepeatedEntries, entries)
 }

@@ -65,6 +65,7 @@ use crate::config::Config;
 use crate::event::{Event, Events, SyncCause};
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Came;
+use crate::limits::{Limit, Limits};
 use crate::link::{Link, LinkError, Segment};
 use crate::time::Instant;
 use crate::workload::{Item, Route};
@@ -76,11 +77,6 @@ use neighbours::{Neighbour, Neighbours};
 pub use recovery::PROBE_INTERVAL;
 use recovery::Suspects;
 use watch::Watch;
-
-/// The maximum number of items for single nodes that wait for the digest of a neighbour.
-///
-/// Unit: items. Further ones are dropped.
-const MAX_DELAYED: usize = 64;
 
 /// A time in whole milliseconds, as on the wire.
 fn as_millis(time: Duration) -> u64 {
@@ -99,6 +95,7 @@ pub struct Gossip<I> {
     backup_hubs: BackupHubs,
     /// The latency target: how long a value may take to reach all nodes.
     within: Duration,
+    limits: Limits,
     /// When the last turn ended.
     now: Instant,
 }
@@ -132,7 +129,18 @@ impl<I: Item> Gossip<I> {
         id: &str,
         ids: &[String],
     ) -> Result<Gossip<I>, String> {
-        let neighbours = Neighbours::new(config, id, ids)?;
+        Gossip::with_limits(config, Limits::default(), now, id, ids)
+    }
+
+    /// As [`new`](Gossip::new), with other limits.
+    pub(crate) fn with_limits(
+        config: &Config,
+        limits: Limits,
+        now: Instant,
+        id: &str,
+        ids: &[String],
+    ) -> Result<Gossip<I>, String> {
+        let neighbours = Neighbours::new(config, &limits, id, ids)?;
         let mut catch_up = CatchUp::new(now, config.within, false);
         if neighbours.all().is_empty() {
             catch_up.skip_greetings();
@@ -146,6 +154,7 @@ impl<I: Item> Gossip<I> {
             backup_hubs: BackupHubs::default(),
             neighbours,
             within: config.within,
+            limits,
             now: Instant::ZERO,
         })
     }
@@ -275,7 +284,10 @@ impl<I: Item> Gossip<I> {
                 self.batches.flush_to_parent(now);
             }
             self.neighbours.touch(next);
-        } else if neighbour.delayed.len() < MAX_DELAYED {
+        } else if !self
+            .limits
+            .is_reached(Limit::DelayedItems, neighbour.delayed.len())
+        {
             neighbour.delayed.push(item.clone());
         }
     }

@@ -14,6 +14,7 @@ use super::backup_hub::{BackupLink, LinkKind};
 use super::tree;
 use crate::config::Config;
 use crate::event::SyncCause;
+use crate::limits::Limits;
 use crate::link::{self, Link};
 use crate::time::Instant;
 use crate::workload::{Item, Route};
@@ -75,6 +76,7 @@ pub(super) struct Neighbours<I> {
     index: BTreeMap<String, usize>,
     /// The ack delay of every link.
     ack_delay: Duration,
+    limits: Limits,
 
     /// The names of all nodes, in the order of `init`.
     ids: Vec<String>,
@@ -108,7 +110,12 @@ impl<I> IndexMut<usize> for Neighbours<I> {
 impl<I: Item> Neighbours<I> {
     /// Creates the links of node `id` to its neighbours in the tree of the nodes `ids`. Fails if
     /// the list has a duplicate or lacks `id`.
-    pub(super) fn new(config: &Config, id: &str, ids: &[String]) -> Result<Self, String> {
+    pub(super) fn new(
+        config: &Config,
+        limits: &Limits,
+        id: &str,
+        ids: &[String],
+    ) -> Result<Self, String> {
         let mut positions = BTreeMap::new();
         for (position, name) in ids.iter().enumerate() {
             if positions.insert(name.as_str(), position).is_some() {
@@ -129,7 +136,7 @@ impl<I: Item> Neighbours<I> {
             .into_iter()
             .chain(children)
             .map(|(position, is_parent)| {
-                let link = Link::new(config.epoch, ack_delay);
+                let link = Link::new(config.epoch, ack_delay).with_limits(limits.clone());
                 Neighbour::new(&ids[position], position, is_parent, LinkKind::Tree, link)
             })
             .collect();
@@ -138,6 +145,7 @@ impl<I: Item> Neighbours<I> {
             in_tree: list.len(),
             list,
             ack_delay,
+            limits: limits.clone(),
             ids: ids.to_vec(),
             own_position,
             hubs,
@@ -157,7 +165,8 @@ impl<I: Item> Neighbours<I> {
         let position = position.ok_or("not a peer in this cluster")?;
         let first = self.list.first();
         let first = first.ok_or("this node has no neighbours in the tree")?;
-        let mut link = Link::new(first.link.epochs().0, self.ack_delay);
+        let mut link =
+            Link::new(first.link.epochs().0, self.ack_delay).with_limits(self.limits.clone());
         // The round trip to another neighbour is the best estimate before the first sample.
         link.set_round_trip_estimate(first.link.round_trip());
         let index = self.list.len();

@@ -11,16 +11,11 @@
 use std::time::Duration;
 
 use super::BACKOFF_CAP;
+use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 
 /// A range of offsets: the first and the last, both included.
 pub type Range = (u64, u64);
-
-/// The maximum number of holes that one segment reports.
-///
-/// Unit: ranges. Each takes up to 40 bytes, so a line stays below 3 kB. The next segment follows
-/// at once with the others.
-const MAX_REPORTED: usize = 64;
 
 /// The report time of a hole that must not be reported.
 const NEVER: Instant = Instant::from_micros(u64::MAX);
@@ -123,9 +118,17 @@ impl Incoming {
     /// A hole that stays open is reported again after one round trip, since the report or the
     /// retransmission may be lost. The next pause is two round trips, then three, and so on up to
     /// [`BACKOFF_CAP`], or to one round trip if that is longer.
-    pub fn report_holes(&mut self, now: Instant, round_trip: Duration) -> Vec<Range> {
+    pub fn report_holes(
+        &mut self,
+        now: Instant,
+        round_trip: Duration,
+        limits: &Limits,
+    ) -> Vec<Range> {
         let due = self.holes.iter_mut().filter(|hole| hole.report_at <= now);
-        let reported = due.take(MAX_REPORTED).map(|hole| {
+        let due = due
+            .enumerate()
+            .take_while(|(count, _)| !limits.is_reached(Limit::ReportedGaps, *count));
+        let reported = due.map(|(_, hole)| {
             hole.backoff = (hole.backoff + round_trip).min(BACKOFF_CAP.max(round_trip));
             hole.report_at = now + hole.backoff;
             (hole.start, hole.end - 1)
@@ -139,6 +142,10 @@ mod tests {
     use super::*;
 
     impl Incoming {
+        fn report(&mut self, now: Instant, round_trip: Duration) -> Vec<Range> {
+            self.report_holes(now, round_trip, &Limits::default())
+        }
+
         /// Makes every hole new, with its first report at `report_at`.
         pub fn reset_reports(&mut self, report_at: Instant) {
             for hole in &mut self.holes {
@@ -201,11 +208,11 @@ mod tests {
         let mut incoming = Incoming::default();
         incoming.insert(1, 2, ms(10));
         incoming.insert(3, 4, ms(20));
-        assert_eq!(incoming.report_holes(ms(9), ROUND_TRIP), []);
-        assert_eq!(incoming.report_holes(ms(10), ROUND_TRIP), [(0, 0)]);
-        assert_eq!(incoming.report_holes(ms(20), ROUND_TRIP), [(2, 2)]);
+        assert_eq!(incoming.report(ms(9), ROUND_TRIP), []);
+        assert_eq!(incoming.report(ms(10), ROUND_TRIP), [(0, 0)]);
+        assert_eq!(incoming.report(ms(20), ROUND_TRIP), [(2, 2)]);
         assert_eq!(incoming.next_report(), Some(ms(110)));
-        assert_eq!(incoming.report_holes(ms(120), ROUND_TRIP), [(0, 0), (2, 2)]);
+        assert_eq!(incoming.report(ms(120), ROUND_TRIP), [(0, 0), (2, 2)]);
     }
 
     #[test]
@@ -215,7 +222,7 @@ mod tests {
             incoming.extend_to(1, ms(0));
             let pauses = (0..4).map(|_| {
                 let now = incoming.next_report().expect("the hole is open");
-                assert_eq!(incoming.report_holes(now, round_trip), [(0, 0)]);
+                assert_eq!(incoming.report(now, round_trip), [(0, 0)]);
                 (incoming.next_report().expect("another report") - now).as_millis()
             });
             pauses.collect::<Vec<_>>()
@@ -248,8 +255,11 @@ mod tests {
         for start in 0..200 {
             incoming.insert(2 * start + 1, 2 * start + 2, ms(0));
         }
-        assert_eq!(incoming.report_holes(ms(0), ROUND_TRIP).len(), MAX_REPORTED);
-        let next = incoming.report_holes(ms(0), ROUND_TRIP);
+        assert_eq!(
+            incoming.report(ms(0), ROUND_TRIP).len(),
+            Limit::ReportedGaps.default_value()
+        );
+        let next = incoming.report(ms(0), ROUND_TRIP);
         assert_eq!(
             next[0],
             (128, 128),

@@ -117,6 +117,7 @@ use std::time::Duration;
 
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::{INITIAL, Marks, News, raised};
+use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 use crate::workload::Item;
 use anti_entropy::{Addressee, SyncRequest};
@@ -128,26 +129,13 @@ pub use round_trip::{INITIAL_ROUND_TRIP, RoundTrip};
 pub use segment::Segment;
 pub use stats::{LinkState, LinkStats};
 
-/// The maximum number of items in one segment.
-///
-/// Unit: items. 1024 values of up to 20 digits make a line of at most 22 kB. That is less than a
-/// pipe's 64 KiB, and much less than the limit on a line.
-pub const MAX_ITEMS: usize = 1024;
+/// The maximum number of items in one segment: the default of [`Limit::SegmentItems`].
+pub const MAX_ITEMS: usize = Limit::SegmentItems.default_value();
 
-/// The maximum total weight of the items in one segment. A single item may be heavier.
+/// The maximum number of items in flight: the default of [`Limit::WindowItems`].
 ///
-/// Unit: bytes, as [`Item::weight`]. Integers weigh nothing, because [`MAX_ITEMS`] limits them.
-/// Clients may create other items of any length, and together they must not exceed the limit on a
-/// line.
-const MAX_WEIGHT: usize = 1 << 20;
-
-/// The maximum number of items in flight (sent and not acknowledged).
-///
-/// Unit: items. These are sixteen full segments. A receiver acknowledges at once when
-/// [`MAX_ITEMS`] items wait for their ack. So the window allows 80 000 items a second with a
-/// round trip of 200 ms. The receiver also refuses offsets beyond the window, since they cannot
-/// have been sent.
-pub const WINDOW: u64 = 16 * MAX_ITEMS as u64;
+/// The receiver rejects offsets beyond the window, since they cannot have been sent.
+pub const WINDOW: u64 = Limit::WindowItems.default_value() as u64;
 
 /// The minimum time by which the [ack delay](ack_delay) is longer than the promise.
 ///
@@ -185,12 +173,6 @@ const MAX_DIGEST_TIMEOUTS: u32 = 2;
 /// Unit: deltas. A link that loses one message in a hundred repeats half of the time, and a link
 /// with a single loss soon stops.
 const REDUNDANT_DELTAS: u32 = 64;
-
-/// The maximum number of items, new and repeated, in a delta that repeats some.
-///
-/// Unit: items. With up to 20 digits each they fit into one packet of 1500 bytes, so they cost
-/// the network next to nothing. Under load there are more items in flight, and none is repeated.
-const MAX_REDUNDANT_ITEMS: u64 = 64;
 
 /// How often the time between two pings of a watch doubles.
 ///
@@ -289,6 +271,7 @@ pub struct Link<I> {
     peer_epoch: u64,
     /// How long an ack may wait to be piggybacked, at both ends.
     ack_delay: Duration,
+    limits: Limits,
 
     // Anti-entropy.
     /// The open sync request of this node.
@@ -355,6 +338,7 @@ impl<I: Item> Link<I> {
             epoch,
             peer_epoch: 0,
             ack_delay,
+            limits: Limits::default(),
             sync_request: None,
             is_digest_due: false,
             sync_end: None,
@@ -383,12 +367,18 @@ impl<I: Item> Link<I> {
         }
     }
 
+    /// Replaces the default limits.
+    pub(crate) fn with_limits(self, limits: Limits) -> Link<I> {
+        Link { limits, ..self }
+    }
+
     /// Changes the epoch of this node. Both streams start again. The round-trip estimate and the
     /// counters stay.
     pub fn restart(&mut self, epoch: u64) {
         *self = Link {
             round_trip: self.round_trip.clone(),
             stats: self.stats,
+            limits: self.limits.clone(),
             ..Link::new(epoch, self.ack_delay)
         };
     }
@@ -398,7 +388,11 @@ impl<I: Item> Link<I> {
     /// Returns false, and drops the item, if this node waits for the neighbour's digest. The
     /// digest will show whether the neighbour lacks the item.
     pub fn push(&mut self, item: I) -> bool {
-        if self.is_suspect() && self.unacked() >= self.suspect_queue_limit() {
+        if self.is_suspect()
+            && self
+                .limits
+                .is_reached(self.suspect_queue_limit(), self.unacked())
+        {
             // A digest will replace the queue when the neighbour answers.
             self.probe_before_sync();
         }
@@ -414,11 +408,11 @@ impl<I: Item> Link<I> {
     /// A ping has a much shorter timeout than items do, so on a slow network it often expires
     /// although the neighbour is fine. Dropping the queue would then stall the stream for several
     /// round trips, so the link keeps a whole window.
-    fn suspect_queue_limit(&self) -> usize {
+    fn suspect_queue_limit(&self) -> Limit {
         if self.is_pinging {
-            WINDOW as usize
+            Limit::WindowItems
         } else {
-            MAX_ITEMS
+            Limit::SuspectQueueItems
         }
     }
 
@@ -616,7 +610,7 @@ impl<I: Item> Link<I> {
             self.ack_at.get_or_insert(now + self.ack_delay);
         }
         // A sender that has filled a segment may wait for room in its window.
-        let is_segment_full = self.items_since_ack >= MAX_ITEMS as u64;
+        let is_segment_full = self.items_since_ack >= self.limits.get(Limit::SegmentItems) as u64;
         // The answer to a digest is a digest, not an ack.
         let is_probe = segment.probe && !segment.digest;
         self.is_ack_due |= is_segment_full || is_probe || has_closed_hole;
@@ -713,7 +707,7 @@ impl<I: Item> Link<I> {
             return Some(self.send(now, start, end));
         }
         let (una, nxt) = (self.outgoing.una, self.outgoing.nxt());
-        let count = self.outgoing.count_sendable();
+        let count = self.outgoing.count_sendable(&self.limits);
         if count == 0 {
             return None;
         }
@@ -724,7 +718,10 @@ impl<I: Item> Link<I> {
     /// Sends the items from `start` up to `end`, or as many of them as fit into one segment. Some
     /// may be in flight already.
     fn send(&mut self, now: Instant, start: u64, end: u64) -> Segment<I> {
-        let end = start + self.outgoing.count_fitting(start, end - start);
+        let end = start
+            + self
+                .outgoing
+                .count_fitting(start, end - start, &self.limits);
         self.outgoing.mark_sent(now, start, end);
         self.retry_at.get_or_insert(now + self.timeout());
         self.segment(now, start, end - start)
@@ -733,7 +730,9 @@ impl<I: Item> Link<I> {
     /// Creates the segment with `count` items from `start` on. It carries the ack and the holes
     /// that are to be reported.
     fn segment(&mut self, now: Instant, start: u64, count: u64) -> Segment<I> {
-        let missing = self.incoming.report_holes(now, self.round_trip.longest());
+        let missing = self
+            .incoming
+            .report_holes(now, self.round_trip.longest(), &self.limits);
         self.ack_at = None;
         self.items_since_ack = 0;
         // If there are more holes than one segment can report, the next segment follows at once.

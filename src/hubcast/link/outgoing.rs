@@ -8,7 +8,8 @@
 
 use std::collections::VecDeque;
 
-use super::{MAX_ITEMS, MAX_WEIGHT, WINDOW};
+use super::MAX_ITEMS;
+use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 use crate::workload::Item;
 
@@ -93,21 +94,22 @@ impl<I: Item> Outgoing<I> {
 
     /// How many new items may be sent now. They have departed, the window has room for them
     /// (*flow control*), and they fit into one segment.
-    pub fn count_sendable(&self) -> u64 {
+    pub fn count_sendable(&self, limits: &Limits) -> u64 {
         let nxt = self.nxt();
-        let released = self.released.saturating_sub(nxt);
-        self.count_fitting(nxt, released.min(self.una + WINDOW - nxt))
+        let released = (self.released - self.una) as usize;
+        let window_end = self.una + limits.cap(Limit::WindowItems, released) as u64;
+        self.count_fitting(nxt, window_end.saturating_sub(nxt), limits)
     }
 
     /// How many items from `start` on fit into one segment, up to `max`.
-    pub fn count_fitting(&self, start: u64, max: u64) -> u64 {
-        let max = max.min(MAX_ITEMS as u64);
-        let mut room = MAX_WEIGHT;
+    pub fn count_fitting(&self, start: u64, max: u64, limits: &Limits) -> u64 {
+        let max = limits.cap(Limit::SegmentItems, max as usize);
+        let mut bytes = 0;
         let items = self.queue.range((start - self.una) as usize..);
-        let fitting = items.take(max as usize).take_while(|item| {
-            // The last item may exceed the room, so a single item always fits.
-            let has_room = room > 0;
-            room = room.saturating_sub(item.weight());
+        let fitting = items.take(max).take_while(|item| {
+            // The last item may exceed the limit, so a single item always fits.
+            let has_room = !limits.is_reached(Limit::SegmentBytes, bytes);
+            bytes += item.weight();
             has_room
         });
         fitting.count() as u64

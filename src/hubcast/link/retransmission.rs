@@ -279,7 +279,10 @@ impl<I: Item> Link<I> {
         self.redundant_deltas -= 1;
         let una = self.outgoing.una;
         let total = self.outgoing.nxt() - una + count;
-        total <= MAX_REDUNDANT_ITEMS && self.outgoing.count_fitting(una, total) == total
+        !self
+            .limits
+            .is_exceeded(Limit::RedundantItems, total as usize)
+            && self.outgoing.count_fitting(una, total, &self.limits) == total
     }
 
     /// The retransmission timeout: the longest round trip to expect, and the neighbour's ack

@@ -11,6 +11,7 @@ use super::Node;
 use crate::config::Config;
 use crate::event::Event;
 use crate::journal::{Disk, Journal};
+use crate::limits::Limits;
 use crate::link::LinkState;
 use crate::time::Instant;
 use crate::workload::Name;
@@ -115,16 +116,21 @@ pub trait AnyNode: std::fmt::Debug {
 
 /// Creates a node with the configured workload. It waits for its `init`.
 pub fn create_node(config: Config) -> Box<dyn AnyNode> {
+    create_node_with_limits(config, Limits::default())
+}
+
+/// As [`create_node`], with other limits. For simulators.
+pub fn create_node_with_limits(config: Config, limits: Limits) -> Box<dyn AnyNode> {
     match config.workload {
-        Name::Broadcast => Box::new(Node::<Broadcast>::new(config)),
-        Name::Echo => Box::new(Node::<Echo>::new(config)),
-        Name::UniqueIds => Box::new(Node::<UniqueIds>::new(config)),
-        Name::GSet => Box::new(Node::<GSet>::new(config)),
-        Name::GCounter => Box::new(Node::<GCounter>::new(config)),
-        Name::PnCounter => Box::new(Node::<PnCounter>::new(config)),
-        Name::Kafka => Box::new(Node::<Log>::new(config)),
-        Name::Txn => Box::new(Node::<Txn>::new(config)),
-        Name::LinKv => Box::new(Node::<LinKv>::new(config)),
-        Name::TxnListAppend => Box::new(Node::<TxnListAppend>::new(config)),
+        Name::Broadcast => Box::new(Node::<Broadcast>::with_limits(config, limits)),
+        Name::Echo => Box::new(Node::<Echo>::with_limits(config, limits)),
+        Name::UniqueIds => Box::new(Node::<UniqueIds>::with_limits(config, limits)),
+        Name::GSet => Box::new(Node::<GSet>::with_limits(config, limits)),
+        Name::GCounter => Box::new(Node::<GCounter>::with_limits(config, limits)),
+        Name::PnCounter => Box::new(Node::<PnCounter>::with_limits(config, limits)),
+        Name::Kafka => Box::new(Node::<Log>::with_limits(config, limits)),
+        Name::Txn => Box::new(Node::<Txn>::with_limits(config, limits)),
+        Name::LinKv => Box::new(Node::<LinKv>::with_limits(config, limits)),
+        Name::TxnListAppend => Box::new(Node::<TxnListAppend>::with_limits(config, limits)),
     }
 }

@@ -64,7 +64,7 @@ impl<W: Workload> Node<W> {
     ///
     /// If the list of nodes is invalid. The text says why.
     fn join_cluster(&mut self, now: Instant, id: &str, ids: &[String]) -> Result<(), String> {
-        self.gossip = Gossip::new(&self.config, now, id, ids)?;
+        self.gossip = Gossip::with_limits(&self.config, self.limits.clone(), now, id, ids)?;
         let parent = self.gossip.parent();
         self.place = NodeInfo {
             index: ids.iter().position(|other| other == id).unwrap_or(0),

@@ -22,6 +22,7 @@ use crate::event::{self, Event, Events};
 use crate::gossip::Gossip;
 use crate::journal::{self, Disk, Header, Journal, RecoveredState};
 use crate::json::{self, Json};
+use crate::limits::Limits;
 use crate::link::{self, Link, LinkState, LinkStats, Segment};
 use crate::message::{self, BYTE_ORDER_MARK, Message, Refusal};
 use crate::time::Instant;
@@ -29,7 +30,7 @@ use crate::workload::{Digest, Effects, Item, NodeInfo, Route, Workload, echo};
 
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::node;
-pub use any::{AnyNode, create_node};
+pub use any::{AnyNode, create_node, create_node_with_limits};
 
 /// The maximum length of a refused line in its event. Unit: bytes. The log shows even less.
 const MAX_REFUSED_LINE: usize = 1000;
@@ -54,6 +55,7 @@ const QUERIES: [&str; 7] = [
 #[derive(Clone, Debug)]
 pub struct Node<W: Workload> {
     config: Config,
+    limits: Limits,
     workload: W,
     /// The node list in the first `init`, which a repeated `init` must not change. `None` before
     /// `init`: the node then has neither a name nor neighbours.
@@ -210,10 +212,16 @@ impl<W: Workload> AnyNode for Node<W> {
 impl<W: Workload> Node<W> {
     /// Creates a node that waits for its `init`.
     pub fn new(config: Config) -> Node<W> {
+        Node::with_limits(config, Limits::default())
+    }
+
+    /// As [`new`](Node::new), with other limits. For simulators.
+    pub fn with_limits(config: Config, limits: Limits) -> Node<W> {
         let no_neighbours = Gossip::new(&config, Instant::ZERO, "", &[String::new()]);
         Node {
             events: Events::new(config.log),
             config,
+            limits,
             workload: W::default(),
             node_ids: None,
             id: String::new(),
@@ -366,6 +374,7 @@ impl<W: Workload> Node<W> {
     /// Starts the workload, when the node has its place and its incarnation.
     fn begin(&mut self, now: Instant) {
         self.place.epoch = self.config.epoch;
+        self.workload.set_limits(&self.limits);
         self.workload.begin(self.place, now);
     }
 

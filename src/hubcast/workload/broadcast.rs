@@ -19,18 +19,11 @@
 //! A `message` that is not an integer is refused. Maelstrom sends none, and only integers can be
 //! stored as ranges: a million of them in a few bytes.
 
+use crate::limits::{Limit, Limits};
 use crate::message::{Message, Refusal};
 use crate::workload::interval_set::IntervalSet;
 use crate::workload::listing::Listing;
 use crate::workload::{self, Effects, Ranges, Run, Workload};
-
-/// The maximum number of ranges in a digest.
-///
-/// Unit: ranges. Each takes up to 43 bytes, so a digest has at most 180 kB. The neighbour sends
-/// the values of omitted ranges again. That is rare: dense values have few ranges. For values
-/// that are far apart a digest would be as long as the values themselves. (A Merkle tree or a Bloom
-/// filter would be shorter, but would take more code than it saves here.)
-const MAX_RANGES: usize = 4096;
 
 /// The set of all values that the node has received. With `G_SET` it answers the requests of
 /// `g-set`, otherwise those of `broadcast`.
@@ -38,6 +31,7 @@ const MAX_RANGES: usize = 4096;
 pub struct Set<const G_SET: bool> {
     values: IntervalSet,
     listing: Listing,
+    limits: Limits,
 }
 
 /// The workload `broadcast`.
@@ -136,8 +130,18 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
         is_new
     }
 
+    fn set_limits(&mut self, limits: &Limits) {
+        self.limits = limits.clone();
+    }
+
+    /// Dense values have few ranges, so the limit is rarely reached. For values that are far apart,
+    /// a complete digest would be as long as the values themselves. (A Merkle tree or a Bloom filter
+    /// would be shorter, but would take more code than it saves here.)
     fn digest(&self) -> Ranges {
-        Ranges(self.values.ranges().take(MAX_RANGES).collect())
+        let count = self
+            .limits
+            .cap(Limit::DigestRanges, self.values.count_ranges());
+        Ranges(self.values.ranges().take(count).collect())
     }
 
     fn missing(&self, have: &Ranges) -> Vec<i64> {

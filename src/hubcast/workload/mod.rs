@@ -56,6 +56,7 @@ pub mod verbatim;
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Place;
 use crate::json::{self, Json};
+use crate::limits::Limits;
 use crate::message::{self, ErrorCode, Message, Refusal};
 use crate::time::Instant;
 pub use item::{Digest, Item, Ranges, Route, Run};
@@ -88,6 +89,9 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// The requests that the root alone answered. The node ignores this list.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     const ROOT_DECIDES: &'static [&'static str] = &[];
+
+    /// Sets the limits. The node calls this before [`begin`](Workload::begin).
+    fn set_limits(&mut self, _limits: &Limits) {}
 
     /// Starts the workload. The items of the journal have been restored before.
     fn begin(&mut self, _info: NodeInfo, _now: Instant) {}

@@ -182,7 +182,7 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "no flow control",
         file: "src/hubcast/link/outgoing.rs",
-        right: "released.min(self.una + WINDOW - nxt)",
+        right: "limits.cap(Limit::WindowItems, released)",
         wrong: "released",
     },
     Patch {

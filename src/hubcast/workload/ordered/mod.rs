@@ -12,7 +12,8 @@
 //! The service decides how the result reaches a node without a vote: [`log`] spreads its entries
 //! to all nodes, and a [`service`] answers one node.
 //!
-//! When the commands have become as long as the state, a snapshot of it replaces them.
+//! When the commands have become as long as the state, a snapshot of it replaces them. So snapshots
+//! at most double what a voter writes, however large the state is.
 
 mod applied;
 pub mod lin_kv;
@@ -30,6 +31,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::consensus::{self, Committed};
+use crate::limits::{Limit, Limits};
 use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{Effects, Item, NodeInfo};
@@ -39,17 +41,6 @@ use requests::{Client, Requests};
 use restored::RestoredRecords;
 pub use voter::Origin;
 use voter::Voter;
-
-/// The maximum number of requests that wait for their results.
-///
-/// Unit: requests. Further ones are refused at once.
-pub const MAX_WAITING: usize = 4096;
-
-/// How often a voter compares the log with the state. Unit: commands.
-///
-/// A snapshot replaces the log when the commands since the last one are as long as the state. So
-/// snapshots at most double what a voter writes, however large the state is.
-const COMPACTION_COMMANDS: u64 = 1024;
 
 /// A deterministic state machine: the same commands in the same order lead to the same state and
 /// to the same results. As an [`Item`] it is a snapshot of itself.
@@ -62,18 +53,20 @@ pub trait StateMachine: Item + Default {
     /// Follows a count in error messages, as in `3 sends are already waiting for offsets`.
     const WAITING: &'static str;
 
-    /// The maximum size of the commands that wait on one node.
-    ///
-    /// Unit: bytes. The replicated log keeps them in memory, and each voter has a copy.
-    const MAX_WAITING_BYTES: usize;
+    /// The limit on the bytes of the commands that wait on one node. The replicated log keeps them in
+    /// memory, and each voter has a copy.
+    const WAITING_BYTES: Limit;
 
     /// Applies a command. Returns `None` if it was applied before.
     fn apply(&mut self, command: &Self::Command) -> Option<Self::Output>;
 
+    /// Drops what the state keeps beyond the limits. Called after each command.
+    fn trim(&mut self, _limits: &Limits) {}
+
     /// Whether a command was applied.
     fn has_applied(&self, command: &Self::Command) -> bool;
 
-    /// Divides the state into parts of about [`MAX_PART`](parts::MAX_PART) bytes each. Every part
+    /// Divides the state into parts of about [`Limit::PartBytes`] each. Every part
     /// is a small state of its own.
     fn into_parts(self) -> Vec<Self>;
 
@@ -102,6 +95,7 @@ pub type Results<M> = Vec<(CommandOf<M>, <M as StateMachine>::Output)>;
 pub struct OrderedCommands<M: StateMachine> {
     /// This node's index and epoch.
     own: (u64, u64),
+    pub limits: Limits,
     /// The number of commands of this node so far.
     sent: u64,
     /// The requests of this node's clients, by the numbers of their commands.
@@ -130,7 +124,7 @@ impl<M: StateMachine> OrderedCommands<M> {
     /// Starts with the records from the journal.
     pub fn begin(&mut self, info: NodeInfo) {
         self.own = (info.index as u64, info.epoch);
-        self.voter = Voter::new(info, self.restored.take(info));
+        self.voter = Voter::new(info, self.limits.clone(), self.restored.take(info));
     }
 
     /// Sets how long this node's clients wait for a reply, on a network with this round trip.
@@ -160,7 +154,9 @@ impl<M: StateMachine> OrderedCommands<M> {
         make_command: impl FnOnce(Origin) -> M::Command,
     ) -> Result<(), Refusal> {
         let count = self.requests.len();
-        if count >= MAX_WAITING || self.waiting_bytes >= M::MAX_WAITING_BYTES {
+        if self.limits.is_reached(Limit::WaitingRequests, count)
+            || self.limits.is_reached(M::WAITING_BYTES, self.waiting_bytes)
+        {
             return Err(Refusal {
                 code: ErrorCode::TemporarilyUnavailable,
                 text: format!(
@@ -260,7 +256,9 @@ impl<M: StateMachine> OrderedCommands<M> {
 
     /// The same records as items for a short journal. Long ones are divided.
     pub fn stored_items<I: From<Record<M>>>(&self) -> impl Iterator<Item = I> {
-        let records = self.records().flat_map(parts::divide_record::<M>);
+        let records = self
+            .records()
+            .flat_map(|record| parts::divide_record::<M>(record, &self.limits));
         records.map(I::from)
     }
 
@@ -287,9 +285,13 @@ impl<M: StateMachine> OrderedCommands<M> {
         };
         voter.poll_timeout().filter(|at| *at <= now)?;
         let (records, packets) = voter.end_turn(now);
-        let records = records.into_iter().flat_map(parts::divide_record::<M>);
+        let records = records
+            .into_iter()
+            .flat_map(|record| parts::divide_record::<M>(record, &self.limits));
         records.for_each(|record| effects.spread(record.into()));
-        let packets = packets.into_iter().flat_map(parts::divide_packet::<M>);
+        let packets = packets
+            .into_iter()
+            .flat_map(|packet| parts::divide_packet::<M>(packet, &self.limits));
         packets.for_each(|packet| effects.spread(packet.into()));
         self.update_waiting_bytes();
         Some(self.apply_committed(now))
@@ -329,7 +331,14 @@ impl<M: StateMachine> OrderedCommands<M> {
             if let Some(output) = output.or_else(|| self.machine.recall(&command)) {
                 results.push((command, output));
             }
-            if commands.is_multiple_of(COMPACTION_COMMANDS) && *bytes >= self.machine.weight() {
+            self.machine.trim(&self.limits);
+            let interval = self.limits.get(Limit::CompactionCommands) as u64;
+            if commands.is_multiple_of(interval)
+                && *bytes >= self.machine.weight()
+                && self
+                    .limits
+                    .is_reached(Limit::CompactionCommands, *commands as usize)
+            {
                 self.applied = (0, 0);
                 voter.compact(now, index + 1, self.machine.clone());
             }

@@ -20,6 +20,7 @@ use std::mem;
 use super::voter::{Part, entry_weight};
 use super::{Letter, Packet, Record, StateMachine};
 use crate::consensus::{self, Body, Entry, LogPart, Message};
+use crate::limits::{Limit, Limits};
 use crate::workload::Item;
 
 /// The size of a part, without its last element.
@@ -27,7 +28,7 @@ use crate::workload::Item;
 /// Unit: bytes of JSON. An element has at most one value of a client, of 1 MiB. A part shares its
 /// line with at most 1 MiB of other items. So a line has less than 3 MiB, and at most half as many
 /// values, because each value takes two bytes with its comma.
-pub const MAX_PART: usize = 512 << 10;
+pub const MAX_PART: usize = Limit::PartBytes.default_value();
 
 /// What may be long in a message or in a record.
 struct Content<'a, M: StateMachine> {
@@ -88,11 +89,10 @@ impl<'a, M: StateMachine> Content<'a, M> {
     ///
     /// A part is made when it is needed, because all of them together take as much memory as the
     /// content.
-    fn take_parts(self) -> impl Iterator<Item = Part<M::Command, M>> + use<M> {
-        let content = match self.weight() {
-            0..=MAX_PART => None,
-            _ => Some(self),
-        };
+    fn take_parts(self, limits: &Limits) -> impl Iterator<Item = Part<M::Command, M>> + use<M> {
+        let is_long = limits.is_exceeded(Limit::PartBytes, self.weight());
+        let content = is_long.then_some(self);
+        let size = limits.get(Limit::PartBytes);
         let (state, entries, commands) = content.map_or_else(Default::default, |content| {
             (
                 content.state.map(mem::take),
@@ -101,8 +101,8 @@ impl<'a, M: StateMachine> Content<'a, M> {
             )
         });
         let states = state.into_iter().flat_map(M::into_parts).map(Part::State);
-        let entries = group(entries, entry_weight).map(Part::Entries);
-        let commands = group(commands, Item::weight).map(Part::Commands);
+        let entries = group_by_size(size, entries, entry_weight).map(Part::Entries);
+        let commands = group_by_size(size, commands, Item::weight).map(Part::Commands);
         states.chain(entries).chain(commands)
     }
 
@@ -140,12 +140,21 @@ pub fn group<T, G: FromIterator<T>>(
     elements: impl IntoIterator<Item = T>,
     weight: impl Fn(&T) -> usize,
 ) -> impl Iterator<Item = G> {
+    group_by_size(MAX_PART, elements, weight)
+}
+
+/// As [`group`], with groups of about `size` bytes.
+fn group_by_size<T, G: FromIterator<T>>(
+    size: usize,
+    elements: impl IntoIterator<Item = T>,
+    weight: impl Fn(&T) -> usize,
+) -> impl Iterator<Item = G> {
     let mut elements = elements.into_iter().peekable();
     std::iter::from_fn(move || {
         elements.peek()?;
         let mut total = 0;
         let group = std::iter::from_fn(|| {
-            let element = elements.next_if(|_| total <= MAX_PART)?;
+            let element = elements.next_if(|_| total <= size)?;
             total += weight(&element);
             Some(element)
         });
@@ -154,13 +163,16 @@ pub fn group<T, G: FromIterator<T>>(
 }
 
 /// Returns the records that store a record: itself, and its parts if it is long.
-pub fn divide_record<M: StateMachine>(mut record: Record<M>) -> impl Iterator<Item = Record<M>> {
+pub fn divide_record<M: StateMachine>(
+    mut record: Record<M>,
+    limits: &Limits,
+) -> impl Iterator<Item = Record<M>> + use<M> {
     let index = match &record {
         consensus::Record::Log { part, .. } => part.start,
         consensus::Record::Compaction { index, .. } => *index,
         _ => 0,
     };
-    let parts = Content::of_record(&mut record).take_parts();
+    let parts = Content::of_record(&mut record).take_parts(limits);
     let parts = parts.filter_map(move |part| match part {
         Part::State(state) => Some(consensus::Record::Compaction { index, state }),
         Part::Entries(entries) => Some(consensus::Record::Entries(entries)),
@@ -208,11 +220,11 @@ pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record
 }
 
 /// Returns the packets that carry a packet: itself, or several if it is long.
-pub fn divide_packet<M: StateMachine>(mut packet: Packet<M>) -> Vec<Packet<M>> {
+pub fn divide_packet<M: StateMachine>(mut packet: Packet<M>, limits: &Limits) -> Vec<Packet<M>> {
     let Letter::<M>::Log(message) = &mut packet.letter else {
         return vec![packet];
     };
-    let parts: Vec<_> = Content::of_message(message).take_parts().collect();
+    let parts: Vec<_> = Content::of_message(message).take_parts(limits).collect();
     if parts.is_empty() {
         return vec![packet];
     }
@@ -329,22 +341,25 @@ mod tests {
             end: number,
             commands: (0..9).map(command).collect(),
         };
-        divide_packet::<M>(Packet::<M> {
-            from: 1,
-            to: 0,
-            epoch: 17,
-            peer: 0,
-            number,
-            checks_route: false,
-            letter: Letter::<M>::Log(Message {
-                incarnation: 0,
+        divide_packet::<M>(
+            Packet::<M> {
+                from: 1,
+                to: 0,
+                epoch: 17,
                 peer: 0,
-                term: 0,
-                commit: 0,
-                is_everywhere: false,
-                body,
-            }),
-        })
+                number,
+                checks_route: false,
+                letter: Letter::<M>::Log(Message {
+                    incarnation: 0,
+                    peer: 0,
+                    term: 0,
+                    commit: 0,
+                    is_everywhere: false,
+                    body,
+                }),
+            },
+            &Limits::default(),
+        )
     }
 
     /// Passes packets to a node. Returns the messages that it has joined: the number of each, and
@@ -375,7 +390,8 @@ mod tests {
             configuration: None,
         };
         let record = consensus::Record::Log { term: 1, part };
-        let parts: Vec<Record<M>> = divide_record::<M>(record.clone()).collect();
+        let parts: Vec<Record<M>> =
+            divide_record::<M>(record.clone(), &Limits::default()).collect();
         assert!(parts.len() > 2);
         let mut records = Vec::new();
         parts.iter().for_each(|part| add_record(&mut records, part));

@@ -22,8 +22,9 @@ use hubcast::config::Config;
 use hubcast::event;
 use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
 use hubcast::json::{Object, encode_str};
+use hubcast::limits::Limits;
 use hubcast::message;
-use hubcast::node::{AnyNode, Node, create_node};
+use hubcast::node::{AnyNode, Node, create_node_with_limits};
 use hubcast::time::Instant;
 use hubcast::workload::Workload;
 
@@ -70,6 +71,7 @@ pub struct Cluster<E> {
     waiting: BTreeMap<usize, Vec<Vec<u8>>>,
     down: BTreeSet<usize>,
     config: Config,
+    limits: Limits,
     /// Each node's disk; empty if the nodes have no journals.
     disks: Vec<Disk>,
     /// Each node's journal, while it is open.
@@ -117,9 +119,16 @@ pub fn downcast<W: Workload>(node: &dyn AnyNode) -> &Node<W> {
 impl<E> Cluster<E> {
     /// Creates a cluster of this many nodes at time zero. They have received nothing yet.
     pub fn new(nodes: usize, config: &Config) -> Cluster<E> {
+        Cluster::with_limits(nodes, config, Limits::default())
+    }
+
+    /// As [`new`](Cluster::new), with other limits for the nodes.
+    pub fn with_limits(nodes: usize, config: &Config, limits: Limits) -> Cluster<E> {
         Cluster {
             now: Instant::ZERO,
-            nodes: (0..nodes).map(|_| create_node(config.clone())).collect(),
+            nodes: (0..nodes)
+                .map(|_| create_node_with_limits(config.clone(), limits.clone()))
+                .collect(),
             queue: Queue::default(),
             timers: BTreeSet::new(),
             timer_of: vec![None; nodes],
@@ -129,6 +138,7 @@ impl<E> Cluster<E> {
             waiting: BTreeMap::new(),
             down: BTreeSet::new(),
             config: config.clone(),
+            limits,
             disks: match config.data_dir {
                 Some(_) => (0..nodes).map(|_| Disk::default()).collect(),
                 None => Vec::new(),
@@ -251,10 +261,13 @@ impl<E> Cluster<E> {
             // A node that starts has a processor.
             processor.draw_next_stall(self.now);
         }
-        self.nodes[index] = create_node(Config {
-            epoch,
-            ..self.config.clone()
-        });
+        self.nodes[index] = create_node_with_limits(
+            Config {
+                epoch,
+                ..self.config.clone()
+            },
+            self.limits.clone(),
+        );
     }
 
     /// Deletes the journal of a node that is down.

@@ -41,6 +41,7 @@ use super::OrderedCommands;
 pub use super::Origin;
 use crate::consensus::Record;
 use crate::json::{self, Json};
+use crate::limits::{Limit, Limits};
 use crate::message::{Message, Refusal};
 use crate::time::Instant;
 use crate::workload::verbatim::{self, Verbatim};
@@ -52,17 +53,6 @@ pub use offsets::Offsets;
 
 /// The maximum length of a key. Unit: bytes. Each item contains its key.
 const MAX_KEY: usize = 4096;
-
-/// The approximate size of one answer to `poll`.
-///
-/// Unit: bytes of messages. A line may have 16 MiB. The client polls the rest next.
-const MAX_POLL: usize = 1 << 20;
-
-/// The maximum size of a digest.
-///
-/// Unit: bytes of JSON. A line may have 16 MiB, and this is enough for a hundred thousand keys. The
-/// entries of all other keys are sent again.
-const MAX_DIGEST: usize = 8 << 20;
 
 /// The logs of all keys.
 #[derive(Clone, Debug, Default)]
@@ -229,11 +219,11 @@ impl Log {
         let offsets = read_offsets(request)?;
         effects.reply(request, "poll_ok", |body| {
             body.object("msgs", |msgs| {
-                let mut room = MAX_POLL;
+                let mut bytes = 0;
                 for (key, from) in offsets {
                     let fits = |(_, msg): &(u64, &Verbatim)| {
-                        let fits = room > 0;
-                        room = room.saturating_sub(msg.weight() + 1);
+                        let fits = !self.sends.limits.is_reached(Limit::PollBytes, bytes);
+                        bytes += msg.weight() + 1;
                         fits
                     };
                     let entries = self.entries(&key, from).take_while(fits);
@@ -275,6 +265,10 @@ impl Workload for Log {
 
     const REQUESTS: &'static [&'static str] =
         &["send", "poll", "commit_offsets", "list_committed_offsets"];
+
+    fn set_limits(&mut self, limits: &Limits) {
+        self.sends.limits = limits.clone();
+    }
 
     fn begin(&mut self, info: NodeInfo, _now: Instant) {
         self.sends.begin(info);
@@ -383,7 +377,7 @@ impl Workload for Log {
         let lengths = topics.take_while(|(name, _)| {
             // Two numbers of up to 19 digits follow the name.
             size += json::string_length(name) + 43;
-            size <= MAX_DIGEST
+            !self.sends.limits.is_exceeded(Limit::DigestBytes, size)
         });
         let length = |topic: &Topic| [topic.end(), topic.committed_end];
         let lengths = lengths.map(|(name, topic)| (name, length(topic)));

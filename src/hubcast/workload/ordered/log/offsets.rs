@@ -3,6 +3,7 @@
 use super::Command;
 use super::key_map::KeyMap;
 use crate::json::{self, Json};
+use crate::limits::Limit;
 use crate::workload::Item;
 use crate::workload::ordered::parts::group;
 use crate::workload::ordered::{AppliedCommands, StateMachine};
@@ -44,7 +45,7 @@ impl StateMachine for Offsets {
     type Output = u64;
 
     const WAITING: &'static str = "sends are already waiting for offsets";
-    const MAX_WAITING_BYTES: usize = 3 << 20;
+    const WAITING_BYTES: Limit = Limit::WaitingSendBytes;
 
     fn apply(&mut self, command: &Command) -> Option<u64> {
         self.assign(command)

@@ -3,7 +3,8 @@
 use super::*;
 use crate::workload::Item;
 use crate::workload::ordered::test_cluster::Cluster;
-use crate::workload::ordered::{MAX_WAITING, StateMachine};
+
+const MAX_WAITING: usize = Limit::WaitingRequests.default_value();
 
 impl Cluster<Log> {
     fn send(&mut self, node: usize, msg: u64) {
@@ -159,7 +160,7 @@ fn sends_above_the_limits_are_refused_at_once() {
     };
     assert_eq!(refused(5, 1), (MAX_WAITING, false));
     assert_eq!(refused(0, 1).0, MAX_WAITING);
-    let length = Offsets::MAX_WAITING_BYTES / 4;
+    let length = Limit::WaitingSendBytes.default_value() / 4;
     assert_eq!(refused(5, length), (4, false));
     assert_eq!(refused(0, length), (4, true));
 }

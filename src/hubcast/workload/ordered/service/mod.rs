@@ -24,9 +24,10 @@ mod tests;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Letter, MAX_WAITING, OrderedCommands, Origin};
+use super::{Letter, OrderedCommands, Origin};
 use crate::consensus::Record;
 use crate::json::Object;
+use crate::limits::{Limit, Limits};
 use crate::message::{ErrorCode, Fields, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::verbatim::Verbatim;
@@ -154,6 +155,10 @@ impl<S: Service> Workload for OrderedService<S> {
 
     const REQUESTS: &'static [&'static str] = S::REQUESTS;
 
+    fn set_limits(&mut self, limits: &Limits) {
+        self.commands.limits = limits.clone();
+    }
+
     fn begin(&mut self, info: NodeInfo, _now: Instant) {
         self.own = info.index;
         self.commands.begin(info);
@@ -233,7 +238,10 @@ impl<S: Service> Workload for OrderedService<S> {
             }
             letter => {
                 if let Letter::<State<S>>::Propose(command) = letter
-                    && self.guests.len() < MAX_WAITING
+                    && !self
+                        .commands
+                        .limits
+                        .is_reached(Limit::WaitingRequests, self.guests.len())
                 {
                     self.guests.insert(command.origin, packet.checks_route);
                 }

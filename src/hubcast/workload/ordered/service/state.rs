@@ -5,16 +5,11 @@ use std::collections::VecDeque;
 use super::Service;
 use super::item::Command;
 use crate::json::{self, Json};
+use crate::limits::{Limit, Limits};
 use crate::message::Fields;
 use crate::workload::ordered::{AppliedCommands, Origin, StateMachine};
 use crate::workload::verbatim::Verbatim;
 use crate::workload::{Item, read_numbers, write_numbers};
-
-/// The maximum size of the replies that are kept for clients that may still wait.
-///
-/// Unit: bytes. Beyond it the oldest ones are dropped. If the answer to such a command was lost,
-/// its client gets an error that leaves the result open.
-const MAX_REPLIES: usize = 256 << 10;
 
 /// The maximum length of a reply's origin and names as JSON.
 ///
@@ -38,11 +33,6 @@ impl<S> State<S> {
     fn add_reply(&mut self, origin: Origin, reply: Verbatim) {
         self.reply_bytes += reply.weight();
         self.replies.push_back((origin, reply));
-        while self.reply_bytes > MAX_REPLIES
-            && let Some((_, reply)) = self.replies.pop_front()
-        {
-            self.reply_bytes -= reply.weight();
-        }
     }
 
     /// Drops what no client waits for. A node names its first waiting command with each new one.
@@ -63,7 +53,7 @@ impl<S: Service> StateMachine for State<S> {
     type Output = Verbatim;
 
     const WAITING: &'static str = "requests are already waiting for results";
-    const MAX_WAITING_BYTES: usize = 2 << 20;
+    const WAITING_BYTES: Limit = Limit::WaitingRequestBytes;
 
     fn apply(&mut self, command: &Command<S::Command>) -> Option<Verbatim> {
         let [node, epoch, _] = command.origin;
@@ -84,6 +74,14 @@ impl<S: Service> StateMachine for State<S> {
         }
         self.add_reply(command.origin, reply.clone());
         Some(reply)
+    }
+
+    fn trim(&mut self, limits: &Limits) {
+        while limits.is_exceeded(Limit::ReplyCacheBytes, self.reply_bytes)
+            && let Some((_, reply)) = self.replies.pop_front()
+        {
+            self.reply_bytes -= reply.weight();
+        }
     }
 
     fn has_applied(&self, command: &Command<S::Command>) -> bool {

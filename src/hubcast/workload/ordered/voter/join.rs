@@ -131,7 +131,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Takes part with an empty log. `incarnation` is 0 at the first start of the cluster, and
     /// above 0 after a loss of memory.
     pub(super) fn start(&mut self, incarnation: u64) {
-        let mut replica = Replica::new(self.voters, self.node.index, incarnation);
+        let mut replica = Replica::new(self.voters, self.node.index, incarnation)
+            .with_limits(self.limits.clone());
         match std::mem::replace(&mut self.stage, Stage::New) {
             Stage::New => {}
             Stage::Joining(joining) => {

@@ -35,7 +35,8 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use crate::consensus::{Committed, MAX_PENDING, MAX_VOTERS, Record, Replica};
+use crate::consensus::{Committed, MAX_VOTERS, Record, Replica};
+use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 use crate::workload::{Item, NodeInfo};
 use join::Joining;
@@ -62,6 +63,7 @@ pub type TurnOutput<C, S> = (Vec<Record<C, S>>, Vec<Packet<C, S>>);
 pub struct Voter<C, S> {
     node: NodeInfo,
     voters: usize,
+    limits: Limits,
     stage: Stage<C, S>,
     /// Whether the memory of the voter comes from a journal.
     has_records: bool,
@@ -110,7 +112,7 @@ enum Stage<C, S> {
 impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// Creates the voter of a node, from the records in its journal. `None` if the node has no
     /// vote.
-    pub fn new(node: NodeInfo, records: Vec<Record<C, S>>) -> Option<Voter<C, S>> {
+    pub fn new(node: NodeInfo, limits: Limits, records: Vec<Record<C, S>>) -> Option<Voter<C, S>> {
         let voters = node.nodes.min(VOTERS);
         (node.index < voters).then(|| Voter {
             node,
@@ -121,11 +123,14 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             stage: match records[..] {
                 [] => Stage::New,
                 // The previous process was killed while it was joining.
-                [Record::Term(0)] => {
-                    Stage::Active(Box::new(Replica::new(voters, node.index, node.epoch)))
-                }
-                _ => Stage::Active(Box::new(Replica::restore(voters, node.index, records))),
+                [Record::Term(0)] => Stage::Active(Box::new(
+                    Replica::new(voters, node.index, node.epoch).with_limits(limits.clone()),
+                )),
+                _ => Stage::Active(Box::new(
+                    Replica::restore(voters, node.index, records).with_limits(limits.clone()),
+                )),
             },
+            limits,
             epochs: BTreeMap::new(),
             sent: 0,
             inbox: Vec::new(),
@@ -183,7 +188,11 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     replica.repeat_messages();
                 }
             }
-            Stage::Joining(joining) if joining.commands.len() < MAX_PENDING => {
+            Stage::Joining(joining)
+                if !self
+                    .limits
+                    .is_reached(Limit::PendingCommands, joining.commands.len()) =>
+            {
                 joining.commands.push(command);
             }
             _ => {}

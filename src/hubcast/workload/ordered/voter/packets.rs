@@ -11,20 +11,12 @@ use std::collections::BTreeMap;
 use super::join::Joining;
 use super::proof::Proof;
 use super::{Letter, Packet, Stage, Voter};
+use crate::limits::Limit;
 use crate::time::Instant;
 use crate::workload::Item;
 
 /// Sent as `peer` by a restarted voter, which cannot tell whether it has met the receiver before.
 const UNKNOWN_EPOCH: u64 = i64::MAX as u64;
-
-/// How many messages a voter keeps while it joins. Unit: messages. The others are repeated.
-const MAX_EARLY: usize = 64;
-
-/// The size of the waiting commands from which on a voter ignores those of other nodes.
-///
-/// Unit: bytes. All waiting commands of the five voters together must fit into one line. The other
-/// nodes repeat theirs.
-const MAX_PENDING_BYTES: usize = 2 << 20;
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
     pub(super) fn open_packet(&mut self, now: Instant, packet: Packet<C, S>) {
@@ -72,7 +64,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 (None, _) => {}
             },
             Letter::Propose(command) => {
-                if self.pending_bytes() < MAX_PENDING_BYTES {
+                if !self
+                    .limits
+                    .is_reached(Limit::PendingBytes, self.pending_bytes())
+                {
                     self.add_command(now, command);
                 }
             }
@@ -88,7 +83,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     _,
                 )
                 | (_, Stage::Joining(Joining { messages, .. })) => {
-                    if messages.len() < MAX_EARLY {
+                    if !self.limits.is_reached(Limit::EarlyMessages, messages.len()) {
                         messages.push((from, message));
                     }
                 }

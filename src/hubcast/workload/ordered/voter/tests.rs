@@ -20,7 +20,7 @@ fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
         is_root: index == 0,
         epoch,
     };
-    Voter::new(node, records).expect("the first nodes vote")
+    Voter::new(node, Limits::default(), records).expect("the first nodes vote")
 }
 
 /// Three voters at the first start of the cluster.
@@ -352,7 +352,7 @@ fn nodes_after_the_first_five_have_no_vote() {
             is_root: index == 0,
             epoch: 1,
         };
-        TestVoter::new(node, Vec::new()).is_some()
+        TestVoter::new(node, Limits::default(), Vec::new()).is_some()
     };
     assert_eq!((0..7).filter(|index| has_vote(*index)).count(), 5);
 }
@@ -511,7 +511,7 @@ fn two_voters_have_the_same_log_after_the_first_one_has_decided_alone_with_an_ol
             is_root: index == 0,
             epoch,
         };
-        Voter::new(node, records).expect("the first nodes vote")
+        Voter::new(node, Limits::default(), records).expect("the first nodes vote")
     };
     let second = 1_000_000;
     let mut voters: Vec<TestVoter> = (0..2).map(|index| pair(index, 10, Vec::new())).collect();
