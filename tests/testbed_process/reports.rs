@@ -79,10 +79,13 @@ fn the_star_loses_no_value_in_a_partition_or_with_lost_messages() {
 #[ignore = "slow: ./run.sh test-long"]
 fn the_promise_is_shown_and_kept_on_slow_nodes_and_slow_networks() {
     for (args, row) in [
-        ("", " 400 ms\n"),
-        ("--service-ms 0.5", " 400 ms\n"),
+        ("", " 400 ms  met\n"),
+        ("--service-ms 0.5", " 400 ms  met (412 ms allowed)\n"),
         // The announcement of a slot takes four periods, so the children aim at slots of the past.
-        ("--latency 400 --seed 3 -- --within-ms 1000", " 1000 ms\n"),
+        (
+            "--latency 400 --seed 3 -- --within-ms 1000",
+            " 1000 ms  met\n",
+        ),
         (
             "--latency 201",
             " 400 ms  impossible: the network takes 402 ms\n",
