@@ -22,7 +22,7 @@ pub use numbers::{encode_int, encode_ranges};
 pub use parser::JsonError;
 pub use strings::encode_str;
 pub(crate) use strings::string_length;
-pub use write::{Object, list, object};
+pub use write::{MAX_COUNT, Object, encode_count, list, object};
 
 use std::borrow::Cow;
 

@@ -5,6 +5,19 @@ use std::fmt;
 
 use super::{Json, encode_int, encode_str};
 
+/// The largest count that [`Json::as_count`] reads: 2^63 - 1.
+pub const MAX_COUNT: u64 = i64::MAX.unsigned_abs();
+
+/// Appends an unsigned integer so that [`Json::as_count`] can read it.
+///
+/// A count above [`MAX_COUNT`] is a bug in the caller. Debug builds panic, and others write
+/// `MAX_COUNT`, because one unreadable number would invalidate its whole message or journal.
+pub fn encode_count(count: impl TryInto<u64>, out: &mut Vec<u8>) {
+    let count = count.try_into().ok().filter(|count| *count <= MAX_COUNT);
+    debug_assert!(count.is_some(), "a count is out of range");
+    encode_int(count.map_or(i64::MAX, u64::cast_signed), out);
+}
+
 /// Appends an object. `members` writes its members.
 pub fn object(out: &mut Vec<u8>, members: impl FnOnce(&mut Object<'_>)) {
     out.push(b'{');
@@ -45,6 +58,11 @@ impl Object<'_> {
     /// Appends a member that is an integer.
     pub fn int(&mut self, name: &'static str, value: i64) {
         encode_int(value, self.field(name));
+    }
+
+    /// Appends a member that is an unsigned integer. See [`encode_count`].
+    pub fn count(&mut self, name: &'static str, count: impl TryInto<u64>) {
+        encode_count(count, self.field(name));
     }
 
     /// Appends a member that is a string.

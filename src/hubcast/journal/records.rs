@@ -91,13 +91,13 @@ impl Header<'_> {
 
 /// Appends the record of a start of the node, as incarnation `epoch`.
 pub fn write_epoch(out: &mut Vec<u8>, epoch: u64) {
-    write_record(out, |body| body.int("epoch", epoch as i64));
+    write_record(out, |body| body.count("epoch", epoch));
 }
 
 /// Returns the sync marker for byte `position`: all bytes before it were synced.
 pub(super) fn sync_marker(position: u64) -> Vec<u8> {
     let mut out = Vec::new();
-    write_record(&mut out, |body| body.int("synced", position as i64));
+    write_record(&mut out, |body| body.count("synced", position));
     out
 }
 

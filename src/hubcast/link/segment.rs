@@ -154,7 +154,7 @@ impl<I: Item> Segment<I> {
 /// Writes a number field, or nothing for `None`.
 fn write(body: &mut Object<'_>, name: &'static str, number: impl Into<Option<u64>>) {
     if let Some(number) = number.into() {
-        body.int(name, number as i64);
+        body.count(name, number);
     }
 }
 

@@ -105,7 +105,7 @@ impl<W: Workload> AnyNode for Node<W> {
             // Before `init` the node has no name, so it uses the one to which the message was sent.
             let mut effects = Effects::<()>::new(now, message.dest, &mut self.replies);
             effects.reply(&message, "error", |body| {
-                body.int("code", refusal.code as i64);
+                body.count("code", refusal.code as u8);
                 body.text("text", &refusal.text);
             });
         }
@@ -474,12 +474,12 @@ impl<W: Workload> Node<W> {
         }
         let write_counts = |object: &mut json::Object<'_>, counts: &[(&'static str, u64)]| {
             for (name, count) in counts {
-                object.int(name, *count as i64);
+                object.count(name, *count);
             }
         };
         let mut effects = Effects::<()>::new(now, &self.id, &mut self.replies);
         effects.reply(message, "stats_ok", |body| {
-            body.int("values", self.workload.len() as i64);
+            body.count("values", self.workload.len());
             body.list("links", &links, |(peer, counts), out| {
                 json::object(out, |link| {
                     link.text("peer", peer);

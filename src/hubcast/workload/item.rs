@@ -158,9 +158,7 @@ impl Item for Run {
 
 /// Appends numbers below 2^63 as an array.
 pub(crate) fn write_numbers(numbers: &[u64], out: &mut Vec<u8>) {
-    json::list(out, numbers, |number, out| {
-        json::encode_int(*number as i64, out);
-    });
+    json::list(out, numbers, |number, out| json::encode_count(*number, out));
 }
 
 /// Reads an array of exactly `N` numbers. Returns `None` if `json` is not one.

@@ -106,13 +106,15 @@ impl Item for Committed {
         "a transaction: its clock, node and epoch, and [key, value] for each key";
 
     fn write(&self, out: &mut Vec<u8>) {
-        let [clock, node, epoch] = self.stamp.map(|number| number.to_string());
-        let mut writes = Vec::new();
-        json::list(&mut writes, &self.writes, |(key, value), out| {
+        out.push(b'[');
+        for number in self.stamp {
+            json::encode_count(number, out);
+            out.push(b',');
+        }
+        json::list(out, &self.writes, |(key, value), out| {
             verbatim::list([key.text(), value.text()], out);
         });
-        let writes = String::from_utf8_lossy(&writes);
-        verbatim::list([&clock, &node, &epoch, &writes], out);
+        out.push(b']');
     }
 
     fn read(json: &Json<'_>) -> Option<Committed> {
@@ -215,6 +217,10 @@ impl Txn {
             }
         });
         if !writes.is_empty() {
+            if self.clock >= json::MAX_COUNT {
+                let text = "the Lamport clock has reached its limit of 2^63 - 1";
+                return Err(text.to_owned().into());
+            }
             let stamp = [self.clock + 1, self.node, self.epoch];
             let item = Committed { stamp, writes };
             if item.weight() > MAX_WRITES {

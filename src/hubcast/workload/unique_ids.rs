@@ -87,7 +87,7 @@ impl Item for ReservedUntil {
     const WHAT: &'static str = "a time in ms";
 
     fn write(&self, out: &mut Vec<u8>) {
-        json::encode_int(self.0 as i64, out);
+        json::encode_count(self.0, out);
     }
 
     fn read(json: &Json<'_>) -> Option<ReservedUntil> {

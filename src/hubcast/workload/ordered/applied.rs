@@ -25,13 +25,13 @@ impl AppliedCommands {
     /// Adds a command. Returns whether it is new.
     pub fn insert(&mut self, [node, epoch, number]: Origin) -> bool {
         let numbers = self.0.entry([node, epoch]).or_default();
-        numbers.insert(number as i64)
+        numbers.insert(number.cast_signed())
     }
 
     /// Adds all commands of the same process below this one.
     pub fn insert_below(&mut self, [node, epoch, number]: Origin) {
         if number > 0 {
-            self.insert_range([node, epoch], (0, number as i64 - 1));
+            self.insert_range([node, epoch], (0, number.cast_signed() - 1));
         }
     }
 
@@ -43,7 +43,7 @@ impl AppliedCommands {
     /// Whether a command was applied.
     pub fn contains(&self, [node, epoch, number]: Origin) -> bool {
         let numbers = self.0.get(&[node, epoch]);
-        numbers.is_some_and(|numbers| numbers.contains(number as i64))
+        numbers.is_some_and(|numbers| numbers.contains(number.cast_signed()))
     }
 
     /// The maximum length as JSON. Unit: bytes.

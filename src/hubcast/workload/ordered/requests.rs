@@ -187,7 +187,7 @@ impl<C: Clone> Requests<C> {
                 && self.is_error_in_time
             {
                 effects.reply_to(&client.name, &client.msg_id, "error", |body| {
-                    body.int("code", ErrorCode::Timeout as i64);
+                    body.count("code", ErrorCode::Timeout as u8);
                     body.text("text", &reason());
                 });
             }

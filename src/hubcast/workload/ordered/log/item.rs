@@ -43,7 +43,7 @@ impl Item for Command {
             write_numbers(&self.origin, out.field("send"));
             out.text("key", &self.key);
             if self.min_offset > 0 {
-                out.int("from", self.min_offset as i64);
+                out.count("from", self.min_offset);
             }
             out.field("msg")
                 .extend_from_slice(self.msg.text().as_bytes());
@@ -110,12 +110,12 @@ impl Item for LogItem {
             LogItem::Entry(origin, key, offset, msg) => {
                 write_numbers(origin, item.field("entry"));
                 item.text("key", key);
-                item.int("offset", *offset as i64);
+                item.count("offset", *offset);
                 item.field("msg").extend_from_slice(msg.text().as_bytes());
             }
             LogItem::Commit(key, offset) => {
                 item.text("key", key);
-                item.int("committed", *offset as i64);
+                item.count("committed", *offset);
             }
             LogItem::Packet(packet) => packet.write(item),
             LogItem::Record(record) => item.object("record", |item| write_record(record, item)),
@@ -198,7 +198,7 @@ impl Digest for Lengths {
         json::object(out, |keys| {
             for (key, numbers) in self.0.iter() {
                 match numbers {
-                    [length, 0] => json::encode_int(*length as i64, keys.any_field(key)),
+                    [length, 0] => json::encode_count(*length, keys.any_field(key)),
                     _ => write_numbers(numbers, keys.any_field(key)),
                 }
             }

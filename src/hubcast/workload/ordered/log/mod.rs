@@ -206,7 +206,7 @@ impl Log {
     fn answer(&mut self, origin: Origin, offset: u64, effects: &mut Effects<'_, LogItem>) {
         if let Some(client) = self.sends.take_client(effects.now, origin) {
             effects.reply_to(&client.name, &client.msg_id, "send_ok", |body| {
-                body.int("offset", offset as i64);
+                body.count("offset", offset);
             });
         }
     }
@@ -299,7 +299,7 @@ impl Workload for Log {
                         for key in keys {
                             let topic = self.topics.get(key);
                             if let Some(committed) = topic.and_then(Topic::committed) {
-                                json::encode_int(committed as i64, offsets.any_field(key));
+                                json::encode_count(committed, offsets.any_field(key));
                             }
                         }
                     });
@@ -379,7 +379,9 @@ impl Workload for Log {
             size += json::string_length(name) + 43;
             !self.sends.limits.is_exceeded(Limit::DigestBytes, size)
         });
-        let length = |topic: &Topic| [topic.end(), topic.committed_end];
+        // One past the largest offset is too large to write. A digest may understate, so the
+        // neighbour merely resends that commit.
+        let length = |topic: &Topic| [topic.end(), topic.committed_end.min(json::MAX_COUNT)];
         let lengths = lengths.map(|(name, topic)| (name, length(topic)));
         Lengths(lengths.collect())
     }

@@ -30,7 +30,7 @@ impl Offsets {
             self.bytes += key_weight(&command.key);
         }
         let offset = command.min_offset.max(*next);
-        *next = offset + 1;
+        *next = json::MAX_COUNT.min(offset + 1);
         Some(offset)
     }
 
@@ -97,7 +97,7 @@ impl Item for Offsets {
         json::object(out, |out| {
             out.object("next", |next| {
                 for (key, offset) in self.next.iter() {
-                    json::encode_int(*offset as i64, next.any_field(key));
+                    json::encode_count(*offset, next.any_field(key));
                 }
             });
             self.assigned.write("assigned", out);

@@ -328,3 +328,16 @@ fn entry_that_an_old_journal_has_twice_is_restored_once() {
     });
     assert_eq!(entries.sum::<usize>(), 3);
 }
+
+#[test]
+fn digest_is_readable_after_a_commit_of_the_largest_offset() {
+    let commit = read_item(r#"{"key":"k","committed":9223372036854775807}"#);
+    let cluster = Cluster::<Log>::start(1, vec![vec![commit.clone()]]);
+    let log = &cluster.nodes[0];
+    let mut text = Vec::new();
+    workload::Digest::write(&log.digest(), &mut text);
+    let digest = workload::Digest::read(&Json::parse(&text).expect("JSON"));
+    assert_eq!(digest, Some(log.digest()));
+    // The digest cannot tell this commit from the one before it.
+    assert_eq!(log.missing(&log.digest()), [commit]);
+}

@@ -35,7 +35,7 @@ impl<C: Item> Item for Command<C> {
     fn write(&self, out: &mut Vec<u8>) {
         json::object(out, |out| {
             write_numbers(&self.origin, out.field("origin"));
-            out.int("first", self.first_waiting as i64);
+            out.count("first", self.first_waiting);
             self.command.write(out.field("command"));
         });
     }

@@ -68,7 +68,7 @@ impl<S: Service> StateMachine for State<S> {
         if let Err(refusal) = result {
             reply = Verbatim::from_object(|reply| {
                 reply.word("type", "error");
-                reply.int("code", refusal.code as i64);
+                reply.count("code", refusal.code as u8);
                 reply.text("text", &refusal.text);
             });
         }

@@ -112,13 +112,13 @@ impl<C, S> Letter<C, S> {
 impl<C: Item, S: Item> Packet<C, S> {
     /// Writes the packet as fields of an object.
     pub fn write(&self, out: &mut Object<'_>) {
-        out.int("from", self.from as i64);
-        out.int("to", self.to as i64);
-        out.int("epoch", self.epoch as i64);
+        out.count("from", self.from);
+        out.count("to", self.to);
+        out.count("epoch", self.epoch);
         if self.peer > 0 {
-            out.int("peer", self.peer as i64);
+            out.count("peer", self.peer);
         }
-        out.int("number", self.number as i64);
+        out.count("number", self.number);
         if self.checks_route {
             out.value("check", &Json::Bool(true));
         }
@@ -133,7 +133,7 @@ impl<C: Item, S: Item> Packet<C, S> {
                     let numbers = [memory.log_term, memory.end, memory.commit];
                     write_numbers(&numbers, out.field("log"));
                     if let Some(last) = memory.last {
-                        out.int("last", last as i64);
+                        out.count("last", last);
                     }
                 }
                 if let Some(is_complete) = is_complete {
@@ -148,11 +148,11 @@ impl<C: Item, S: Item> Packet<C, S> {
             }
             Letter::Log(message) => write_message(message, out),
             Letter::Part { index, part } => {
-                out.int("index", *index as i64);
+                out.count("index", *index);
                 write_part(part, out);
             }
             Letter::End { parts, message } => {
-                out.int("parts", *parts as i64);
+                out.count("parts", *parts);
                 write_message(message, out);
             }
         }
@@ -268,8 +268,8 @@ fn read_part<C: Item, S: Item>(json: &Json<'_>) -> Option<Part<C, S>> {
 }
 
 fn write_message<C: Item, S: Item>(message: &Message<C, S>, out: &mut Object<'_>) {
-    out.int("term", message.term as i64);
-    out.int("commit", message.commit as i64);
+    out.count("term", message.term);
+    out.count("commit", message.commit);
     write_numbers(&[message.incarnation, message.peer], out.field("lives"));
     if message.is_everywhere {
         out.value("everywhere", &Json::Bool(true));
@@ -281,14 +281,16 @@ fn write_message<C: Item, S: Item>(message: &Message<C, S>, out: &mut Object<'_>
             log,
             is_admitted,
         } => {
-            let log_term = log_term.map_or(Json::Null, |term| Json::Int(term as i64));
-            out.value("log_term", &log_term);
+            match log_term {
+                Some(term) => out.count("log_term", *term),
+                None => out.value("log_term", &Json::Null),
+            }
             out.value("counts", &Json::Bool(*is_admitted));
             write_log(log, out.field("vote"));
         }
         Body::Append(part) => write_log(part, out.field("append")),
         Body::Ack { end, commands } => {
-            out.int("ack", *end as i64);
+            out.count("ack", *end);
             out.list("commands", commands, C::write);
         }
     }
@@ -325,7 +327,7 @@ fn read_message<C: Item, S: Item>(json: &Json<'_>) -> Option<Message<C, S>> {
 
 fn write_log<C: Item, S: Item>(part: &LogPart<C, S>, out: &mut Vec<u8>) {
     json::object(out, |out| {
-        out.int("start", part.start as i64);
+        out.count("start", part.start);
         if let Some(snapshot) = &part.snapshot {
             write_numbers(&snapshot.admitted, out.field("admitted"));
             snapshot.state.write(out.field("state"));
@@ -360,12 +362,12 @@ fn read_log<C: Item, S: Item>(json: &Json<'_>) -> Option<LogPart<C, S>> {
 }
 
 fn write_configuration(configuration: &Configuration, out: &mut Object<'_>) {
-    out.int("voters", configuration.voters as i64);
+    out.count("voters", configuration.voters);
     if !configuration.former.is_empty() {
         let former = configuration.former.iter();
         let former: Vec<u64> = former.map(|voters| *voters as u64).collect();
         write_numbers(&former, out.field("former"));
-        out.int("since", configuration.start as i64);
+        out.count("since", configuration.start);
     }
 }
 
@@ -413,15 +415,15 @@ pub fn write_record<C: Item, S: Item>(record: &Record<C, S>, out: &mut Object<'_
             write_numbers(&[*voter as u64, *incarnation], out.field("incarnation"));
         }
         Record::MemoryLoss => out.value("memory_loss", &Json::Bool(true)),
-        Record::Term(term) => out.int("term", *term as i64),
+        Record::Term(term) => out.count("term", *term),
         Record::Log { term, part } => {
-            out.int("log_term", *term as i64);
+            out.count("log_term", *term);
             write_log(part, out.field("log"));
         }
         Record::Entries(entries) => out.list("entries", entries, write_entry),
-        Record::Commit(index) => out.int("commit", *index as i64),
+        Record::Commit(index) => out.count("commit", *index),
         Record::Compaction { index, state } => {
-            out.int("compacted", *index as i64);
+            out.count("compacted", *index);
             state.write(out.field("state"));
         }
     }
