@@ -76,8 +76,10 @@ limits! {
     RepeatedEntries = 64;
     /// The messages that a voter keeps until it takes part. The others are retransmitted.
     EarlyMessages = 64;
-    /// The commands between two comparisons of the log's size with the state's.
+    /// The commands after which a log is compacted, if it is 1.5 times as large as the state.
     CompactionCommands = 1024;
+    /// The bytes by which such a log may exceed the state before that many commands.
+    CompactionBytes = 1 << 20;
     /// The bytes from which a message or record is split into parts.
     PartBytes = 512 << 10;
 
@@ -91,6 +93,8 @@ limits! {
     /// The bytes of the replies that a voter keeps for requests that may be retried. If the oldest
     /// are needed after all, their clients get an indefinite error.
     ReplyCacheBytes = 256 << 10;
+    /// The bytes of replies that a voter builds before the driver takes them.
+    TurnReplyBytes = 1 << 20;
     /// The bytes of messages in one reply to `poll`. The client polls the rest next.
     PollBytes = 1 << 20;
 }

@@ -68,6 +68,8 @@ pub struct Node<W: Workload> {
     gossip: Gossip<W::Item>,
     /// Replies to clients, for the driver to take.
     replies: Vec<u8>,
+    /// The time of a turn that continues when the driver has taken its output.
+    unfinished_turn: Option<Instant>,
     /// Journal records, for the driver to take.
     records: Vec<u8>,
     /// New items, for the next journal record.
@@ -81,6 +83,8 @@ pub struct Node<W: Workload> {
 
 impl<W: Workload> AnyNode for Node<W> {
     fn handle_line(&mut self, now: Instant, line: &[u8]) {
+        // The turn of this line takes over any backlog.
+        self.unfinished_turn = None;
         // Editors and PowerShell put a byte-order mark before the first message.
         let line = match line.strip_prefix(BYTE_ORDER_MARK) {
             Some([]) => return,
@@ -137,6 +141,7 @@ impl<W: Workload> AnyNode for Node<W> {
             self.spread(now, items);
         }
         self.gossip.end_turn(now, &mut self.events);
+        self.unfinished_turn = self.workload.has_backlog().then_some(now);
     }
 
     fn poll_persist(&mut self, out: &mut Vec<u8>) -> bool {
@@ -156,29 +161,12 @@ impl<W: Workload> AnyNode for Node<W> {
     }
 
     fn poll_transmit(&mut self, out: &mut Vec<u8>) -> bool {
-        if !self.replies.is_empty() {
-            if out.is_empty() && self.replies.len() > out.capacity() {
-                // A huge reply is handed over, not copied.
-                std::mem::swap(out, &mut self.replies);
-            } else {
-                out.append(&mut self.replies);
-            }
-            // The memory of a huge reply is released.
-            self.replies.shrink_to(REPLY_CAPACITY);
-            return true;
+        while !self.take_output(out) {
+            let Some(now) = self.unfinished_turn else {
+                return false;
+            };
+            self.end_turn(now);
         }
-        if self.workload.poll_reply(out) {
-            return true;
-        }
-        let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.events) else {
-            return false;
-        };
-        message::write(out, &self.id, peer, |body| {
-            segment.write(body);
-            if segment.digest {
-                self.workload.digest().write(body.field("have"));
-            }
-        });
         true
     }
 
@@ -229,6 +217,7 @@ impl<W: Workload> Node<W> {
             voters: Vec::new(),
             gossip: no_neighbours.expect("a list that names only the node is valid"),
             replies: Vec::new(),
+            unfinished_turn: None,
             records: Vec::new(),
             unsaved_items: Vec::new(),
             needs_journal: false,
@@ -270,6 +259,34 @@ impl<W: Workload> Node<W> {
                 (sum + trip, count + 1)
             });
         sum.checked_div(count)
+    }
+
+    /// Appends output that is ready. Returns whether there was any.
+    fn take_output(&mut self, out: &mut Vec<u8>) -> bool {
+        if !self.replies.is_empty() {
+            if out.is_empty() && self.replies.len() > out.capacity() {
+                // A huge reply is handed over, not copied.
+                std::mem::swap(out, &mut self.replies);
+            } else {
+                out.append(&mut self.replies);
+            }
+            // The memory of a huge reply is released.
+            self.replies.shrink_to(REPLY_CAPACITY);
+            return true;
+        }
+        if self.workload.poll_reply(out) {
+            return true;
+        }
+        let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.events) else {
+            return false;
+        };
+        message::write(out, &self.id, peer, |body| {
+            segment.write(body);
+            if segment.digest {
+                self.workload.digest().write(body.field("have"));
+            }
+        });
+        true
     }
 
     /// The header of this node's journal.

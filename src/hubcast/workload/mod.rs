@@ -144,6 +144,12 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// Does what is due. The node calls it at the end of each turn.
     fn handle_timeout(&mut self, _effects: &mut Effects<'_, Self::Item>) {}
 
+    /// Whether [`handle_timeout`](Workload::handle_timeout) has stopped early, to bound the size of
+    /// its replies. The node calls it again as soon as the driver has taken them.
+    fn has_backlog(&self) -> bool {
+        false
+    }
+
     /// Returns a summary of the state. It may omit items that the node has, but must not include
     /// any that it lacks.
     fn digest(&self) -> Self::Digest;

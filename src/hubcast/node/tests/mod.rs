@@ -1,6 +1,7 @@
 //! Tests of a whole node: a driver passes in lines and time, and checks the messages. `formats`
 //! tests that a node can read what another one writes.
 
+mod backlog;
 mod first_contact;
 mod formats;
 mod wrong_workload;

@@ -12,10 +12,10 @@
 //! The service decides how the result reaches a node without a vote: [`log`] spreads its entries
 //! to all nodes, and a [`service`] answers one node.
 //!
-//! When the commands have become as long as the state, a snapshot of it replaces them. So snapshots
-//! at most double what a voter writes, however large the state is.
+//! A snapshot replaces the log when that has outgrown the state ([`compaction`]).
 
 mod applied;
+mod compaction;
 pub mod lin_kv;
 pub mod list_append;
 pub mod log;
@@ -36,6 +36,7 @@ use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{Effects, Item, NodeInfo};
 pub use applied::AppliedCommands;
+use compaction::LogSize;
 use parts::LongMessages;
 use requests::{Client, Requests};
 use restored::RestoredRecords;
@@ -59,6 +60,14 @@ pub trait StateMachine: Item + Default {
 
     /// Applies a command. Returns `None` if it was applied before.
     fn apply(&mut self, command: &Self::Command) -> Option<Self::Output>;
+
+    /// The size of a result, in bytes. Results of a small, fixed size have weight 0.
+    fn output_weight(_output: &Self::Output) -> usize {
+        0
+    }
+
+    /// Checks the state's byte counters, in debug builds.
+    fn assert_invariants(&self) {}
 
     /// Drops what the state keeps beyond the limits. Called after each command.
     fn trim(&mut self, _limits: &Limits) {}
@@ -100,8 +109,8 @@ pub struct OrderedCommands<M: StateMachine> {
     sent: u64,
     /// The requests of this node's clients, by the numbers of their commands.
     requests: Requests<CommandOf<M>>,
-    /// The size of their commands. Unit: bytes.
-    waiting_bytes: usize,
+    /// The bytes of the commands that the voter still holds although their requests have expired.
+    abandoned_bytes: usize,
 
     /// This node's vote, if it has one.
     voter: Option<Voter<CommandOf<M>, M>>,
@@ -109,8 +118,10 @@ pub struct OrderedCommands<M: StateMachine> {
     restored: RestoredRecords<M>,
     /// The state machine. Only voters use it.
     machine: M,
-    /// The number of commands and their bytes since the last snapshot.
-    applied: (u64, usize),
+    /// The size of the log that the state machine has applied.
+    log_size: LogSize,
+    /// Whether committed commands wait until the driver has taken the replies so far.
+    has_backlog: bool,
 
     /// The number of the last packet to another node.
     posted: u64,
@@ -154,29 +165,26 @@ impl<M: StateMachine> OrderedCommands<M> {
         make_command: impl FnOnce(Origin) -> M::Command,
     ) -> Result<(), Refusal> {
         let count = self.requests.len();
+        let waiting_bytes = self.requests.bytes() + self.abandoned_bytes;
         if self.limits.is_reached(Limit::WaitingRequests, count)
-            || self.limits.is_reached(M::WAITING_BYTES, self.waiting_bytes)
+            || self.limits.is_reached(M::WAITING_BYTES, waiting_bytes)
         {
             return Err(Refusal {
                 code: ErrorCode::TemporarilyUnavailable,
-                text: format!(
-                    "{count} {} ({} bytes in total)",
-                    M::WAITING,
-                    self.waiting_bytes
-                ),
+                text: format!("{count} {} ({waiting_bytes} bytes in total)", M::WAITING),
             });
         }
         let number = self.sent;
         self.sent += 1;
         let command = make_command([self.own.0, self.own.1, number]);
-        self.waiting_bytes += command.weight();
+        let (now, bytes) = (effects.now, command.weight());
         if let Some(voter) = &mut self.voter {
-            self.requests.insert(effects.now, number, request, None);
-            voter.propose(effects.now, command);
+            self.requests.insert(now, number, request, bytes, None);
+            voter.propose(now, command);
         } else {
             self.propose(&command, false, effects);
             let command = Some(command);
-            self.requests.insert(effects.now, number, request, command);
+            self.requests.insert(now, number, request, bytes, command);
         }
         Ok(())
     }
@@ -265,13 +273,15 @@ impl<M: StateMachine> OrderedCommands<M> {
     /// When [`end_turn`](OrderedCommands::end_turn) is due; `None` if nothing waits.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let voter = self.voter.as_ref().and_then(Voter::poll_timeout);
-        let timers = [voter, self.requests.poll_timeout()];
+        let backlog = self.has_backlog.then_some(Instant::ZERO);
+        let timers = [backlog, voter, self.requests.poll_timeout()];
         timers.into_iter().flatten().min()
     }
 
     /// Does what is due next, and returns the results of the commands that it has committed. The
     /// caller repeats this until it returns `None`, and then calls
-    /// [`expire`](OrderedCommands::expire).
+    /// [`expire`](OrderedCommands::expire). If there is a [backlog](OrderedCommands::has_backlog),
+    /// it stops instead, and continues when its replies have been taken.
     pub fn end_turn<I>(&mut self, effects: &mut Effects<'_, I>) -> Option<Results<M>>
     where
         I: From<Packet<M>> + From<Record<M>>,
@@ -283,6 +293,9 @@ impl<M: StateMachine> OrderedCommands<M> {
             }
             return None;
         };
+        if self.has_backlog {
+            return Some(self.apply_committed(now));
+        }
         voter.poll_timeout().filter(|at| *at <= now)?;
         let (records, packets) = voter.end_turn(now);
         let records = records
@@ -293,27 +306,36 @@ impl<M: StateMachine> OrderedCommands<M> {
             .into_iter()
             .flat_map(|packet| parts::divide_packet::<M>(packet, &self.limits));
         packets.for_each(|packet| effects.spread(packet.into()));
-        self.update_waiting_bytes();
         Some(self.apply_committed(now))
     }
 
-    /// Applies what the voter has committed.
+    /// Whether committed commands may be left, because the last results reached
+    /// [`Limit::TurnReplyBytes`].
+    pub fn has_backlog(&self) -> bool {
+        self.has_backlog
+    }
+
+    /// Applies what the voter has committed, until the results reach their limit.
     fn apply_committed(&mut self, now: Instant) -> Results<M> {
         let mut results = Vec::new();
         let Some(voter) = &mut self.voter else {
             return results;
         };
         if voter.take_reset() {
-            (self.machine, self.applied) = (M::default(), (0, 0));
+            (self.machine, self.log_size) = (M::default(), LogSize::default());
         }
-        while let Some(committed) = voter.poll_committed() {
+        self.has_backlog = false;
+        let mut reply_bytes = 0;
+        while !self.has_backlog
+            && let Some(committed) = voter.poll_committed()
+        {
             let (index, command) = match committed {
                 Committed::Command { index, command } => (index, command),
                 Committed::Snapshot {
                     state, unresolved, ..
                 } => {
                     self.machine = state;
-                    self.applied = (0, 0);
+                    self.log_size = LogSize::of_snapshot(self.machine.weight());
                     for command in unresolved {
                         if !self.machine.has_applied(&command) {
                             voter.propose(now, command);
@@ -324,24 +346,19 @@ impl<M: StateMachine> OrderedCommands<M> {
                     continue;
                 }
             };
-            let (commands, bytes) = &mut self.applied;
-            *commands += 1;
-            *bytes += command.weight();
             let output = self.machine.apply(&command);
-            if let Some(output) = output.or_else(|| self.machine.recall(&command)) {
-                results.push((command, output));
-            }
+            let output = output.or_else(|| self.machine.recall(&command));
+            let output_bytes = output.as_ref().map_or(0, M::output_weight);
             self.machine.trim(&self.limits);
-            let interval = self.limits.get(Limit::CompactionCommands) as u64;
-            if commands.is_multiple_of(interval)
-                && *bytes >= self.machine.weight()
-                && self
-                    .limits
-                    .is_reached(Limit::CompactionCommands, *commands as usize)
-            {
-                self.applied = (0, 0);
-                voter.compact(now, index + 1, self.machine.clone());
-            }
+            self.log_size.add(index, command.weight(), output_bytes);
+            results.extend(output.map(|output| (command, output)));
+            reply_bytes += output_bytes;
+            self.has_backlog = self.limits.is_reached(Limit::TurnReplyBytes, reply_bytes);
+        }
+        if !self.has_backlog
+            && let Some(end) = self.log_size.poll_compaction(&self.machine, &self.limits)
+        {
+            voter.compact(now, end, self.machine.clone());
         }
         results
     }
@@ -352,15 +369,14 @@ impl<M: StateMachine> OrderedCommands<M> {
         if origin[..2] != [self.own.0, self.own.1] {
             return None;
         }
-        let client = self.requests.take(now, origin[2]);
-        self.update_waiting_bytes();
-        client
+        self.requests.take(now, origin[2])
     }
 
     /// Answers the clients that have waited too long with an error. `reason` says what they have
     /// waited for, and this function adds what is missing.
     pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: &str) {
         let (voter, target) = (&self.voter, self.requests.target);
+        let count = self.requests.len();
         self.requests.expire(effects, || {
             let missing = match voter {
                 Some(voter) => voter.describe_missing(),
@@ -368,14 +384,21 @@ impl<M: StateMachine> OrderedCommands<M> {
             };
             format!("{reason}: {missing}")
         });
-        self.update_waiting_bytes();
+        // This takes a pass over the pending commands, so a healthy voter skips it.
+        if self.abandoned_bytes > 0 || self.requests.len() < count {
+            let pending_bytes = voter.as_ref().map_or(0, Voter::pending_bytes);
+            self.abandoned_bytes = pending_bytes.saturating_sub(self.requests.bytes());
+        }
+        self.assert_invariants();
     }
 
-    /// Counts the waiting bytes from 0 again when no command waits.
-    fn update_waiting_bytes(&mut self) {
-        if !self.has_pending() {
-            self.waiting_bytes = 0;
-        }
+    /// Checks what must hold at the end of a turn, in debug builds.
+    fn assert_invariants(&self) {
+        debug_assert!(!self.has_backlog, "a turn ends with unapplied commands");
+        debug_assert!(self.requests.len() <= self.limits.get(Limit::WaitingRequests));
+        debug_assert!(self.abandoned_bytes == 0 || self.has_pending());
+        self.requests.assert_invariants();
+        self.machine.assert_invariants();
     }
 
     /// Whether a command waits, of this node's clients or, on a voter, of other nodes.

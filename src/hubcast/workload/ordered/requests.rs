@@ -51,6 +51,8 @@ const MAX_TIMEOUT: Duration = Duration::from_millis(1500);
 #[derive(Clone, Debug)]
 pub struct Requests<C> {
     requests: BTreeMap<u64, Request<C>>,
+    /// The total weight of their commands.
+    bytes: usize,
     /// The voter that gets the commands.
     pub target: usize,
     timeout: Duration,
@@ -68,6 +70,8 @@ struct Request<C> {
     /// `None` if the client wants no reply.
     client: Option<Client>,
     created: Instant,
+    /// The weight of the command.
+    bytes: usize,
     /// The command and when it is sent again; `None` on a voter.
     command: Option<(C, Instant)>,
     is_repeated: bool,
@@ -85,6 +89,7 @@ impl<C> Default for Requests<C> {
     fn default() -> Requests<C> {
         Requests {
             requests: BTreeMap::new(),
+            bytes: 0,
             target: 0,
             timeout: FIRST_TIMEOUT,
             deadline: MAX_WAIT,
@@ -95,21 +100,28 @@ impl<C> Default for Requests<C> {
 }
 
 impl<C: Clone> Requests<C> {
-    /// Adds a request. A node without a vote sends its `command` now.
-    pub fn insert(&mut self, now: Instant, number: u64, request: &Message<'_>, command: Option<C>) {
+    /// Adds a request. A non-voter sends its `command` now. `bytes` is the command's weight.
+    pub fn insert(
+        &mut self,
+        now: Instant,
+        number: u64,
+        request: &Message<'_>,
+        bytes: usize,
+        command: Option<C>,
+    ) {
         let client = request.msg_id.map(|msg_id| Client {
             name: request.src.to_owned(),
             msg_id: msg_id.to_static(),
         });
-        if client.is_some() || command.is_some() {
-            let request = Request {
-                client,
-                created: now,
-                command: command.map(|command| (command, now + self.timeout)),
-                is_repeated: false,
-            };
-            self.requests.insert(number, request);
-        }
+        let request = Request {
+            client,
+            created: now,
+            bytes,
+            command: command.map(|command| (command, now + self.timeout)),
+            is_repeated: false,
+        };
+        self.bytes += bytes;
+        self.requests.insert(number, request);
     }
 
     /// Sets how long clients wait, on a network with this round trip.
@@ -121,6 +133,17 @@ impl<C: Clone> Requests<C> {
     /// The number of requests.
     pub fn len(&self) -> usize {
         self.requests.len()
+    }
+
+    /// The total weight of the requests' commands, in bytes.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Checks, in debug builds, that the byte counter equals the queue.
+    pub fn assert_invariants(&self) {
+        let weights = self.requests.values().map(|request| request.bytes);
+        debug_assert_eq!(self.bytes, weights.sum::<usize>(), "the waiting bytes");
     }
 
     /// The lowest number for which a client waits.
@@ -136,6 +159,7 @@ impl<C: Clone> Requests<C> {
     /// RFC 6298).
     pub fn take(&mut self, now: Instant, number: u64) -> Option<Client> {
         let request = self.requests.remove(&number)?;
+        self.bytes -= request.bytes;
         if request.command.is_some() && !request.is_repeated {
             let time = now - request.created;
             self.timeout = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
@@ -195,7 +219,7 @@ impl<C: Clone> Requests<C> {
         while let Some(first) = self.requests.first_entry()
             && first.get().created + MAX_WAIT <= effects.now
         {
-            first.remove();
+            self.bytes -= first.remove().bytes;
         }
     }
 }
@@ -211,7 +235,7 @@ mod tests {
             let line = format!(r#"{{"src":"c{number}","dest":"n0","body":{{"msg_id":{number}}}}}"#);
             let json = Json::parse(line.as_bytes()).expect("JSON");
             let request = Message::read(&json).expect("a message");
-            requests.insert(Instant::from_millis(at), number, &request, None);
+            requests.insert(Instant::from_millis(at), number, &request, 10, None);
         }
         let now = Instant::from_millis(4600);
         assert_eq!(requests.first_waiting(), Some(3));

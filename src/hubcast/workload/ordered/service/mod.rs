@@ -205,12 +205,19 @@ impl<S: Service> Workload for OrderedService<S> {
             for (command, reply) in results {
                 self.answer(command.origin, reply, effects);
             }
+            if self.commands.has_backlog() {
+                return;
+            }
         }
         if !self.commands.has_pending() {
             self.guests.clear();
         }
         let reason = "the request has not been executed yet, but may still take effect";
         self.commands.expire(effects, reason);
+    }
+
+    fn has_backlog(&self) -> bool {
+        self.commands.has_backlog()
     }
 
     fn merge(&mut self, item: &ServiceItem<S>) -> bool {

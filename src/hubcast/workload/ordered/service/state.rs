@@ -76,6 +76,15 @@ impl<S: Service> StateMachine for State<S> {
         Some(reply)
     }
 
+    fn output_weight(reply: &Verbatim) -> usize {
+        reply.weight()
+    }
+
+    fn assert_invariants(&self) {
+        let weights = self.replies.iter().map(|(_, reply)| reply.weight());
+        debug_assert_eq!(self.reply_bytes, weights.sum::<usize>(), "the reply cache");
+    }
+
     fn trim(&mut self, limits: &Limits) {
         while limits.is_exceeded(Limit::ReplyCacheBytes, self.reply_bytes)
             && let Some((_, reply)) = self.replies.pop_front()

@@ -276,37 +276,75 @@ fn request_above_a_limit_is_refused_with_that_limit() {
     assert_eq!(execute(count, 1), Ok(()));
 }
 
-#[test]
-fn state_is_written_again_only_when_the_commands_are_as_long_as_the_state() {
-    let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
-    let value = "x".repeat(100_000);
-    for key in 0..20 {
-        cluster.ask(
-            0,
-            &format!(r#""type":"write","key":{key},"value":"{value}""#),
-        );
-    }
-    // A long snapshot has several records, at one index.
-    let snapshots = |cluster: &Cluster<LinKv>| {
-        let records = cluster.journals[0].iter();
-        let index = |item: &ServiceItem<_>| match item {
-            ServiceItem::Record(record) => match **record {
-                crate::consensus::Record::Compaction { index, .. } => Some(index),
-                _ => None,
-            },
+fn write_of(key: usize, length: usize) -> String {
+    let value = "x".repeat(length);
+    format!(r#""type":"write","key":{key},"value":"{value}""#)
+}
+
+/// The number of snapshots that node 0 has stored. A long one has several records, at one index.
+fn count_snapshots(cluster: &Cluster<LinKv>) -> usize {
+    let indices = cluster.journals[0].iter().filter_map(|item| match item {
+        ServiceItem::Record(record) => match **record {
+            Record::Compaction { index, .. } => Some(index),
             _ => None,
-        };
-        records.filter_map(index).collect::<BTreeSet<_>>().len()
-    };
-    let expected = [0, 1, 1, 1];
-    for (thousands, expected) in expected.into_iter().enumerate() {
-        assert_eq!(
-            snapshots(&cluster),
-            expected,
-            "{thousands} thousand commands"
-        );
-        (0..1024).for_each(|_| drop(cluster.ask(0, r#""type":"read","key":99"#)));
+        },
+        ServiceItem::Packet(_) => None,
+    });
+    indices.collect::<BTreeSet<_>>().len()
+}
+
+/// Starts a single node on which one limit has another value.
+fn single_node_with(limit: Limit, value: usize) -> Cluster<LinKv> {
+    let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
+    let limits = Limits::new(|other| if other == limit { value } else { usize::MAX });
+    cluster.nodes[0].set_limits(&limits);
+    cluster
+}
+
+#[test]
+fn log_is_compacted_when_it_exceeds_the_state_by_half() {
+    let mut cluster = single_node_with(Limit::CompactionBytes, 10_000);
+    // Twenty keys are created, and then overwritten.
+    for (keys, snapshots) in [(0..20, 0), (0..9, 0), (9..12, 1), (12..18, 1), (0..4, 2)] {
+        for key in keys.clone() {
+            assert_eq!(cluster.ask(0, &write_of(key, 10_000)), WRITTEN);
+        }
+        assert_eq!(count_snapshots(&cluster), snapshots, "{keys:?}");
     }
+}
+
+#[test]
+fn log_of_a_small_state_is_compacted_after_enough_bytes_or_commands() {
+    for (length, writes) in [(120_000, 10), (1, 1024)] {
+        let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
+        (1..writes).for_each(|_| drop(cluster.ask(0, &write_of(1, length))));
+        assert_eq!(count_snapshots(&cluster), 0, "{length}");
+        cluster.ask(0, &write_of(1, length));
+        assert_eq!(count_snapshots(&cluster), 1, "{length}");
+    }
+}
+
+#[test]
+fn only_requests_that_still_wait_count_against_the_limit() {
+    let mut cluster = Cluster::with_round_trip(6, 1000);
+    let limits = Limits::new(|limit| match limit {
+        Limit::WaitingRequestBytes => 10_000,
+        _ => usize::MAX,
+    });
+    cluster.nodes[5].set_limits(&limits);
+    cluster.ask(0, WRITE);
+    // This request is dropped, so something waits throughout.
+    cluster.away = vec![5];
+    cluster.submit(5, READ);
+    cluster.deliver_all();
+    cluster.away.clear();
+    for _ in 0..20 {
+        cluster.submit(5, &write_of(1, 4000));
+        assert_eq!(cluster.wait(10), WRITTEN);
+    }
+    (0..3).for_each(|_| cluster.submit(5, &write_of(1, 4000)));
+    let refusal = cluster.request(5, READ).expect_err("too much waits");
+    assert!(refusal.text.starts_with("4 requests"), "{refusal:?}");
 }
 
 /// A line may have 16 MiB, and several items share it.

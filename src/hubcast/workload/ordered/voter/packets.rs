@@ -131,7 +131,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         matches!(&self.stage, Stage::Active(replica) if replica.durable().commit > 0)
     }
 
-    fn pending_bytes(&self) -> usize {
+    pub fn pending_bytes(&self) -> usize {
         match &self.stage {
             Stage::New => 0,
             Stage::Joining(joining) => joining.commands.iter().map(Item::weight).sum(),

@@ -1,0 +1,36 @@
+//! Large replies are built only as the driver takes them.
+
+use crate::config::Config;
+use crate::limits::{Limit, Limits};
+use crate::node::create_node_with_limits;
+use crate::time::Instant;
+use crate::workload::Name;
+
+#[test]
+fn pipelined_reads_are_answered_in_bounded_portions_within_one_turn() {
+    let config = Config {
+        workload: Name::LinKv,
+        ..Config::default()
+    };
+    let limits = Limits::new(|limit| match limit {
+        Limit::TurnReplyBytes => 2500,
+        _ => usize::MAX,
+    });
+    let mut node = create_node_with_limits(config, limits);
+    let init = r#""type":"init","node_id":"n0","node_ids":["n0"]"#;
+    let write = format!(r#""type":"write","key":1,"value":"{}""#, "x".repeat(1000));
+    let reads = [r#""type":"read","key":1"#; 30];
+    let now = Instant::from_millis(1);
+    for body in [init, &write].into_iter().chain(reads) {
+        let line = format!(r#"{{"src":"c1","dest":"n0","body":{{"msg_id":1,{body}}}}}"#);
+        node.handle_line(now, line.as_bytes());
+    }
+    node.end_turn(now);
+    let portions = std::iter::from_fn(|| {
+        let mut out = Vec::new();
+        let has_output = node.poll_transmit(&mut out);
+        has_output.then(|| String::from_utf8_lossy(&out).matches("read_ok").count())
+    });
+    assert_eq!(portions.collect::<Vec<_>>(), [3; 10]);
+    assert_eq!(node.poll_timeout(), None);
+}
