@@ -90,3 +90,21 @@ fn of_concurrent_writes_that_of_the_highest_node_remains_and_a_write_after_a_rea
     let reply = cluster.request(2, &txn(r#"["r","k",null]"#));
     assert!(reply.contains("later"), "{reply}");
 }
+
+#[test]
+fn transaction_whose_reply_would_exceed_a_line_writes_nothing() {
+    let mut cluster = Cluster::<Txn>::new(1);
+    let value = format!(r#""{}""#, "x".repeat(99_998));
+    cluster.request(0, &txn(&format!(r#"["w",1,{value}]"#)));
+    let reads = |key: u8| vec![format!(r#"["r",{key},null]"#); 160].join(",");
+    // A stored value, and one that the transaction itself writes.
+    for key in [1, 2] {
+        let reply = cluster.request(0, &txn(&format!(r#"["w",2,{value}],{}"#, reads(key))));
+        assert!(reply.contains("reads too much: 16000000 bytes"), "{key}");
+    }
+    let reply = cluster.request(0, &txn(r#"["r",2,null]"#));
+    assert!(reply.contains(r#"["r",2,null]"#));
+    // What counts is the value at the time of the read.
+    let reply = cluster.request(0, &txn(&format!(r#"["w",1,5],{}"#, reads(1))));
+    assert_eq!(reply.matches(r#"["r",1,5]"#).count(), 160);
+}

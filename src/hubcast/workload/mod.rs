@@ -46,6 +46,7 @@ pub mod echo;
 pub mod interval_set;
 mod item;
 mod listing;
+mod operations;
 mod ordered;
 #[cfg(test)]
 pub(crate) mod tests;

@@ -29,6 +29,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::operations::{self, KeyAndWrite, Operation as _};
 use super::verbatim::{self, Verbatim};
 use crate::json::{self, Json};
 use crate::message::{Message, Refusal};
@@ -40,6 +41,10 @@ use crate::workload::{self, Digest, Effects, Item, NodeInfo, Workload};
 ///
 /// Unit: bytes of JSON. All writes travel in one item, which shares a line with others.
 const MAX_WRITES: usize = 2 << 20;
+
+/// The maximum size of a transaction's operations with the values that it reads, in bytes of JSON.
+/// The reply then fits into a line of 16 MiB.
+const MAX_REPLY: usize = 15 << 20;
 
 /// The timestamp of a transaction: a Lamport clock, the node's index and its epoch. The order of
 /// these arrays is the order of the transactions.
@@ -168,21 +173,27 @@ enum Operation {
     Write(Verbatim, Verbatim),
 }
 
-impl Operation {
-    /// A description of an operation's JSON, for error messages.
+impl operations::Operation for Operation {
+    const WRITE: &'static str = "w";
+    const VALUE: &'static str = "a value";
     const FORMAT: &'static str = r#"["r", key, null] or ["w", key, value]"#;
 
-    fn from_client(json: &Json<'_>) -> Result<Operation, Refusal> {
-        match json.as_array().unwrap_or_default() {
-            [Json::String(kind), key, _] if kind == "r" => {
-                Ok(Operation::Read(Verbatim::from_client("a key", key)?))
-            }
-            [Json::String(kind), key, value] if kind == "w" => Ok(Operation::Write(
-                Verbatim::from_client("a key", key)?,
-                Verbatim::from_client("a value", value)?,
-            )),
-            _ => Err(format!("an element of txn must be {}", Operation::FORMAT).into()),
+    fn new(key: Verbatim, value: Option<Verbatim>) -> Operation {
+        match value {
+            Some(value) => Operation::Write(key, value),
+            None => Operation::Read(key),
         }
+    }
+
+    fn parts(&self) -> KeyAndWrite<'_> {
+        match self {
+            Operation::Read(key) => (key, None),
+            Operation::Write(key, value) => (key, Some(value)),
+        }
+    }
+
+    fn size_after_write(_before: usize, value: &Verbatim) -> usize {
+        value.weight()
     }
 }
 
@@ -198,10 +209,15 @@ impl Txn {
         request: &Message<'_>,
         effects: &mut Effects<'_, Committed>,
     ) -> Result<(), Refusal> {
-        let format = format!("an array in which each element is {}", Operation::FORMAT);
-        let operations = request.body.read("txn", &format, Json::as_array)?;
-        let operations = operations.iter().map(Operation::from_client);
-        let operations: Vec<Operation> = operations.collect::<Result<_, _>>()?;
+        let operations: Vec<Operation> = operations::read_all(request.body)?;
+        // The reply repeats the request.
+        let parts = operations.iter().map(Operation::parts);
+        let repeated = parts.map(|(key, value)| {
+            r#"["r",,],"#.len() + key.weight() + value.map_or("null".len(), Verbatim::weight)
+        });
+        let room = MAX_REPLY.saturating_sub(repeated.sum());
+        let stored_size = |key: &Verbatim| self.get(key).map_or(0, Verbatim::weight);
+        operations::check_reads(&operations, room, stored_size)?;
         let mut writes = Writes::new();
         let mut results = Vec::new();
         json::list(&mut results, operations, |operation, out| match operation {

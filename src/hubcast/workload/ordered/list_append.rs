@@ -23,9 +23,11 @@ use super::service::{OrderedService, Service, check_room};
 use crate::json::{self, Json, Object};
 use crate::message::{Fields, Refusal};
 use crate::workload::Item;
+use crate::workload::operations::{self, KeyAndWrite, Operation as _};
 use crate::workload::verbatim::{self, Verbatim};
 
-/// The maximum size of the lists that one transaction reads. Unit: bytes of JSON.
+/// The maximum size of the lists that one transaction reads, in bytes of JSON. Replay checks it too,
+/// so another value would change stored data.
 const MAX_READS: usize = 1 << 20;
 
 /// The size from which on a block gets no more elements. Unit: bytes of JSON.
@@ -95,21 +97,27 @@ pub enum Operation {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Transaction(pub Vec<Operation>);
 
-impl Operation {
-    /// A description of an operation's JSON, for error messages.
+impl operations::Operation for Operation {
+    const WRITE: &'static str = "append";
+    const VALUE: &'static str = "an element";
     const FORMAT: &'static str = r#"["r", key, null] or ["append", key, element]"#;
 
-    fn from_client(json: &Json<'_>) -> Result<Operation, Refusal> {
-        match json.as_array().unwrap_or_default() {
-            [Json::String(kind), key, _] if kind == "r" => {
-                Ok(Operation::Read(Verbatim::from_client("a key", key)?))
-            }
-            [Json::String(kind), key, element] if kind == "append" => Ok(Operation::Append(
-                Verbatim::from_client("a key", key)?,
-                Verbatim::from_client("an element", element)?,
-            )),
-            _ => Err(format!("an element of txn must be {}", Operation::FORMAT).into()),
+    fn new(key: Verbatim, value: Option<Verbatim>) -> Operation {
+        match value {
+            Some(value) => Operation::Append(key, value),
+            None => Operation::Read(key),
         }
+    }
+
+    fn parts(&self) -> KeyAndWrite<'_> {
+        match self {
+            Operation::Read(key) => (key, None),
+            Operation::Append(key, value) => (key, Some(value)),
+        }
+    }
+
+    fn size_after_write(before: usize, element: &Verbatim) -> usize {
+        before + element.weight() + 1
     }
 }
 
@@ -141,26 +149,14 @@ impl Lists {
 
     /// Checks the limits, so that a transaction is executed as a whole or not at all.
     fn check(&self, transaction: &Transaction) -> Result<(), Refusal> {
-        let (mut reads, mut appends) = (0, 0);
-        let mut appended: BTreeMap<&Verbatim, usize> = BTreeMap::new();
-        for operation in &transaction.0 {
-            match operation {
-                Operation::Read(key) => {
-                    let blocks = self.lists.get(key).into_iter().flat_map(List::blocks);
-                    reads += blocks.map(|block| block.len() + 1).sum::<usize>();
-                    reads += appended.get(key).unwrap_or(&0);
-                }
-                Operation::Append(key, element) => {
-                    *appended.entry(key).or_default() += element.weight() + 1;
-                    appends += key.weight() + element.weight() + 1;
-                }
-            }
-        }
-        if reads > MAX_READS {
-            let text =
-                format!("the transaction reads too much: {reads} bytes (the limit is {MAX_READS})");
-            return Err(text.into());
-        }
+        operations::check_reads(&transaction.0, MAX_READS, |key| {
+            let blocks = self.lists.get(key).into_iter().flat_map(List::blocks);
+            blocks.map(|block| block.len() + 1).sum()
+        })?;
+        let parts = transaction.0.iter().map(Operation::parts);
+        let appends: usize = parts
+            .filter_map(|(key, element)| Some(key.weight() + element?.weight() + 1))
+            .sum();
         match appends {
             0 => Ok(()),
             _ => check_room(self.bytes + appends),
@@ -185,10 +181,7 @@ impl Service for Lists {
     const REQUESTS: &'static [&'static str] = &["txn"];
 
     fn read_request(_kind: &str, body: Fields<'_>) -> Result<Transaction, Refusal> {
-        let format = format!("an array in which each element is {}", Operation::FORMAT);
-        let operations = body.read("txn", &format, Json::as_array)?.iter();
-        let operations = operations.map(Operation::from_client);
-        operations.collect::<Result<_, _>>().map(Transaction)
+        operations::read_all(body).map(Transaction)
     }
 
     fn execute(

@@ -1,0 +1,81 @@
+//! The operations of a transaction, for [`txn`](super::txn) and
+//! [`list_append`](super::list_append), which differ only in what a write does.
+
+use std::collections::BTreeMap;
+
+use super::verbatim::Verbatim;
+use crate::json::Json;
+use crate::message::{Fields, Refusal};
+
+/// One operation: its key, and the value that it writes, or `None` for a read.
+pub type KeyAndWrite<'a> = (&'a Verbatim, Option<&'a Verbatim>);
+
+/// One operation of a transaction.
+pub trait Operation: Sized {
+    /// The name of a write in requests.
+    const WRITE: &'static str;
+    /// What a write carries, for error messages.
+    const VALUE: &'static str;
+    /// A description of an operation's JSON, for error messages.
+    const FORMAT: &'static str;
+
+    /// Creates a write, or a read if there is no value.
+    fn new(key: Verbatim, value: Option<Verbatim>) -> Self;
+
+    /// The arguments of [`new`](Operation::new).
+    fn parts(&self) -> KeyAndWrite<'_>;
+
+    /// The size of what a read returns after `value` is written, if it was `before` bytes.
+    fn size_after_write(before: usize, value: &Verbatim) -> usize;
+}
+
+/// Reads the field `txn` of a request.
+///
+/// # Errors
+///
+/// A [`Refusal`] if an operation is malformed, or a key or value exceeds its limits.
+pub fn read_all<O: Operation>(body: Fields<'_>) -> Result<Vec<O>, Refusal> {
+    let read = |json: &Json<'_>| {
+        let (key, value) = match json.as_array().unwrap_or_default() {
+            [Json::String(kind), key, _] if kind == "r" => (key, None),
+            [Json::String(kind), key, value] if kind == O::WRITE => (key, Some(value)),
+            _ => return Err(format!("an element of txn must be {}", O::FORMAT).into()),
+        };
+        let key = Verbatim::from_client("a key", key)?;
+        let value = value.map(|value| Verbatim::from_client(O::VALUE, value));
+        Ok(O::new(key, value.transpose()?))
+    };
+    let format = format_args!("an array in which each element is {}", O::FORMAT);
+    let operations = body.read("txn", format, Json::as_array)?;
+    operations.iter().map(read).collect()
+}
+
+/// Checks, before a transaction runs, that its reads return at most `limit` bytes. A short request
+/// can read a large value many times. `stored_size` is the size of a key's present value.
+///
+/// # Errors
+///
+/// A [`Refusal`] that names the size and the limit.
+pub fn check_reads<O: Operation>(
+    operations: &[O],
+    limit: usize,
+    stored_size: impl Fn(&Verbatim) -> usize,
+) -> Result<(), Refusal> {
+    let is_read = |operation: &O| operation.parts().1.is_none();
+    let end = operations.iter().rposition(is_read).map_or(0, |at| at + 1);
+    let mut written = BTreeMap::new();
+    let mut bytes = 0_usize;
+    for (key, value) in operations[..end].iter().map(O::parts) {
+        let size = written.get(key).copied();
+        let size = size.unwrap_or_else(|| stored_size(key));
+        match value {
+            Some(value) => _ = written.insert(key, O::size_after_write(size, value)),
+            None => bytes = bytes.saturating_add(size),
+        }
+    }
+    if bytes > limit {
+        let text = format!("the transaction reads too much: {bytes} bytes (the limit is {limit})");
+        return Err(text.into());
+    }
+    Ok(())
+}
