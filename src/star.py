@@ -18,6 +18,7 @@ BATCH_TIME = 0.190        # The hub batches for 190 ms. Two 100 ms hops make tha
 ACK_DELAY = 1.0           # How long an ack waits to piggyback on outgoing values.
 RETRANSMIT_AFTER = 1.4    # No ack after ACK_DELAY and a round trip? Retransmit.
 NEVER = float("inf")
+REPLIES = {kind: {"type": kind + "_ok"} for kind in ("init", "topology", "broadcast")}
 
 
 class Link:
@@ -36,14 +37,12 @@ def send(dest, **body):
 
 def add_value(value, sender):
     """Stores a value and, if it is new, queues it for every neighbour except the sender."""
-    if value in values:
-        return
-    values.add(value)
     for name, link in links.items():
-        if name != sender:
+        if value not in values and name != sender:
             link.stream.append(value)
             # The first value in a batch sets the deadline for all of them.
             link.send_at = min(link.send_at, clock() + (BATCH_TIME if is_hub else 0))
+    values.add(value)
 
 
 def handle_delta(sender, offset, values, ack, **_):  # `**_` ignores any other fields.
@@ -62,12 +61,13 @@ def handle_delta(sender, offset, values, ack, **_):  # `**_` ignores any other f
 
 
 def handle_message(src, body, **_):
-    if body["type"] == "delta":
+    if (kind := body["type"]) == "delta":
         return handle_delta(src, **body)
-    if body["type"] == "broadcast":
+    if kind == "broadcast":
         add_value(body["message"], src)
-    reply = {"messages": list(values)} if body["type"] == "read" else {}
-    send(src, type=body["type"] + "_ok", in_reply_to=body["msg_id"], **reply)
+    reply = dict(type="read_ok", messages=list(values)) if kind == "read" else REPLIES.get(kind)
+    if body.get("msg_id") is not None:  # Error 10 is Maelstrom's "not supported".
+        send(src, in_reply_to=body["msg_id"], **(reply or dict(type="error", code=10)))
 
 
 def end_turn():

@@ -105,9 +105,9 @@ impl Star {
         }
         // Only the reply to `read` carries values.
         let (reply, values) = match kind {
+            "init" if !self.id.is_empty() => ("init_ok", None),
             "init" => {
-                let to_string = |name: &Json| name.as_str().map(String::from);
-                let nodes = body.list("node_ids", "a string", to_string)?;
+                let nodes = body.list("node_ids", "a string", Json::as_str)?;
                 self.init(body.text("node_id")?, &nodes)?;
                 ("init_ok", None)
             }
@@ -141,13 +141,13 @@ impl Star {
     }
 
     /// Links the hub to every leaf, or a leaf to the hub.
-    fn init(&mut self, id: &str, nodes: &[String]) -> Result<(), String> {
+    fn init(&mut self, id: &str, nodes: &[&str]) -> Result<(), String> {
         let (hub, leaves) = nodes.split_first().ok_or("node_ids is empty")?;
         self.id = id.into();
-        self.is_hub = hub == id;
+        self.is_hub = *hub == id;
         let neighbours = if self.is_hub { leaves } else { &nodes[..1] };
-        let link = |neighbour: &String| Link {
-            neighbour: neighbour.clone(),
+        let link = |&neighbour: &&str| Link {
+            neighbour: neighbour.into(),
             ..Link::default()
         };
         self.links = neighbours.iter().map(link).collect();

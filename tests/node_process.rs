@@ -388,6 +388,17 @@ fn wrong_arguments_cause_exit_status_2_and_one_sentence() {
 }
 
 #[test]
+fn argument_that_is_not_utf_8_is_rejected() {
+    use std::os::unix::ffi::OsStrExt;
+
+    let directory = empty_folder("not-utf-8").join(std::ffi::OsStr::from_bytes(b"a\xff"));
+    let output = run_with_input(hubcast(&["--data-dir"]).arg(directory), b"");
+    assert_eq!(output.status.code(), Some(2));
+    let stderr = text(&output.stderr);
+    assert!(stderr.contains(r#"a\xFF" is not valid UTF-8"#), "{stderr}");
+}
+
+#[test]
 fn help_and_version_go_to_stdout() {
     let help = run_with_input(&mut hubcast(&["help", "node"]), b"");
     assert!(help.status.success() && text(&help.stdout).contains("--within-ms"));

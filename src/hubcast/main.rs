@@ -75,6 +75,14 @@ fn main() -> ExitCode {
         ));
         return ExitCode::from(2);
     }
+    // A lossy `--data-dir` would name another directory.
+    if let Some(arg) = std::env::args_os()
+        .skip(1)
+        .find(|arg| arg.to_str().is_none())
+    {
+        log_final_line(&format!("hubcast: the argument {arg:?} is not valid UTF-8"));
+        return ExitCode::from(2);
+    }
     if let Some(line) = with_command_first(&args) {
         log_final_line(&format!(
             "hubcast: a command goes before the options, as in: hubcast {line}"

@@ -1,6 +1,10 @@
 //! The star in Python, on the real clock. The programs of the lesson have tests of their own.
 
-use crate::processes::{empty_folder, require, testbed, write_program};
+use std::process::Command;
+
+use crate::processes::{
+    empty_folder, init, request, require, run_with_input, testbed, text, write_program,
+};
 use crate::run_command;
 
 #[test]
@@ -13,5 +17,24 @@ fn the_star_in_python_loses_no_value_while_the_network_is_cut() {
         let (stdout, _) = run_command(0, testbed(&folder, args));
         assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
         assert!(stdout.contains(" dropped"), "nothing was cut: {stdout}");
+    }
+}
+
+#[test]
+fn the_star_in_python_survives_odd_requests() {
+    if require("python3", "the test of star.py") {
+        let unnumbered = r#"{"src":"c1","dest":"n1","body":{"type":"broadcast","message":7}}"#;
+        let (unknown, read) = (
+            request(2, r#""type":"fly""#),
+            request(3, r#""type":"read""#),
+        );
+        let input = format!("{}{unnumbered}\n{unknown}{read}", init("n1"));
+        let mut python = Command::new("python3");
+        python.args(["-c", include_str!("../../src/star.py")]);
+        let output = run_with_input(&mut python, input.as_bytes());
+        let stdout = text(&output.stdout);
+        let error = r#""in_reply_to": 2, "type": "error", "code": 10"#;
+        assert!(stdout.contains(error), "{stdout}");
+        assert!(stdout.contains(r#""messages": [7]"#), "{stdout}");
     }
 }

@@ -107,7 +107,8 @@ impl<W: Workload> AnyNode for Node<W> {
             self.add_workload_hint(&message, &mut refusal);
             self.report_ignored(&message, &refusal.text);
             // Before `init` the node has no name, so it uses the one to which the message was sent.
-            let mut effects = Effects::<()>::new(now, message.dest, &mut self.replies);
+            let name = self.node_ids.as_ref().map_or(message.dest, |_| &self.id);
+            let mut effects = Effects::<()>::new(now, name, &mut self.replies);
             effects.reply(&message, "error", |body| {
                 body.count("code", refusal.code as u8);
                 body.text("text", &refusal.text);
@@ -314,13 +315,13 @@ impl<W: Workload> Node<W> {
         }
         journal::write_epoch(&mut self.records, epoch);
         self.workload = recovered.workload;
-        let items = self.workload.len();
-        self.gossip.restart(now, epoch, items > 0);
+        self.gossip.restart(now, epoch, !self.workload.is_empty());
         if let Some(damage) = recovered.torn {
             self.events.push(Event::Torn(damage.to_string()));
         }
-        self.events.push(Event::Restored(items, epoch));
         self.begin(now);
+        self.events
+            .push(Event::Restored(self.workload.len(), epoch));
     }
 
     /// Executes a message.

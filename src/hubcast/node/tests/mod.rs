@@ -263,6 +263,18 @@ fn a_repeated_init_is_answered_if_it_is_the_same_and_changes_nothing() {
     assert_eq!(format!("{node:?}"), before);
 }
 
+#[test]
+fn error_for_a_repeated_init_comes_from_the_node_that_it_names() {
+    let mut node = node(8, "n7");
+    let init = r#""type":"init","msg_id":2,"node_id":"n7","node_ids":["n7"]"#;
+    node.handle_line(ms(1), line("c0", "n0", init).as_bytes());
+    let mut out = Vec::new();
+    assert!(node.poll_transmit(&mut out));
+    let out = String::from_utf8(out).expect("UTF-8");
+    let start = r#"{"src":"n7","dest":"c0","body":{"type":"error""#;
+    assert!(out.starts_with(start), "{out}");
+}
+
 // Requests and replies.
 
 #[test]

@@ -8,8 +8,8 @@
 //!
 //! With `"create_if_not_exists": true` a `cas` also creates a key, as in Maelstrom's own service.
 //!
-//! Keys and values are any JSON. They are compared as text, ignoring whitespace: `1` differs from
-//! `1.0`, and the order of an object's members matters.
+//! Keys and values are any JSON. They are compared as text, ignoring whitespace and escapes: `1`
+//! differs from `1.0`, and the order of an object's members matters.
 //!
 //! All requests are executed in [one order](crate::workload#one-order), so a read sees every write
 //! that was answered before it.

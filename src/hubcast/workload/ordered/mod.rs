@@ -138,6 +138,15 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.voter = Voter::new(info, self.limits.clone(), self.restored.take(info));
     }
 
+    /// Applies the commands from the journal now rather than in the first turn, and drops their
+    /// results. The clients of an earlier incarnation are gone.
+    pub fn replay(&mut self, now: Instant) {
+        self.apply_committed(now);
+        while self.has_backlog {
+            self.apply_committed(now);
+        }
+    }
+
     /// Sets how long this node's clients wait for a reply, on a network with this round trip.
     pub fn set_client_timeout(&mut self, timeout: Duration, round_trip: Duration) {
         self.requests.set_client_timeout(timeout, round_trip);
@@ -177,7 +186,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         let number = self.sent;
         self.sent += 1;
         let command = make_command([self.own.0, self.own.1, number]);
-        let (now, bytes) = (effects.now, command.weight());
+        // The request keeps its client's name, which has no limit of its own.
+        let (now, bytes) = (effects.now, command.weight() + request.src.len());
         if let Some(voter) = &mut self.voter {
             self.requests.insert(now, number, request, bytes, None);
             voter.propose(now, command);

@@ -34,7 +34,7 @@ mod offsets;
 mod tests;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::OrderedCommands;
@@ -183,11 +183,11 @@ impl Log {
         let key = read_key(request.body.text("key")?)?;
         let msg = request.body.read("msg", "any JSON value", Some)?;
         let msg = Verbatim::from_client("msg", msg)?;
-        let topics = &mut self.topics;
+        let topics = &self.topics;
         self.sends.submit(request, effects, |origin| Command {
             origin,
             // A journal from before there were voters may hold entries that they do not know.
-            min_offset: topics.value_mut(&key).end(),
+            min_offset: topics.get(&key).map_or(0, Topic::end),
             key,
             msg,
         })
@@ -294,9 +294,10 @@ impl Workload for Log {
             }
             "list_committed_offsets" => {
                 let keys = request.body.list("keys", "a string", Json::as_str)?;
+                let mut listed = BTreeSet::new();
                 effects.reply(request, "list_committed_offsets_ok", |body| {
                     body.object("offsets", |offsets| {
-                        for key in keys {
+                        for key in keys.into_iter().filter(|key| listed.insert(*key)) {
                             let topic = self.topics.get(key);
                             if let Some(committed) = topic.and_then(Topic::committed) {
                                 json::encode_count(committed, offsets.any_field(key));

@@ -341,3 +341,21 @@ fn digest_is_readable_after_a_commit_of_the_largest_offset() {
     // The digest cannot tell this commit from the one before it.
     assert_eq!(log.missing(&log.digest()), [commit]);
 }
+
+#[test]
+fn key_that_is_listed_twice_is_in_the_reply_once() {
+    let commit = read_item(r#"{"key":"a","committed":5}"#);
+    let mut cluster = Cluster::<Log>::start(1, vec![vec![commit]]);
+    let body = r#""type":"list_committed_offsets","msg_id":1,"keys":["a","b","a"]"#;
+    let reply = cluster.request(0, body).expect("a valid request");
+    assert!(reply.contains(r#""offsets":{"a":5}"#), "{reply}");
+}
+
+#[test]
+fn send_that_gets_no_offset_creates_no_key() {
+    let mut cluster = Cluster::<Log>::start(6, Vec::new());
+    cluster.away = vec![5];
+    cluster.send(5, 7);
+    assert!(cluster.run_until(5000).contains(r#""code":0"#));
+    assert_eq!(cluster.nodes[5].digest(), Lengths::default());
+}

@@ -159,9 +159,10 @@ impl<S: Service> Workload for OrderedService<S> {
         self.commands.limits = limits.clone();
     }
 
-    fn begin(&mut self, info: NodeInfo, _now: Instant) {
+    fn begin(&mut self, info: NodeInfo, now: Instant) {
         self.own = info.index;
         self.commands.begin(info);
+        self.commands.replay(now);
         self.set_round_trip(Duration::ZERO);
     }
 

@@ -242,6 +242,7 @@ fn nodes_that_restart_with_their_journals_have_lost_nothing() {
     cluster.ask(0, WRITE);
     cluster.ask(1, CAS);
     (0..3).for_each(|node| cluster.restart(node, 200));
+    assert_eq!(cluster.nodes[0].len(), 1, "the number of items in the log");
     assert_eq!(cluster.ask(2, READ), value(2));
 }
 
