@@ -3,6 +3,7 @@
 
 mod cluster;
 mod counters_and_sets;
+mod documented_limits;
 mod ids;
 mod limits;
 mod log;

@@ -1,0 +1,103 @@
+//! The table of limits in the reference (`src/docs/workloads.md`) must be true.
+
+use hubcast::limits::Limit;
+use hubcast::stdio::MAX_LINE;
+use hubcast::workload::Workload;
+use hubcast::workload::counter::GCounter;
+use hubcast::workload::lin_kv::LinKv;
+use hubcast::workload::list_append::TxnListAppend;
+use hubcast::workload::log::Log;
+use hubcast::workload::service::MAX_STATE;
+use hubcast::workload::txn::Txn;
+
+use crate::Cluster;
+
+/// The rows of the table, each with its limit as a plain number.
+fn documented_limits() -> Vec<(&'static str, usize)> {
+    let page = include_str!("../../src/docs/workloads.md");
+    let (_, section) = page.split_once("## Limits").expect("a section");
+    let rows = section.lines().filter(|line| line.starts_with("| "));
+    let limits = rows.skip(1).map(|row| {
+        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+        let (number, unit) = cells[3].split_once(' ').unwrap_or((cells[3], ""));
+        let number: usize = number.replace(',', "").parse().expect(row);
+        let factor = match unit {
+            "MiB" => 1 << 20,
+            "KiB" => 1 << 10,
+            _ => 1,
+        };
+        (cells[1], number * factor)
+    });
+    limits.collect()
+}
+
+/// The number after `words` in the error for this request.
+fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
+    let mut cluster = Cluster::<W>::new(1);
+    cluster.send(0, body);
+    cluster.run_ms(1);
+    let reply = cluster.take_replies().pop().expect("a reply");
+    assert!(reply.contains(r#""code":12"#), "{reply:.200}");
+    let (_, rest) = reply.split_once(words).expect(&reply);
+    let digits = rest.split(|c: char| !c.is_ascii_digit()).next();
+    digits.and_then(|text| text.parse().ok()).expect(&reply)
+}
+
+#[test]
+fn each_documented_limit_is_the_one_that_the_node_enforces() {
+    const LIMIT: &str = "the limit is ";
+    let string = |length: usize| format!(r#""{}""#, "x".repeat(length));
+    let send = |key: &str, msg: &str| format!(r#""type":"send","key":{key},"msg":{msg}"#);
+    let txn = |operations: &[String]| format!(r#""type":"txn","txn":[{}]"#, operations.join(","));
+    let write_and_read = |kind: &str| {
+        let reads = [r#"["r",1,null]"#; 200].join(",");
+        txn(&[format!(r#"["{kind}",1,{}]"#, string(100_000)), reads])
+    };
+    let limits = documented_limits();
+    assert_eq!(limits.len(), 16);
+    for (what, documented) in limits {
+        let enforced = match what {
+            "a line" => MAX_LINE,
+            "an integer" => {
+                let body = r#""type":"add","delta":9223372036854775808"#;
+                number_in_error::<GCounter>(body, "from -").ilog2() as usize + 1
+            }
+            "one node's increments" => {
+                let body = format!(r#""type":"add","delta":{}"#, i64::MAX);
+                number_in_error::<GCounter>(&body, "up to ")
+            }
+            "nesting of a key or value" => {
+                let msg = "[".repeat(110) + &"]".repeat(110);
+                number_in_error::<Log>(&send(&string(1), &msg), LIMIT)
+            }
+            "a message, key or value" => {
+                number_in_error::<Log>(&send(&string(1), &string(documented)), LIMIT)
+            }
+            "a log's key" => number_in_error::<Log>(&send(&string(5000), "1"), LIMIT),
+            "the messages in a poll" => Limit::PollBytes.default_value(),
+            "a transaction's writes" => {
+                let writes = [1, 2, 3].map(|key| format!(r#"["w",{key},{}]"#, string(700_000)));
+                number_in_error::<Txn>(&txn(&writes), "at most ")
+            }
+            "a transaction's reply" => {
+                let body = write_and_read("w");
+                let operations = body.len() - r#""type":"txn","txn":["#.len();
+                number_in_error::<Txn>(&body, LIMIT) + operations
+            }
+            "a request's keys and values" => {
+                let body = format!(r#""type":"read","key":{}"#, string(documented));
+                number_in_error::<LinKv>(&body, LIMIT)
+            }
+            "a transaction's reads" => {
+                number_in_error::<TxnListAppend>(&write_and_read("append"), LIMIT)
+            }
+            "all keys and values" => MAX_STATE,
+            "requests waiting on one node" => Limit::WaitingRequests.default_value(),
+            "their size in `kafka`" => Limit::WaitingSendBytes.default_value(),
+            "their size in the others" => Limit::WaitingRequestBytes.default_value(),
+            "replies kept for retries" => Limit::ReplyCacheBytes.default_value(),
+            _ => panic!("no check for '{what}'"),
+        };
+        assert_eq!(enforced, documented, "{what}");
+    }
+}
