@@ -359,3 +359,31 @@ fn send_that_gets_no_offset_creates_no_key() {
     assert!(cluster.run_until(5000).contains(r#""code":0"#));
     assert_eq!(cluster.nodes[5].digest(), Lengths::default());
 }
+
+#[test]
+fn snapshots_cost_at_most_twice_the_commands() {
+    let mut cluster = Cluster::<Log>::start(1, Vec::new());
+    cluster.nodes[0].set_limits(&Limits::new(|limit| match limit {
+        Limit::CompactionBytes => 1,
+        _ => usize::MAX,
+    }));
+    for number in 0..1000 {
+        let body = format!(r#""type":"send","key":"{:0200}","msg":1"#, number % 100);
+        cluster.request(0, &body).expect("a valid request");
+        cluster.run_until(number);
+    }
+    let (mut snapshots, mut commands) = (0, 0);
+    for item in &cluster.journals[0] {
+        match item {
+            LogItem::Record(record) => match &**record {
+                Record::Compaction { state, .. } => snapshots += state.weight(),
+                _ => continue,
+            },
+            _ => commands += item.weight() + 128,
+        }
+    }
+    assert!(
+        (commands..=2 * commands).contains(&snapshots),
+        "{snapshots} for {commands}"
+    );
+}

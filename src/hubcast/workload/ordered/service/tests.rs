@@ -325,6 +325,17 @@ fn log_of_a_small_state_is_compacted_after_enough_bytes_or_commands() {
     }
 }
 
+/// Replay would otherwise build a thousand such replies.
+#[test]
+fn reads_of_a_large_value_bring_compaction_forward() {
+    let mut cluster = single_node_with(Limit::CompactionBytes, 10_000);
+    cluster.ask(0, &write_of(1, 64_000));
+    (0..100).for_each(|_| drop(cluster.ask(0, READ)));
+    assert_eq!(count_snapshots(&cluster), 0);
+    (0..20).for_each(|_| drop(cluster.ask(0, READ)));
+    assert_eq!(count_snapshots(&cluster), 1);
+}
+
 #[test]
 fn only_requests_that_still_wait_count_against_the_limit() {
     let mut cluster = Cluster::with_round_trip(6, 1000);
