@@ -74,14 +74,21 @@ limits! {
     /// The entries in flight that each message to a voter repeats, so that a dropped message costs
     /// nothing. Beyond it, new entries wait for the ack.
     RepeatedEntries = 64;
+    /// The bytes of those entries.
+    RepeatedBytes = 32 << 10;
     /// The messages that a voter keeps until it takes part. The others are retransmitted.
     EarlyMessages = 64;
+    /// The bytes of those messages.
+    EarlyBytes = 2 << 20;
     /// The commands after which a log is compacted, if it is 1.5 times as large as the state.
     CompactionCommands = 1024;
     /// The bytes by which such a log may exceed the state before that many commands.
     CompactionBytes = 1 << 20;
-    /// The bytes from which a message or record is split into parts.
-    PartBytes = 512 << 10;
+    /// The bytes from which a message or record is split into parts. At 100 kB/s, a part still
+    /// arrives before its receiver gives up on the sender.
+    PartBytes = 64 << 10;
+    /// The most bytes of a message's parts that are sent per round trip: 10 MB/s at 200 ms.
+    TransferBytes = 2 << 20;
 
     // Clients.
     /// The requests that wait for the replicated log on one node. Further ones are rejected.

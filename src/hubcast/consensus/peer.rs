@@ -30,6 +30,8 @@ pub(super) struct Peer<C, S> {
     pub is_stalled: bool,
     /// Whether the voter gets a message at the end of the turn.
     pub is_due: bool,
+    /// Whether the caller is still delivering the last message to it, and so wants no other.
+    pub is_receiving: bool,
 }
 
 /// The vote of another voter.
@@ -55,6 +57,7 @@ impl<C, S> Peer<C, S> {
             is_away: false,
             is_stalled: true,
             is_due: false,
+            is_receiving: false,
         }
     }
 
@@ -74,6 +77,7 @@ impl<C, S> Peer<C, S> {
         self.vote = None;
         self.acked = None;
         self.is_due = is_due;
+        self.is_receiving = false;
         self.send_again();
     }
 

@@ -28,6 +28,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             });
         }
         self.record(Record::Log { term, part });
+        // A vote that is still being delivered is no longer needed.
+        let leader = self.leader();
+        self.peers[leader].is_receiving = false;
         // The commands of this voter may be missing in the new log.
         self.propose_again();
         self.is_patient = true;

@@ -6,6 +6,7 @@ use std::fmt::Debug;
 use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
+use super::turn::Scale;
 use super::{Committed, Configuration, MAX_VOTERS, Replica};
 use crate::limits::Limits;
 
@@ -145,6 +146,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         Replica {
             own,
             limits: Limits::default(),
+            scale: Scale(|_| 0),
             durable: Durable::new(voters),
             peers: (0..voters).map(|_| peer()).collect(),
             pending: Vec::new(),

@@ -1,14 +1,32 @@
 //! A turn: messages arrive, and at its end each voter gets at most one message.
 
 use std::fmt::Debug;
+use std::hash::{Hash, Hasher};
 
 use super::Replica;
 use super::configuration::count_jointly;
 use super::durable::Record;
-use super::log::{Entry, Log, LogPart};
+use super::log::{Entry, LogPart};
 use super::message::{Body, Message};
 use super::peer::{Peer, Vote};
-use crate::limits::{Limit, Limits};
+use crate::limits::Limit;
+
+/// Returns the size of a command in bytes. It is no part of a replica's state, so comparisons ignore
+/// it.
+#[derive(Clone, Debug)]
+pub(super) struct Scale<C>(pub fn(&C) -> usize);
+
+impl<C> PartialEq for Scale<C> {
+    fn eq(&self, _: &Scale<C>) -> bool {
+        true
+    }
+}
+
+impl<C> Eq for Scale<C> {}
+
+impl<C> Hash for Scale<C> {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
+}
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Handles a message from the voter with the index `from`.
@@ -115,8 +133,23 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Sends a voter at the end of the turn everything that it may lack.
     pub(super) fn send_again(&mut self, voter: usize) {
-        self.peers[voter].send_again();
-        self.peers[voter].is_due = true;
+        let peer = &mut self.peers[voter];
+        if !peer.is_receiving {
+            peer.send_again();
+            peer.is_due = true;
+        }
+    }
+
+    /// Says whether the caller is still delivering the last message to a voter. Meanwhile that voter
+    /// gets no other message, and neither timeouts nor its questions cause a retransmission.
+    pub(crate) fn set_receiving(&mut self, voter: usize, is_receiving: bool) {
+        self.peers[voter].is_receiving = is_receiving;
+    }
+
+    /// Whether the last message to a voter is [being delivered](Replica::set_receiving) and still
+    /// matters. A new term or incarnation makes it obsolete.
+    pub(crate) fn is_receiving(&self, voter: usize) -> bool {
+        self.peers[voter].is_receiving
     }
 
     /// Ends a turn: decides what the inputs since the last turn lead to.
@@ -138,6 +171,17 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.write_messages();
         self.return_lead();
         self.write_messages();
+        self.assert_invariants();
+    }
+
+    /// Checks what must hold at the end of a turn, in debug builds.
+    fn assert_invariants(&self) {
+        let (log, commit) = (&self.durable.log, self.durable.commit);
+        let snapshot = log.snapshot().map_or(0, |snapshot| snapshot.index);
+        debug_assert!([log.first(), snapshot, commit, log.end()].is_sorted());
+        debug_assert!(self.durable.log_term <= Some(self.durable.term));
+        debug_assert!(self.pending.len() <= self.limits.get(Limit::PendingCommands));
+        debug_assert!(self.peers.iter().all(|peer| peer.acked <= Some(log.end())));
     }
 
     /// Whether this voter has to send commands to the leader now.
@@ -155,16 +199,16 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Only as many voters as decide get new entries at once. The others get them with the next
     /// timeout, all together, or sooner if they lack many.
     fn find_due_voters(&mut self) {
-        let (log, commit) = (&self.durable.log, self.durable.commit);
-        let end = log.end();
+        let (end, commit) = (self.durable.log.end(), self.durable.commit);
         let quorum = self.choose_quorum();
         let is_released = |voter: &usize| commit == end && self.is_stored_by_others(*voter);
         let released: Vec<usize> = (0..self.peers.len()).filter(is_released).collect();
-        for (voter, peer) in self.peers.iter_mut().enumerate() {
-            let Some(start) = peer.start().filter(|_| voter != self.own) else {
+        for voter in 0..self.peers.len() {
+            let Some(start) = self.peers[voter].start().filter(|_| voter != self.own) else {
                 continue;
             };
-            let is_long = is_long(log, start, &self.limits);
+            let is_long = self.is_long(start);
+            let peer = &mut self.peers[voter];
             let is_needed = quorum.contains(&voter) || is_long;
             // New entries wait until the last ones are committed, and are sent with this news. To a
             // voter that lacks many, they are not repeated. So they wait for its ack.
@@ -191,8 +235,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let mut voters: Vec<usize> = (0..self.peers.len()).filter(|v| *v != self.own).collect();
         voters.sort_by_key(|&voter| {
             let peer = &self.peers[voter];
+            let is_catching_up = peer.is_receiving && peer.start() < Some(self.durable.commit);
             (
-                peer.is_silent,
+                peer.is_silent || is_catching_up,
                 !peer.wants_news,
                 !self.durable.is_admitted(voter),
             )
@@ -216,7 +261,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Writes a message to each voter that gets one.
     fn write_messages(&mut self) {
         for voter in 0..self.peers.len() {
-            if std::mem::take(&mut self.peers[voter].is_due) && voter != self.own {
+            let peer = &mut self.peers[voter];
+            if !peer.is_receiving && std::mem::take(&mut peer.is_due) && voter != self.own {
                 let body = self.write_body(voter);
                 let is_everywhere = matches!(&body, Body::Append(part)
                     if part.end() == self.durable.log.end() && self.is_stored_by_others(voter));
@@ -271,10 +317,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let mut uncommitted = log.range(self.durable.commit, log.end());
             uncommitted.any(|entry| matches!(entry, Entry::Command(other) if other == command))
         };
-        let mut commands = Vec::new();
+        let (mut commands, mut bytes) = (Vec::new(), 0);
         for (index, pending) in self.pending.iter_mut().enumerate() {
-            let is_repeated =
-                index < self.limits.get(Limit::RepeatedEntries) && !is_in_log(&pending.command);
+            bytes += self.scale.0(&pending.command);
+            let is_repeated = index < self.limits.get(Limit::RepeatedEntries)
+                && bytes <= self.limits.get(Limit::RepeatedBytes)
+                && !is_in_log(&pending.command);
             if !std::mem::replace(&mut pending.is_sent, true) || is_repeated {
                 commands.push(pending.command.clone());
             }
@@ -285,12 +333,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// The entries that a voter has not acknowledged, or the question how much it has.
     fn write_append(&mut self, voter: usize) -> Body<C, S> {
         let configuration = self.unusual_configuration();
-        let log = &self.durable.log;
-        let peer = &mut self.peers[voter];
-        let Some(start) = peer.start() else {
+        let Some(start) = self.peers[voter].start() else {
             return Body::NewTerm;
         };
-        let is_long = is_long(log, start, &self.limits);
+        let is_long = self.is_long(start);
+        let log = &self.durable.log;
+        let peer = &mut self.peers[voter];
         if is_long && peer.is_silent {
             // The voter may be unreachable for a long time. A question costs less than the log.
             return Body::NewTerm;
@@ -313,10 +361,17 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             ..part
         })
     }
-}
 
-/// Whether the log from `start` on is too long to be sent again without need.
-fn is_long<C: Clone, S: Clone>(log: &Log<C, S>, start: u64, limits: &Limits) -> bool {
-    let entries = log.end().saturating_sub(start) as usize;
-    start < log.first() || limits.is_exceeded(Limit::RepeatedEntries, entries)
+    /// Whether the log from `start` on is too long to be sent again without need.
+    fn is_long(&self, start: u64) -> bool {
+        let log = &self.durable.log;
+        let entries = log.end().saturating_sub(start) as usize;
+        let weights = log.range(start, log.end()).map(|entry| match entry {
+            Entry::Command(command) => self.scale.0(command),
+            Entry::Admission { .. } => 0,
+        });
+        start < log.first()
+            || self.limits.is_exceeded(Limit::RepeatedEntries, entries)
+            || self.limits.is_exceeded(Limit::RepeatedBytes, weights.sum())
+    }
 }

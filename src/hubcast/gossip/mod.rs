@@ -214,17 +214,33 @@ impl<I: Item> Gossip<I> {
     ///
     /// `delivery` is how the item has reached this node, or `None` if this node has just made it.
     /// On most links the item waits for its batch to depart.
-    #[allow(deprecated)]
     pub fn spread(&mut self, now: Instant, item: &I, delivery: Option<Delivery>) {
+        let route = match (item.route(), delivery) {
+            // Such an item comes from a child or a backup hub only if this node's parent is not
+            // supplying it, and so may lack it too.
+            (Route::Down(_), Some(Delivery { from, .. })) if !self.is_parent(from) => Route::All,
+            (route, _) => route,
+        };
+        self.spread_on_route(now, item, route, delivery);
+    }
+
+    /// Whether this neighbour is the parent in the tree.
+    fn is_parent(&self, index: usize) -> bool {
+        self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
+    }
+
+    /// As [`spread`](Gossip::spread), on this route instead of the item's own.
+    #[allow(deprecated)]
+    pub(crate) fn spread_on_route(
+        &mut self,
+        now: Instant,
+        item: &I,
+        route: Route,
+        delivery: Option<Delivery>,
+    ) {
         let from = delivery.map(|delivery| delivery.from);
         let delivery = delivery.unwrap_or_default();
         let is_from_parent = from.is_some_and(|index| self.neighbours[index].is_parent);
-        let route = match item.route() {
-            // A child sends such an item up only if this node lacked it. Then its own hub may have lost
-            // it, too.
-            Route::Down(_) if from.is_some() && !is_from_parent => Route::All,
-            route => route,
-        };
         let child_on_path = match route {
             Route::To(node) => return self.forward(now, item, node, from),
             Route::First(node) | Route::Down(node) => self.neighbours.child_towards(node),
@@ -292,6 +308,19 @@ impl<I: Item> Gossip<I> {
         }
     }
 
+    /// Whether a link to the node at `position` would send an item now.
+    pub(crate) fn has_working_link(&self, position: usize) -> bool {
+        self.neighbours.at(position).is_some_and(|neighbour| {
+            let Neighbour { kind, link, .. } = neighbour;
+            kind.is_open() && !link.is_suspect() && !link.needs_digest()
+        })
+    }
+
+    /// The name of the node at `position`, if there is one.
+    pub(crate) fn name_of(&self, position: usize) -> Option<&str> {
+        self.neighbours.ids().get(position).map(String::as_str)
+    }
+
     /// Whether `name` is another node of the cluster.
     pub fn has_node(&self, name: &str) -> bool {
         self.neighbours.position(name).is_some()
@@ -357,7 +386,7 @@ impl<I: Item> Gossip<I> {
             self.catch_up
                 .handle_earlier_incarnation(&mut self.neighbours);
         }
-        if is_in_tree && self.neighbours[from].is_parent {
+        if self.is_parent(from) {
             let link = &self.neighbours[from].link;
             self.handover.handle_segment(now, segment, link);
             if !segment.items.is_empty() {

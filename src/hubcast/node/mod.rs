@@ -9,12 +9,14 @@
 //! from neighbours and sends them the items.
 
 mod any;
+mod direct;
 mod init;
 #[cfg(test)]
 mod tests;
 mod wrong_workload;
 
 use std::any::Any;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::config::Config;
@@ -66,6 +68,8 @@ pub struct Node<W: Workload> {
     /// The names of the nodes that keep the replicated log. Empty if the workload has none.
     voters: Vec<String>,
     gossip: Gossip<W::Item>,
+    /// Direct messages for the driver to take, each with its receiver's position.
+    direct: VecDeque<(usize, Vec<W::Item>)>,
     /// Replies to clients, for the driver to take.
     replies: Vec<u8>,
     /// The time of a turn that continues when the driver has taken its output.
@@ -138,7 +142,7 @@ impl<W: Workload> AnyNode for Node<W> {
             }
             let mut effects = Effects::new(now, &self.id, &mut self.replies);
             self.workload.handle_timeout(&mut effects);
-            let items = effects.items;
+            let items = effects.into_created();
             self.spread(now, items);
         }
         self.gossip.end_turn(now, &mut self.events);
@@ -217,6 +221,7 @@ impl<W: Workload> Node<W> {
             place: NodeInfo::default(),
             voters: Vec::new(),
             gossip: no_neighbours.expect("a list that names only the node is valid"),
+            direct: VecDeque::new(),
             replies: Vec::new(),
             unfinished_turn: None,
             records: Vec::new(),
@@ -275,7 +280,7 @@ impl<W: Workload> Node<W> {
             self.replies.shrink_to(REPLY_CAPACITY);
             return true;
         }
-        if self.workload.poll_reply(out) {
+        if self.workload.poll_reply(out) || self.write_direct(out) {
             return true;
         }
         let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.events) else {
@@ -359,6 +364,7 @@ impl<W: Workload> Node<W> {
             "init" => self.handle_init(now, message)?,
             _ if !is_initialised => return Err(Self::refusal_before_init(kind)),
             "delta" | "ack" | "sync" => self.handle_segment(now, kind, message)?,
+            "direct" => self.handle_direct(now, message)?,
             "stats" => self.reply_stats(now, message),
             "echo" => {
                 let mut effects = Effects::<()>::new(now, &self.id, &mut self.replies);
@@ -368,7 +374,7 @@ impl<W: Workload> Node<W> {
                 self.reject_foreign_read(message)?;
                 let mut effects = Effects::new(now, &self.id, &mut self.replies);
                 self.workload.request(kind, message, &mut effects)?;
-                let items = effects.items;
+                let items = effects.into_created();
                 self.spread(now, items);
             }
         }
@@ -380,9 +386,15 @@ impl<W: Workload> Node<W> {
 
     /// Sends the items that this node's workload has created to the neighbours, and to the
     /// journal.
-    fn spread(&mut self, now: Instant, items: Vec<W::Item>) {
-        for item in items {
-            self.gossip.spread(now, &item, None);
+    fn spread(&mut self, now: Instant, items: impl Iterator<Item = (W::Item, Route)>) {
+        for (item, route) in items {
+            if let Route::To(position) = route
+                && item.is_direct()
+            {
+                self.send_direct(now, position, item);
+                continue;
+            }
+            self.gossip.spread_on_route(now, &item, route, None);
             if is_stored(&self.config, &item) {
                 self.unsaved_items.push(item);
             }
@@ -466,7 +478,7 @@ impl<W: Workload> Node<W> {
             self.gossip.spread(now, item, Some(delivery));
             self.workload.heard(item, &mut effects);
         }
-        let created_items = effects.items;
+        let created_items = effects.into_created();
 
         if let Some(digest) = digest
             && self.gossip.needs_digest(delivery.from)

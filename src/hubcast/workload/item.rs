@@ -18,6 +18,11 @@ pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {
         Route::All
     }
 
+    /// Whether an item for [one node](Route::To) goes straight there instead of along the tree.
+    fn is_direct(&self) -> bool {
+        false
+    }
+
     /// Whether each node on the way checks that the next one answers. A sender asks for that if it
     /// has waited in vain for an answer, or has never had one.
     fn checks_route(&self) -> bool {
@@ -91,6 +96,14 @@ impl Digest for () {
 /// order and without overlap.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ranges(pub Vec<(i64, i64)>);
+
+impl Ranges {
+    /// Whether a range contains `value`.
+    pub(crate) fn contains(&self, value: i64) -> bool {
+        let index = self.0.partition_point(|(_, last)| *last < value);
+        self.0.get(index).is_some_and(|(first, _)| *first <= value)
+    }
+}
 
 impl Digest for Ranges {
     const WHAT: &'static str = "disjoint [first, last] ranges in ascending order";

@@ -262,6 +262,8 @@ pub struct Effects<'a, I> {
     replies: &'a mut Vec<u8>,
     /// The new items.
     pub(crate) items: Vec<I>,
+    /// Whether those that normally spread only [down](Route::Down) must go up the tree too.
+    pub(crate) may_parent_lack_items: bool,
 }
 
 impl<'a, I> Effects<'a, I> {
@@ -272,6 +274,7 @@ impl<'a, I> Effects<'a, I> {
             node,
             replies,
             items: Vec::new(),
+            may_parent_lack_items: false,
         }
     }
 
@@ -314,6 +317,18 @@ impl<'a, I> Effects<'a, I> {
                 }
             }
         });
+    }
+
+    /// Returns the new items, each with the route that it takes.
+    pub(crate) fn into_created(self) -> impl Iterator<Item = (I, Route)> + use<I>
+    where
+        I: Item,
+    {
+        let goes_up = self.may_parent_lack_items;
+        self.items.into_iter().map(move |item| match item.route() {
+            Route::Down(_) if goes_up => (item, Route::All),
+            route => (item, route),
+        })
     }
 
     /// Sends `item` on its [route](Item::route), and stores it if the node has a journal.

@@ -69,8 +69,17 @@ fn describe_item(item: &Json<'_>) -> String {
     if item.get("entry").is_some() {
         return format!("result {}:[{}]", int("offset"), int("msg"));
     }
-    if item.get("hello").is_some() {
-        return "hello".into();
+    let words = [
+        ("hello", "hello"),
+        ("ping", "ping"),
+        ("pong", "pong"),
+        ("way_back", "the way back"),
+        ("answers", "the reply for its client"),
+        ("index", "a part of a long message"),
+        ("receipt", "a receipt"),
+    ];
+    if let Some((_, words)) = words.iter().find(|(field, _)| item.get(field).is_some()) {
+        return (*words).into();
     }
     if let Some(command) = item.get("propose") {
         return format!("command {}", values(std::slice::from_ref(command)));

@@ -156,7 +156,7 @@ impl Tracer<'_> {
         };
         let dest = packet.dest;
         packet.index = self.transcript.messages.len();
-        if packet.kind == Kind::Delta && !self.has_new_items(&packet) {
+        if packet.kind == Kind::Delta && packet.end.is_some() && !self.has_new_items(&packet) {
             packet.kind = Kind::Retransmission;
         }
         if !packet.items.is_empty() {

@@ -23,7 +23,7 @@ pub struct Packet {
     pub tone: Tone,
     pub kind: Kind,
     pub items: Vec<i64>,
-    /// One past the offset of the last item; `None` if there are no items.
+    /// One past the offset of the last item; `None` if there are no items of a link's stream.
     pub end: Option<u64>,
     /// Whether the message has neither items nor a digest, and reports no holes.
     pub only_acks: bool,
@@ -58,6 +58,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
             _ => Kind::Ack,
         },
         end: match items {
+            _ if kind == "direct" => None,
             0 => None,
             items => Some(message.body.count("offset")? + items),
         },

@@ -45,15 +45,19 @@ const KINDS: &[(Check, &str)] = &[
         {"key":"k","committed":5}
         {"from":2,"to":0,"epoch":17,"number":5,"check":true,"hello":true}
         {"from":2,"to":0,"epoch":17,"peer":3,"number":5,"propose":{"send":[3,17,0],"key":"k","from":7,"msg":8}}
-        {"from":2,"to":0,"epoch":17,"number":5,"answers":[3,17,0],"reply":{"type":"send_ok"}}
+        {"from":2,"to":0,"epoch":17,"number":5,"answers":[3,17,0],"leader":1,"reply":{"type":"send_ok"}}
+        {"from":2,"to":0,"epoch":17,"number":5,"receipt":[23,3,1],"have":[[0,4],[6,6]]}
+        {"from":2,"to":0,"epoch":17,"number":5,"next":0,"via":[],"ping":8446120}
+        {"from":2,"to":0,"epoch":17,"number":5,"next":1,"via":[3],"flood":true,"pong":8446120,"came_via":[4],"busy":true}
+        {"from":2,"to":0,"epoch":17,"number":5,"next":3,"via":[3,1],"way_back":[4]}
         {"from":2,"to":0,"epoch":17,"number":5,"term":4,"commit":8,"lives":[0,6]}
         {"from":2,"to":0,"epoch":17,"number":5,"term":4,"commit":8,"lives":[0,6],"ack":9,"commands":[{"send":[3,17,0],"key":"k","msg":8}]}
         {"from":2,"to":0,"epoch":17,"number":5,"term":4,"commit":8,"lives":[0,6],"append":{"start":9,"entries":[{"send":[3,17,0],"key":"k","msg":8},{"admit":[1,17]}]}}
         {"from":2,"to":0,"epoch":17,"number":5,"term":4,"commit":8,"lives":[0,6],"log_term":null,"counts":false,"vote":{"start":9,"admitted":[0,1,0],"state":{"next":{"k":1},"assigned":[]},"entries":[]}}
-        {"from":2,"to":0,"epoch":17,"number":5,"index":1,"state":{"next":{"k":1},"assigned":[]}}
-        {"from":2,"to":0,"epoch":17,"number":5,"index":2,"entries":[{"admit":[1,17]}]}
-        {"from":2,"to":0,"epoch":17,"number":5,"index":3,"commands":[{"send":[3,17,0],"key":"k","msg":8}]}
-        {"from":2,"to":0,"epoch":17,"number":5,"parts":4,"term":4,"commit":8,"lives":[0,6],"append":{"start":9,"entries":[]}}
+        {"from":2,"to":0,"epoch":17,"number":5,"transfer":3,"index":1,"state":{"next":{"k":1},"assigned":[]}}
+        {"from":2,"to":0,"epoch":17,"number":5,"transfer":3,"index":2,"entries":[{"admit":[1,17]}]}
+        {"from":2,"to":0,"epoch":17,"number":5,"transfer":3,"index":3,"commands":[{"send":[3,17,0],"key":"k","msg":8}]}
+        {"from":2,"to":0,"epoch":17,"number":5,"transfer":3,"round":1,"parts":4,"term":4,"commit":8,"lives":[0,6],"append":{"start":9,"entries":[]}}
         {"record":{"incarnation":[1,17]}}
         {"record":{"memory_loss":true}}
         {"record":{"term":4}}

@@ -16,6 +16,7 @@
 
 mod applied;
 mod compaction;
+mod guests;
 pub mod lin_kv;
 pub mod list_append;
 pub mod log;
@@ -25,21 +26,23 @@ mod restored;
 pub mod service;
 #[cfg(test)]
 pub mod test_cluster;
+mod transport;
 mod voter;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::consensus::{self, Committed};
 use crate::limits::{Limit, Limits};
 use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
+use crate::workload::verbatim::Verbatim;
 use crate::workload::{Effects, Item, NodeInfo};
 pub use applied::AppliedCommands;
 use compaction::LogSize;
-use parts::LongMessages;
+use guests::Guests;
 use requests::{Client, Requests};
 use restored::RestoredRecords;
+use transport::{Arrival, Transport};
 pub use voter::Origin;
 use voter::Voter;
 
@@ -71,6 +74,9 @@ pub trait StateMachine: Item + Default {
 
     /// Drops what the state keeps beyond the limits. Called after each command.
     fn trim(&mut self, _limits: &Limits) {}
+
+    /// The request that a command comes from.
+    fn origin(command: &Self::Command) -> Origin;
 
     /// Whether a command was applied.
     fn has_applied(&self, command: &Self::Command) -> bool;
@@ -123,18 +129,16 @@ pub struct OrderedCommands<M: StateMachine> {
     /// Whether committed commands wait until the driver has taken the replies so far.
     has_backlog: bool,
 
-    /// The number of the last packet to another node.
-    posted: u64,
-    /// The last packet from each node to each other one, to forward each packet once.
-    seen: BTreeMap<(usize, usize), (u64, u64)>,
-    /// The long messages, which travel in several packets.
-    long_messages: LongMessages<M>,
+    /// The commands of other nodes that wait for an answer from this voter.
+    guests: Guests,
+    transport: Transport<M>,
 }
 
 impl<M: StateMachine> OrderedCommands<M> {
     /// Starts with the records from the journal.
     pub fn begin(&mut self, info: NodeInfo) {
         self.own = (info.index as u64, info.epoch);
+        self.transport = Transport::new(info, self.limits.clone());
         self.voter = Voter::new(info, self.limits.clone(), self.restored.take(info));
     }
 
@@ -192,66 +196,135 @@ impl<M: StateMachine> OrderedCommands<M> {
             self.requests.insert(now, number, request, bytes, None);
             voter.propose(now, command);
         } else {
-            self.propose(&command, false, effects);
+            self.propose([command.clone()], false, effects);
             let command = Some(command);
             self.requests.insert(now, number, request, bytes, command);
         }
         Ok(())
     }
 
-    /// Without a vote: sends a command to a voter.
+    /// Without a vote: sends commands to a voter.
     fn propose<I: From<Packet<M>>>(
         &mut self,
-        command: &M::Command,
+        commands: impl IntoIterator<Item = M::Command>,
         is_repeated: bool,
         effects: &mut Effects<'_, I>,
     ) {
-        let letter = Letter::Propose(command.clone());
-        self.post(self.requests.target, letter, is_repeated, effects);
+        for command in commands {
+            let (target, letter) = (self.requests.target, Letter::Propose(command));
+            self.transport
+                .post(effects.now, target, letter, is_repeated);
+        }
+        self.flush(effects);
     }
 
-    /// Sends a letter to another node.
-    pub fn post<I: From<Packet<M>>>(
+    /// Without a vote: retries the commands that are overdue. The route may be at fault rather than
+    /// the voter, so this also searches for detours.
+    fn retry<I: From<Packet<M>>>(&mut self, effects: &mut Effects<'_, I>) {
+        let failed = self.requests.target;
+        let overdue = self.requests.take_overdue(effects.now);
+        if !overdue.is_empty() {
+            self.transport.search(effects.now, failed);
+            self.transport.search(effects.now, self.requests.target);
+            self.propose(overdue, true, effects);
+        }
+    }
+
+    /// Hands the transport's packets to the node.
+    fn flush<I: From<Packet<M>>>(&mut self, effects: &mut Effects<'_, I>) {
+        for packet in self.transport.take_outbox() {
+            effects.spread(packet.into());
+        }
+    }
+
+    /// Merges a packet. Returns whether it is new.
+    pub fn merge_packet(&mut self, packet: &Packet<M>) -> bool {
+        self.transport.is_new(packet)
+    }
+
+    /// Handles a new packet. `amend` may change each new command in it.
+    pub fn handle_packet<I: From<Packet<M>>>(
         &mut self,
-        to: usize,
-        letter: Letter<M>,
-        checks_route: bool,
+        packet: &Packet<M>,
+        effects: &mut Effects<'_, I>,
+        amend: impl Fn(&mut M::Command),
+    ) {
+        let now = effects.now;
+        match (self.transport.receive(now, packet), &mut self.voter) {
+            (Some(Arrival::Packet(mut packet)), Some(voter)) => {
+                if let Letter::<M>::Propose(command) = &packet.letter {
+                    self.guests
+                        .insert(now, M::origin(command), packet.checks_route);
+                }
+                packet.letter.commands_mut().iter_mut().for_each(amend);
+                voter.handle_packet(now, &packet);
+            }
+            (Some(Arrival::Progress(peer)), Some(voter)) => voter.handle_transfer(now, peer),
+            (Some(Arrival::Delivered(peer)), Some(voter)) => voter.end_delivery(now, peer),
+            (Some(Arrival::Pong(pong)), Some(voter)) => voter.handle_pong(now, pong),
+            (Some(Arrival::Packet(packet)), None) => {
+                if let Letter::<M>::Answer {
+                    origin,
+                    reply,
+                    leader,
+                } = packet.letter
+                {
+                    self.requests.target = leader % voter::VOTERS;
+                    self.answer(origin, &reply, effects);
+                }
+            }
+            (Some(Arrival::Pong(pong)), None)
+                if pong.has_new_route && pong.from == self.requests.target =>
+            {
+                let commands = self.requests.take_retried(now);
+                self.propose(commands, true, effects);
+            }
+            _ => {}
+        }
+        self.flush(effects);
+    }
+
+    /// Sends the reply to a command to the client that waits on this node, or to the node that has
+    /// asked this one.
+    pub fn answer<I: From<Packet<M>>>(
+        &mut self,
+        origin: Origin,
+        reply: &Verbatim,
         effects: &mut Effects<'_, I>,
     ) {
-        self.posted += 1;
-        let packet = Packet {
-            from: self.own.0 as usize,
-            to,
-            epoch: self.own.1,
-            peer: 0,
-            number: self.posted,
-            checks_route,
-            letter,
-        };
-        effects.spread(packet.into());
-    }
-
-    /// Merges a packet. Returns whether it is new, and not an older one that comes late.
-    pub fn merge_packet(&mut self, packet: &Packet<M>) -> bool {
-        let is_new = self.long_messages.merge(packet);
-        is_new.unwrap_or_else(|| packet.is_newer(&mut self.seen))
-    }
-
-    /// Handles a new packet, if it is for this node's voter.
-    pub fn handle_packet(&mut self, now: Instant, packet: &Packet<M>) {
-        if let Some(voter) = &mut self.voter
-            && packet.to as u64 == self.own.0
-        {
-            match packet.letter {
-                Letter::<M>::Part { .. } | Letter::<M>::End { .. } => {
-                    voter.handle_part(now);
-                    if let Some(packet) = self.long_messages.join(packet) {
-                        voter.handle_packet(now, &packet);
-                    }
-                }
-                _ => voter.handle_packet(now, packet),
-            }
+        match self.take_client(effects.now, origin) {
+            Some(client) => effects.reply_body(&client.name, &client.msg_id, reply),
+            None => self.answer_guest(origin, false, || reply.clone(), effects),
         }
+    }
+
+    /// Sends the reply to a command to the node that has asked this one, if any has. If the result
+    /// `is_on_its_way` there anyway, only a node that has had to ask again gets the reply.
+    pub fn answer_guest<I: From<Packet<M>>>(
+        &mut self,
+        origin: Origin,
+        is_on_its_way: bool,
+        reply: impl FnOnce() -> Verbatim,
+        effects: &mut Effects<'_, I>,
+    ) {
+        if let Some(guest) = self.guests.take(origin)
+            && (guest.is_repeated || !is_on_its_way)
+        {
+            let leader = self.leader().unwrap_or(0);
+            let letter = Letter::Answer {
+                origin,
+                reply: reply(),
+                leader,
+            };
+            self.transport
+                .post(effects.now, origin[0] as usize, letter, guest.is_repeated);
+            self.flush(effects);
+        }
+    }
+
+    /// The voter that leads the present term, or will lead it, if this node knows.
+    pub fn leader(&self) -> Option<usize> {
+        self.voter.as_ref()?.leader()
     }
 
     /// Handles the restart of a neighbour, which may be a voter.
@@ -284,7 +357,12 @@ impl<M: StateMachine> OrderedCommands<M> {
     pub fn poll_timeout(&self) -> Option<Instant> {
         let voter = self.voter.as_ref().and_then(Voter::poll_timeout);
         let backlog = self.has_backlog.then_some(Instant::ZERO);
-        let timers = [backlog, voter, self.requests.poll_timeout()];
+        let timers = [
+            backlog,
+            voter,
+            self.requests.poll_timeout(),
+            self.transport.poll_timeout(),
+        ];
         timers.into_iter().flatten().min()
     }
 
@@ -298,24 +376,30 @@ impl<M: StateMachine> OrderedCommands<M> {
     {
         let now = effects.now;
         let Some(voter) = &mut self.voter else {
-            for command in self.requests.take_overdue(now) {
-                self.propose(&command, true, effects);
-            }
+            self.retry(effects);
             return None;
         };
         if self.has_backlog {
             return Some(self.apply_committed(now));
         }
-        voter.poll_timeout().filter(|at| *at <= now)?;
+        let timers = [voter.poll_timeout(), self.transport.poll_timeout()];
+        timers.into_iter().flatten().find(|at| *at <= now)?;
         let (records, packets) = voter.end_turn(now);
         let records = records
             .into_iter()
             .flat_map(|record| parts::divide_record::<M>(record, &self.limits));
         records.for_each(|record| effects.spread(record.into()));
-        let packets = packets
+        let transport = &mut self.transport;
+        transport.retain_transfers(|to| voter.is_delivering(to));
+        transport.handle_timeout(now);
+        packets
             .into_iter()
-            .flat_map(|packet| parts::divide_packet::<M>(packet, &self.limits));
-        packets.for_each(|packet| effects.spread(packet.into()));
+            .for_each(|packet| transport.send(now, packet));
+        transport
+            .receivers()
+            .for_each(|to| voter.begin_delivery(to));
+        voter.take_pings().for_each(|to| transport.search(now, to));
+        self.flush(effects);
         Some(self.apply_committed(now))
     }
 

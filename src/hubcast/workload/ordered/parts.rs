@@ -5,20 +5,19 @@
 //! [`MAX_PART`] bytes each, and the receiver or the reader of the journal joins them:
 //!
 //! ```text
-//! packet 9, part 0: some keys | packet 9, part 1: other keys | packet 9: the message, 2 parts
-//! a snapshot at index 8       | some keys at index 8         | other keys at index 8
+//! part 0: some keys     | part 1: other keys   | the message without its 2 parts
+//! a snapshot at index 8 | some keys at index 8 | other keys at index 8
 //! ```
 //!
-//! - **Messages.** All packets of a message have one number, and may arrive in any order. The
-//!   latest long message of each sender counts, and only as a whole. The log repeats what matters.
+//! - **Messages.** The [transport](super::transport) delivers the parts, and a message counts only
+//!   as a whole.
 //! - **Records.** The parts are records, too, and follow in the same turn. Snapshots at one index are
 //!   one state, and entries are appended. The journal restores whole turns only.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use super::voter::{Part, entry_weight};
-use super::{Letter, Packet, Record, StateMachine};
+use super::{Record, StateMachine};
 use crate::consensus::{self, Body, Entry, LogPart, Message};
 use crate::limits::{Limit, Limits};
 use crate::workload::Item;
@@ -219,170 +218,35 @@ pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record
     }
 }
 
-/// Returns the packets that carry a packet: itself, or several if it is long.
-pub fn divide_packet<M: StateMachine>(mut packet: Packet<M>, limits: &Limits) -> Vec<Packet<M>> {
-    let Letter::<M>::Log(message) = &mut packet.letter else {
-        return vec![packet];
-    };
-    let parts: Vec<_> = Content::of_message(message).take_parts(limits).collect();
-    if parts.is_empty() {
-        return vec![packet];
-    }
-    let end = Letter::<M>::End {
-        parts: parts.len() as u64,
-        message: message.clone(),
-    };
-    let letters = parts.into_iter().zip(0..);
-    let letters = letters.map(|(part, index)| Letter::<M>::Part { index, part });
-    let letters = letters.chain([end]);
-    let with_letter = |letter| Packet::<M> { letter, ..packet };
-    letters.map(with_letter).collect()
+/// Takes the content out of a message, in parts. Returns none if the message is short.
+pub fn divide_message<M: StateMachine>(
+    message: &mut Message<M::Command, M>,
+    limits: &Limits,
+) -> Vec<Part<M::Command, M>> {
+    Content::of_message(message).take_parts(limits).collect()
 }
 
-/// The long messages that pass this node or arrive here.
-#[derive(Clone, Debug)]
-pub struct LongMessages<M: StateMachine> {
-    /// The latest one from each node to each other one.
-    messages: BTreeMap<(usize, usize), LongMessage<M>>,
-}
-
-#[derive(Clone, Debug)]
-struct LongMessage<M: StateMachine> {
-    /// The epoch of the sender, and the number of the packets.
-    id: (u64, u64),
-    /// The packets that have arrived, by their places in the message.
-    seen: BTreeSet<u64>,
-    /// Those for this node that wait for the others.
-    packets: BTreeMap<u64, Packet<M>>,
-}
-
-impl<M: StateMachine> Default for LongMessages<M> {
-    fn default() -> LongMessages<M> {
-        LongMessages {
-            messages: BTreeMap::new(),
-        }
-    }
-}
-
-impl<M: StateMachine> LongMessages<M> {
-    /// Merges a packet. Returns whether it is new, and belongs to the latest long message of its
-    /// sender. `None` if it is a whole message.
-    pub fn merge(&mut self, packet: &Packet<M>) -> Option<bool> {
-        let place = place(packet)?;
-        let id = (packet.epoch, packet.number);
-        let new = || LongMessage {
-            id,
-            seen: BTreeSet::new(),
-            packets: BTreeMap::new(),
-        };
-        let addresses = (packet.from, packet.to);
-        let message = self.messages.entry(addresses).or_insert_with(new);
-        if message.id.0 != id.0 || message.id.1 < id.1 {
-            *message = new();
-        }
-        Some(message.id == id && message.seen.insert(place))
-    }
-
-    /// Adds a packet for this node. Returns the whole message when it is complete.
-    pub fn join(&mut self, packet: &Packet<M>) -> Option<Packet<M>> {
-        let message = self.messages.get_mut(&(packet.from, packet.to))?;
-        message.packets.insert(place(packet)?, packet.clone());
-        let last = message.packets.last_key_value()?.1;
-        let Letter::<M>::End { parts, .. } = last.letter else {
-            return None;
-        };
-        if message.packets.len() as u64 <= parts {
-            return None;
-        }
-        let mut packets = mem::take(&mut message.packets).into_values();
-        let packet = packets.next_back()?;
-        let Letter::<M>::End { mut message, .. } = packet.letter else {
-            return None;
-        };
-        let parts = packets.filter_map(|packet| match packet.letter {
-            Letter::<M>::Part { part, .. } => Some(part),
-            _ => None,
-        });
-        Content::of_message(&mut message).add_parts(parts);
-        Some(Packet::<M> {
-            letter: Letter::<M>::Log(message),
-            ..packet
-        })
-    }
-}
-
-/// The place of a packet in a long message: the parts come first. `None` for a whole message.
-fn place<M: StateMachine>(packet: &Packet<M>) -> Option<u64> {
-    match &packet.letter {
-        Letter::<M>::Part { index, .. } => Some(*index),
-        Letter::<M>::End { parts, .. } => Some(*parts),
-        _ => None,
-    }
+/// Puts the parts of a message back, in their order.
+pub fn join_message<M: StateMachine>(
+    message: &mut Message<M::Command, M>,
+    parts: impl IntoIterator<Item = Part<M::Command, M>>,
+) {
+    Content::of_message(message).add_parts(parts);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::workload::lin_kv::Registers;
+    use crate::workload::ordered::test_cluster::long_commands;
     use crate::workload::service::State;
 
     type M = State<Registers>;
 
-    /// The packets of a message with a long command, and of the next one with another.
-    fn long_packets(number: u64) -> Vec<Packet<M>> {
-        let value = format!("\"{}\"", "x".repeat(MAX_PART / 2));
-        let command = |index: u64| {
-            let body = format!(r#"{{"type":"write","key":{number},"value":{value}}}"#);
-            let command = format!(r#"{{"origin":[1,17,{index}],"first":0,"command":{body}}}"#);
-            let json = crate::json::Json::parse(command.as_bytes()).expect("JSON");
-            Item::read(&json).expect("a command")
-        };
-        let body = Body::Ack {
-            end: number,
-            commands: (0..9).map(command).collect(),
-        };
-        divide_packet::<M>(
-            Packet::<M> {
-                from: 1,
-                to: 0,
-                epoch: 17,
-                peer: 0,
-                number,
-                checks_route: false,
-                letter: Letter::<M>::Log(Message {
-                    incarnation: 0,
-                    peer: 0,
-                    term: 0,
-                    commit: 0,
-                    is_everywhere: false,
-                    body,
-                }),
-            },
-            &Limits::default(),
-        )
-    }
-
-    /// Passes packets to a node. Returns the messages that it has joined: the number of each, and
-    /// of its commands.
-    fn receive(packets: &[Packet<M>]) -> Vec<(u64, usize)> {
-        let mut messages = LongMessages::<M>::default();
-        let new = packets.iter().filter_map(|packet| {
-            let is_new = messages.merge(packet).expect("a part of a message");
-            is_new.then(|| messages.join(packet)).flatten()
-        });
-        let mut joined = Vec::new();
-        for mut packet in new {
-            joined.push((packet.number, packet.letter.commands_mut().len()));
-        }
-        joined
-    }
-
     /// The leader of a new term sends entries that a snapshot has replaced in the journal.
     #[test]
     fn long_log_that_begins_below_the_snapshot_keeps_its_place() {
-        let packets = long_packets(5);
-        let packets = packets.into_iter();
-        let commands = packets.flat_map(|mut packet| packet.letter.commands_mut().to_vec());
+        let commands = long_commands(9, MAX_PART / 2).into_iter();
         let part = LogPart {
             snapshot: None,
             start: 0,
@@ -396,25 +260,5 @@ mod tests {
         let mut records = Vec::new();
         parts.iter().for_each(|part| add_record(&mut records, part));
         assert_eq!(records, [record]);
-    }
-
-    #[test]
-    fn packets_of_a_long_message_may_arrive_twice_and_in_any_order() {
-        let packets = long_packets(5);
-        assert_eq!(packets.len(), 6);
-        assert!(packets.iter().all(|packet| packet.weight() < 2 * MAX_PART));
-        assert_eq!(receive(&packets), [(5, 9)]);
-        let mut reversed = packets.clone();
-        reversed.reverse();
-        reversed.extend(packets);
-        assert_eq!(receive(&reversed), [(5, 9)]);
-    }
-
-    #[test]
-    fn incomplete_message_is_dropped_when_the_next_one_begins() {
-        let (first, second) = (long_packets(5), long_packets(6));
-        let packets = [&first[1..], &second[1..], &first[..1]].concat();
-        assert_eq!(receive(&packets), []);
-        assert_eq!(receive(&[packets, second].concat()), [(6, 9)]);
     }
 }

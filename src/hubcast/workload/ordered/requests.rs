@@ -6,10 +6,13 @@
 //! client gives up, and gets an error if it has no result by then.
 //!
 //! On a slow network, that error could be late itself: Maelstrom can hold a request for one latency
-//! before the node sees it, and the same delays inflate the measured round trip. An earlier deadline
-//! would waste results, so the node sends no error then. To a client, a timeout means the same.
+//! before the node sees it. With the default timeout, the deadline moves forward by that much, and a
+//! node that has missed it, because it was paused, stays silent. In `lin-kv`'s short timeout, an
+//! earlier deadline would waste too many results, so the node sends no error on such a network. To a
+//! client, a timeout means the same.
 //!
-//! A node without a vote also keeps the commands, and sends each one again until it has the result.
+//! A node without a vote also keeps the commands, and retries each with the next voter until it has
+//! the result. The result names the leader, which gets the commands from then on.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -32,6 +35,9 @@ const MAX_WAIT: Duration = Duration::from_millis(4500);
 ///
 /// Unit: time. It is short because every result that arrives within it is wasted.
 const REPLY_MARGIN: Duration = Duration::from_millis(10);
+
+/// How long before a client's default timeout its request expires, on top of one latency.
+const SLOW_MARGIN: Duration = Duration::from_millis(250);
 
 /// The minimum time until a command is sent again, to the next voter.
 ///
@@ -60,6 +66,8 @@ pub struct Requests<C> {
     deadline: Duration,
     /// Whether an error sent at the deadline reaches the client before it gives up.
     is_error_in_time: bool,
+    /// How long after a request's arrival its client has certainly not given up.
+    patience: Duration,
     /// Requests below this number have expired. They are kept until [`MAX_WAIT`] anyway, because
     /// retrying their commands is how a node without a vote finds a working voter.
     expired_below: u64,
@@ -72,8 +80,17 @@ struct Request<C> {
     created: Instant,
     /// The weight of the command.
     bytes: usize,
-    /// The command and when it is sent again; `None` on a voter.
-    command: Option<(C, Instant)>,
+    /// `None` on a voter.
+    proposal: Option<Proposal<C>>,
+}
+
+/// A command that has been sent to a voter.
+#[derive(Clone, Debug)]
+struct Proposal<C> {
+    command: C,
+    /// The voter that got it last.
+    voter: usize,
+    repeat_at: Instant,
     is_repeated: bool,
 }
 
@@ -94,6 +111,7 @@ impl<C> Default for Requests<C> {
             timeout: FIRST_TIMEOUT,
             deadline: MAX_WAIT,
             is_error_in_time: true,
+            patience: DEFAULT_TIMEOUT,
             expired_below: 0,
         }
     }
@@ -117,8 +135,12 @@ impl<C: Clone> Requests<C> {
             client,
             created: now,
             bytes,
-            command: command.map(|command| (command, now + self.timeout)),
-            is_repeated: false,
+            proposal: command.map(|command| Proposal {
+                command,
+                voter: self.target,
+                repeat_at: now + self.timeout,
+                is_repeated: false,
+            }),
         };
         self.bytes += bytes;
         self.requests.insert(number, request);
@@ -126,8 +148,15 @@ impl<C: Clone> Requests<C> {
 
     /// Sets how long clients wait, on a network with this round trip.
     pub fn set_client_timeout(&mut self, timeout: Duration, round_trip: Duration) {
-        self.deadline = timeout.saturating_sub(REPLY_MARGIN).min(MAX_WAIT);
-        self.is_error_in_time = round_trip <= REPLY_MARGIN || timeout >= DEFAULT_TIMEOUT;
+        if timeout < DEFAULT_TIMEOUT {
+            self.deadline = timeout.saturating_sub(REPLY_MARGIN).min(MAX_WAIT);
+            self.is_error_in_time = round_trip <= REPLY_MARGIN;
+            self.patience = DEFAULT_TIMEOUT;
+        } else {
+            self.patience = timeout.saturating_sub(round_trip / 2);
+            self.deadline = self.patience.saturating_sub(SLOW_MARGIN).min(MAX_WAIT);
+            self.is_error_in_time = true;
+        }
     }
 
     /// The number of requests.
@@ -160,31 +189,50 @@ impl<C: Clone> Requests<C> {
     pub fn take(&mut self, now: Instant, number: u64) -> Option<Client> {
         let request = self.requests.remove(&number)?;
         self.bytes -= request.bytes;
-        if request.command.is_some() && !request.is_repeated {
+        if request
+            .proposal
+            .is_some_and(|proposal| !proposal.is_repeated)
+        {
             let time = now - request.created;
             self.timeout = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
         }
-        request.client.filter(|_| number >= self.expired_below)
+        let is_in_time = number >= self.expired_below && now < request.created + self.patience;
+        request.client.filter(|_| is_in_time)
     }
 
-    /// Returns the commands that have to be sent again now. If there are any, the next voter gets
-    /// the commands from now on.
+    /// Returns the commands that have to be sent to the [target](Requests::target) again now. If the
+    /// target itself has not answered one of them, the next voter takes its place.
     pub fn take_overdue(&mut self, now: Instant) -> Vec<C> {
-        let mut overdue = Vec::new();
-        for request in self.requests.values_mut() {
-            if let Some((command, repeat_at)) = &mut request.command
-                && *repeat_at <= now
-                && request.created + MAX_WAIT > now
-            {
-                *repeat_at = now + self.timeout;
-                request.is_repeated = true;
-                overdue.push(command.clone());
-            }
-        }
-        if !overdue.is_empty() {
+        let is_overdue = |proposal: &Proposal<C>| proposal.repeat_at <= now;
+        let mut proposals = self
+            .requests
+            .values()
+            .filter_map(|request| request.proposal.as_ref());
+        if proposals.any(|proposal| is_overdue(proposal) && proposal.voter == self.target) {
             self.target = (self.target + 1) % VOTERS;
         }
-        overdue
+        self.repeat(now, is_overdue)
+    }
+
+    /// Returns the commands whose last retry may not have reached the target, for lack of a route.
+    pub fn take_retried(&mut self, now: Instant) -> Vec<C> {
+        self.repeat(now, |proposal| proposal.is_repeated)
+    }
+
+    /// Returns the commands that are `is_due`, and notes that the target gets them now.
+    fn repeat(&mut self, now: Instant, is_due: impl Fn(&Proposal<C>) -> bool) -> Vec<C> {
+        self.requests
+            .values_mut()
+            .filter(|request| request.created + MAX_WAIT > now)
+            .filter_map(|request| request.proposal.as_mut())
+            .filter(|proposal| is_due(proposal))
+            .map(|proposal| {
+                proposal.voter = self.target;
+                proposal.repeat_at = now + self.timeout;
+                proposal.is_repeated = true;
+                proposal.command.clone()
+            })
+            .collect()
     }
 
     /// When a command has to be sent again or a client has waited too long; `None` if there is no
@@ -195,8 +243,8 @@ impl<C: Clone> Requests<C> {
         let error_at = unanswered.map(|(_, request)| request.created + self.deadline);
         // On a voter no request has a command, so the first one ends the search.
         let requests = self.requests.values();
-        let commands = requests.map_while(|request| request.command.as_ref());
-        let repeats = commands.map(|(_, at)| *at);
+        let proposals = requests.map_while(|request| request.proposal.as_ref());
+        let repeats = proposals.map(|proposal| proposal.repeat_at);
         repeats.chain(error_at).chain([drop_at]).min()
     }
 
@@ -209,6 +257,7 @@ impl<C: Clone> Requests<C> {
             self.expired_below = number + 1;
             if let Some(client) = &request.client
                 && self.is_error_in_time
+                && effects.now < request.created + self.patience
             {
                 effects.reply_to(&client.name, &client.msg_id, "error", |body| {
                     body.count("code", ErrorCode::Timeout as u8);

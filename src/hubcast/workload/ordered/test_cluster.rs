@@ -2,6 +2,9 @@
 
 use std::collections::VecDeque;
 
+use super::CommandOf;
+use super::lin_kv::Registers;
+use super::service::State;
 use crate::json::Json;
 use crate::message::{Message, Refusal};
 use crate::time::Instant;
@@ -129,4 +132,15 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
             }
         }
     }
+}
+
+/// Writes of `lin-kv` by node 1, each with a value of this many bytes.
+pub fn long_commands(count: u64, bytes: usize) -> Vec<CommandOf<State<Registers>>> {
+    let value = "x".repeat(bytes);
+    let command = |number: u64| {
+        let body = format!(r#"{{"type":"write","key":{number},"value":"{value}"}}"#);
+        let command = format!(r#"{{"origin":[1,17,{number}],"first":0,"command":{body}}}"#);
+        Item::read(&Json::parse(command.as_bytes()).expect("JSON")).expect("a command")
+    };
+    (0..count).map(command).collect()
 }

@@ -149,9 +149,13 @@ impl Item for LogItem {
         match self {
             LogItem::Entry([node, ..], ..) => Route::Down(*node as usize),
             LogItem::Commit(..) => Route::All,
-            LogItem::Packet(packet) => Route::To(packet.to),
+            LogItem::Packet(packet) => packet.route(),
             LogItem::Send(..) | LogItem::Record(_) => Route::Journal,
         }
+    }
+
+    fn is_direct(&self) -> bool {
+        matches!(self, LogItem::Packet(packet) if packet.detour.is_some())
     }
 
     fn checks_route(&self) -> bool {

@@ -16,10 +16,14 @@
 //! assign the same offsets. The result is an [`Entry`](LogItem::Entry), which never changes.
 //! Entries can be merged, so they spread from the hub to the other nodes like any item.
 //!
+//! **When the root does not lead.** It may then be far behind, and catch up with a snapshot, which
+//! has the offsets but not the messages. So the voters send their entries up the tree as well, and
+//! answer the nodes without a vote themselves.
+//!
 //! **Origins.** A command has the node, the epoch and the number of its `send` with it. A message
 //! that arrives twice gets one offset, and a node recognises the entries for its own clients.
 //!
-//! **Deadlines.** A `send` is answered within 4.5 s: with its offset, or with an error that says
+//! **Deadlines.** A `send` is answered within 4.5 s, or sooner on a slow network: with its offset, or with an error that says
 //! what is missing. The message may still get an offset later.
 //!
 //! **Limits.** Without a majority of the voters no `send` succeeds. A `poll` works on every node at
@@ -36,9 +40,11 @@ mod tests;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
-use super::OrderedCommands;
 pub use super::Origin;
+use super::requests::DEFAULT_TIMEOUT;
+use super::{Letter, OrderedCommands, Packet};
 use crate::consensus::Record;
 use crate::json::{self, Json};
 use crate::limits::{Limit, Limits};
@@ -60,6 +66,7 @@ pub struct Log {
     topics: KeyMap<Topic>,
     /// The `send` requests, and the state machine that gives their messages offsets.
     sends: OrderedCommands<Offsets>,
+    is_root: bool,
 }
 
 /// The log of one key.
@@ -195,6 +202,11 @@ impl Log {
 
     /// Spreads a message that has got its offset.
     fn spread_entry(&mut self, command: Command, offset: u64, effects: &mut Effects<'_, LogItem>) {
+        let is_root_leading = self.sends.leader() == Some(0);
+        let is_on_its_way = is_root_leading && self.is_root;
+        self.sends
+            .answer_guest(command.origin, is_on_its_way, || send_ok(offset), effects);
+        effects.may_parent_lack_items |= !is_root_leading;
         let entry = LogItem::Entry(command.origin, command.key, offset, command.msg);
         if self.merge(&entry) {
             self.answer(command.origin, offset, effects);
@@ -208,6 +220,26 @@ impl Log {
             effects.reply_to(&client.name, &client.msg_id, "send_ok", |body| {
                 body.count("offset", offset);
             });
+        }
+    }
+
+    fn handle_packet(&mut self, packet: &Packet<Offsets>, effects: &mut Effects<'_, LogItem>) {
+        self.sends.handle_packet(packet, effects, |command| {
+            // The sender may lack entries that this node has from an old journal.
+            let end = self.topics.get(&command.key).map_or(0, Topic::end);
+            command.min_offset = command.min_offset.max(end);
+        });
+        // The state machine does not remember offsets, so a retry gets its answer from the entry.
+        if let Letter::<Offsets>::Propose(command) = &packet.letter
+            && self.sends.machine().has_assigned(command)
+            && let Some(topic) = self.topics.get(&command.key)
+            && let Some(offset) = topic
+                .entries
+                .iter()
+                .rposition(|(origin, _)| *origin == command.origin)
+        {
+            self.sends
+                .answer_guest(command.origin, false, || send_ok(offset as u64), effects);
         }
     }
 
@@ -235,6 +267,14 @@ impl Log {
         });
         Ok(())
     }
+}
+
+/// The body of the reply to a `send`.
+fn send_ok(offset: u64) -> Verbatim {
+    Verbatim::from_object(|body| {
+        body.word("type", "send_ok");
+        body.count("offset", offset);
+    })
 }
 
 fn read_key(key: &str) -> Result<Arc<str>, Refusal> {
@@ -271,7 +311,12 @@ impl Workload for Log {
     }
 
     fn begin(&mut self, info: NodeInfo, _now: Instant) {
+        self.is_root = info.is_root;
         self.sends.begin(info);
+    }
+
+    fn set_round_trip(&mut self, round_trip: Duration) {
+        self.sends.set_client_timeout(DEFAULT_TIMEOUT, round_trip);
     }
 
     fn request(
@@ -351,16 +396,7 @@ impl Workload for Log {
     fn heard(&mut self, item: &LogItem, effects: &mut Effects<'_, LogItem>) {
         match item {
             LogItem::Entry(origin, _, offset, _) => self.answer(*origin, *offset, effects),
-            LogItem::Packet(packet) => {
-                let mut packet = packet.clone();
-                for command in packet.letter.commands_mut() {
-                    // The sender may lack entries that this node has from an old journal.
-                    let topic = self.topics.get(&command.key);
-                    let end = topic.map_or(0, Topic::end);
-                    command.min_offset = command.min_offset.max(end);
-                }
-                self.sends.handle_packet(effects.now, &packet);
-            }
+            LogItem::Packet(packet) => self.handle_packet(packet, effects),
             _ => {}
         }
     }

@@ -6,7 +6,7 @@ use crate::json::{self, Json};
 use crate::limits::Limit;
 use crate::workload::Item;
 use crate::workload::ordered::parts::group;
-use crate::workload::ordered::{AppliedCommands, StateMachine};
+use crate::workload::ordered::{AppliedCommands, Origin, StateMachine};
 
 /// The next offset of each key, and the messages that have one.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -49,6 +49,10 @@ impl StateMachine for Offsets {
 
     fn apply(&mut self, command: &Command) -> Option<u64> {
         self.assign(command)
+    }
+
+    fn origin(command: &Command) -> Origin {
+        command.origin
     }
 
     fn has_applied(&self, command: &Command) -> bool {

@@ -98,9 +98,13 @@ impl<S: Service> Item for ServiceItem<S> {
 
     fn route(&self) -> Route {
         match self {
-            ServiceItem::Packet(packet) => Route::To(packet.to),
+            ServiceItem::Packet(packet) => packet.route(),
             ServiceItem::Record(_) => Route::Journal,
         }
+    }
+
+    fn is_direct(&self) -> bool {
+        matches!(self, ServiceItem::Packet(packet) if packet.detour.is_some())
     }
 
     fn checks_route(&self) -> bool {

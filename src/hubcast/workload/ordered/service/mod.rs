@@ -21,16 +21,14 @@ mod state;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Letter, OrderedCommands, Origin};
+use super::OrderedCommands;
 use crate::consensus::Record;
 use crate::json::Object;
-use crate::limits::{Limit, Limits};
+use crate::limits::Limits;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
 use crate::time::Instant;
-use crate::workload::verbatim::Verbatim;
 use crate::workload::{self, Effects, Item, NodeInfo, Workload};
 pub use item::{Command, ServiceItem};
 pub use state::State;
@@ -109,11 +107,6 @@ pub fn check_room(bytes: usize) -> Result<(), Refusal> {
 #[derive(Clone, Debug, Default)]
 pub struct OrderedService<S: Service> {
     commands: OrderedCommands<State<S>>,
-    /// The index of this node.
-    own: usize,
-    /// The commands of nodes without a vote that wait for an answer of this voter, and whether
-    /// their nodes had to repeat them.
-    guests: BTreeMap<Origin, bool>,
 }
 
 impl<S: Service> OrderedService<S> {
@@ -126,25 +119,6 @@ impl<S: Service> OrderedService<S> {
     /// without a vote.
     pub fn records(&self) -> impl Iterator<Item = Record<Command<S::Command>, State<S>>> {
         self.commands.records()
-    }
-
-    /// Sends the reply to a command to the client that waits on this node, or to the node that has
-    /// asked this one.
-    fn answer(
-        &mut self,
-        origin: Origin,
-        reply: Verbatim,
-        effects: &mut Effects<'_, ServiceItem<S>>,
-    ) {
-        if let Some(client) = self.commands.take_client(effects.now, origin) {
-            effects.reply_body(&client.name, &client.msg_id, &reply);
-        } else if let Some(is_repeated) = self.guests.remove(&origin) {
-            let (node, letter) = (
-                origin[0] as usize,
-                Letter::<State<S>>::Answer(origin, reply),
-            );
-            self.commands.post(node, letter, is_repeated, effects);
-        }
     }
 }
 
@@ -160,7 +134,6 @@ impl<S: Service> Workload for OrderedService<S> {
     }
 
     fn begin(&mut self, info: NodeInfo, now: Instant) {
-        self.own = info.index;
         self.commands.begin(info);
         self.commands.replay(now);
         self.set_round_trip(Duration::ZERO);
@@ -204,14 +177,11 @@ impl<S: Service> Workload for OrderedService<S> {
     fn handle_timeout(&mut self, effects: &mut Effects<'_, ServiceItem<S>>) {
         while let Some(results) = self.commands.end_turn(effects) {
             for (command, reply) in results {
-                self.answer(command.origin, reply, effects);
+                self.commands.answer(command.origin, &reply, effects);
             }
             if self.commands.has_backlog() {
                 return;
             }
-        }
-        if !self.commands.has_pending() {
-            self.guests.clear();
         }
         let reason = "the request has not been executed yet, but may still take effect";
         self.commands.expire(effects, reason);
@@ -234,27 +204,8 @@ impl<S: Service> Workload for OrderedService<S> {
     }
 
     fn heard(&mut self, item: &ServiceItem<S>, effects: &mut Effects<'_, ServiceItem<S>>) {
-        let ServiceItem::Packet(packet) = item else {
-            return;
-        };
-        if packet.to != self.own {
-            return;
-        }
-        match &packet.letter {
-            Letter::<State<S>>::Answer(origin, reply) => {
-                self.answer(*origin, reply.clone(), effects);
-            }
-            letter => {
-                if let Letter::<State<S>>::Propose(command) = letter
-                    && !self
-                        .commands
-                        .limits
-                        .is_reached(Limit::WaitingRequests, self.guests.len())
-                {
-                    self.guests.insert(command.origin, packet.checks_route);
-                }
-                self.commands.handle_packet(effects.now, packet);
-            }
+        if let ServiceItem::Packet(packet) = item {
+            self.commands.handle_packet(packet, effects, |_| ());
         }
     }
 

@@ -93,6 +93,10 @@ impl<S: Service> StateMachine for State<S> {
         }
     }
 
+    fn origin(command: &Command<S::Command>) -> Origin {
+        command.origin
+    }
+
     fn has_applied(&self, command: &Command<S::Command>) -> bool {
         self.applied.contains(command.origin)
     }

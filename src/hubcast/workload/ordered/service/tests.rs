@@ -4,10 +4,12 @@ use std::collections::BTreeSet;
 
 use super::*;
 use crate::json::Json;
+use crate::limits::Limit;
 use crate::stdio::MAX_LINE;
 use crate::workload::lin_kv::{self, LinKv};
 use crate::workload::ordered::StateMachine;
 use crate::workload::ordered::test_cluster::Cluster;
+use crate::workload::verbatim::Verbatim;
 
 impl Cluster<LinKv> {
     /// Starts a cluster whose nodes have measured a round trip of this many milliseconds.
@@ -190,7 +192,7 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
 
 #[test]
 fn error_that_is_sure_to_be_in_time_is_the_only_reply() {
-    for (round_trip, deadline) in [(0, 990), (10, 990), (1000, 4500), (2000, 4500)] {
+    for (round_trip, deadline) in [(0, 990), (10, 990), (1000, 4250), (2000, 4500)] {
         // Node 2 is a voter, and node 5 is not.
         for node in [2, 5] {
             let mut cluster = Cluster::with_round_trip(6, round_trip);

@@ -132,7 +132,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// above 0 after a loss of memory.
     pub(super) fn start(&mut self, incarnation: u64) {
         let mut replica = Replica::new(self.voters, self.node.index, incarnation)
-            .with_limits(self.limits.clone());
+            .with_limits(self.limits.clone(), C::weight);
         match std::mem::replace(&mut self.stage, Stage::New) {
             Stage::New => {}
             Stage::Joining(joining) => {

@@ -4,9 +4,8 @@
 //! commands go through a [replicated log](crate::consensus), kept by the first [`VOTERS`] nodes.
 //! This module drives that log and knows nothing about any workload.
 //!
-//! - **Messages** travel as items with the route [`To`](crate::workload::Route::To): over the
-//!   tree, or over backup hubs while the hub is down. They are sent at once and dropped if the
-//!   receiver does not answer. The log retransmits what matters.
+//! - **Messages** travel as packets, through the [transport](super::transport). They are sent at
+//!   once and dropped if the receiver does not answer. The log retransmits what matters.
 //! - **Turns.** Inputs wait in an inbox. Only [`end_turn`](Voter::end_turn) changes the replica,
 //!   and it returns a record of every change. Between turns a voter's state therefore matches its
 //!   journal exactly, and the journal can be compacted at any time.
@@ -21,10 +20,12 @@
 //! | `proof` | restarting with a journal |
 //! | `packets` | sending and receiving |
 //! | `timer` | timeouts, which run only while the log is waiting for something |
+//! | `prevote` | whether a timeout may begin a new term |
 //! | `wire` | packets and records as JSON |
 
 mod join;
 mod packets;
+mod prevote;
 mod proof;
 #[cfg(test)]
 mod tests;
@@ -35,14 +36,16 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
+use super::transport::Pong;
 use crate::consensus::{Committed, MAX_VOTERS, Record, Replica};
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 use crate::workload::{Item, NodeInfo};
 use join::Joining;
+use prevote::PreVote;
 use proof::Proof;
 use timer::Timer;
-pub use wire::{Letter, Origin, Packet, Part, entry_weight, read_record, write_record};
+pub use wire::{Detour, Letter, Origin, Packet, Part, entry_weight, read_record, write_record};
 
 /// How many nodes vote, the first ones in the list of `init`. In a smaller cluster all nodes do.
 ///
@@ -82,6 +85,9 @@ pub struct Voter<C, S> {
     turn_ends_at: Option<Instant>,
     /// It runs while the log waits for something.
     timer: Timer<C>,
+    prevote: PreVote,
+    /// Whether the other voters are to be pinged.
+    needs_pings: bool,
     outbox: Vec<Packet<C, S>>,
 }
 
@@ -124,10 +130,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 [] => Stage::New,
                 // The previous process was killed while it was joining.
                 [Record::Term(0)] => Stage::Active(Box::new(
-                    Replica::new(voters, node.index, node.epoch).with_limits(limits.clone()),
+                    Replica::new(voters, node.index, node.epoch)
+                        .with_limits(limits.clone(), C::weight),
                 )),
                 _ => Stage::Active(Box::new(
-                    Replica::restore(voters, node.index, records).with_limits(limits.clone()),
+                    Replica::restore(voters, node.index, records)
+                        .with_limits(limits.clone(), C::weight),
                 )),
             },
             limits,
@@ -137,6 +145,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             // A restored voter returns its committed commands again.
             turn_ends_at: Some(Instant::ZERO),
             timer: Timer::new(),
+            prevote: PreVote::new(voters, node.index),
+            needs_pings: false,
             outbox: Vec::new(),
         })
     }
@@ -205,11 +215,57 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         std::mem::take(&mut self.must_reset)
     }
 
-    /// Gives a long message time, of which a part has arrived.
-    pub fn handle_part(&mut self, now: Instant) {
-        if matches!(self.stage, Stage::Active(_)) {
+    /// Handles the progress of a long message from or to another voter. That takes time, so the
+    /// leader's silence meanwhile is no reason for an election.
+    pub fn handle_transfer(&mut self, now: Instant, voter: usize) {
+        if self
+            .leader()
+            .is_some_and(|leader| leader == voter || leader == self.node.index)
+        {
+            self.prevote.handle_transfer(now);
             self.timer.restart(self.is_leading());
             self.update_timer(now);
+        }
+    }
+
+    /// Handles the answer to a ping.
+    pub fn handle_pong(&mut self, now: Instant, pong: Pong) {
+        if let Stage::Active(replica) = &self.stage {
+            self.prevote.handle_pong(now, pong, replica);
+        }
+    }
+
+    /// Returns the voters that are to be pinged now.
+    pub fn take_pings(&mut self) -> impl Iterator<Item = usize> + use<C, S> {
+        let (own, is_due) = (self.node.index, std::mem::take(&mut self.needs_pings));
+        (0..self.voters).filter(move |voter| is_due && *voter != own)
+    }
+
+    /// Holds back the messages for a voter while a long one is being delivered to it.
+    pub fn begin_delivery(&mut self, voter: usize) {
+        if let Stage::Active(replica) = &mut self.stage {
+            replica.set_receiving(voter, true);
+        }
+    }
+
+    /// Releases the messages for a voter that has received a long one.
+    pub fn end_delivery(&mut self, now: Instant, voter: usize) {
+        if let Stage::Active(replica) = &mut self.stage {
+            replica.set_receiving(voter, false);
+            self.end_turn_at(now);
+        }
+    }
+
+    /// Whether the long message that is being delivered to a voter still matters.
+    pub fn is_delivering(&self, voter: usize) -> bool {
+        matches!(&self.stage, Stage::Active(replica) if replica.is_receiving(voter))
+    }
+
+    /// The voter that leads the present term, or will lead it; `None` until this one takes part.
+    pub fn leader(&self) -> Option<usize> {
+        match &self.stage {
+            Stage::Active(replica) => Some(replica.leader()),
+            _ => None,
         }
     }
 
@@ -242,7 +298,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             if let Stage::Active(replica) = &mut self.stage
                 && !needs_proof
             {
-                self.timer.handle_timeout(replica);
+                self.prevote.update(now, replica);
+                self.needs_pings = self.timer.has_doubts(replica);
+                self.timer.handle_timeout(replica, self.prevote.is_won(now));
             }
         }
         let mut records = Vec::new();
@@ -263,6 +321,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
         if let Stage::Active(replica) = &self.stage {
             self.timer.end_measuring(now, replica);
+            self.prevote.update(now, replica);
         }
         self.update_timer(now);
         (records, std::mem::take(&mut self.outbox))

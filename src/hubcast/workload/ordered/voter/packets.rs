@@ -4,12 +4,11 @@
 //! how a process learns that it had a predecessor whose memory is gone.
 //!
 //! A packet that repeats an unanswered one also checks its route: each node on the way pings the
-//! next, so a dead hub is soon replaced by a backup hub.
-
-use std::collections::BTreeMap;
+//! next, so a dead hub is soon replaced by a backup hub, and the transport looks for a detour.
 
 use super::join::Joining;
 use super::proof::Proof;
+use super::wire::message_weight;
 use super::{Letter, Packet, Stage, Voter};
 use crate::limits::Limit;
 use crate::time::Instant;
@@ -71,8 +70,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     self.add_command(now, command);
                 }
             }
-            // The node answers its client, and joins the parts.
-            Letter::Answer(..) | Letter::Part { .. } | Letter::End { .. } => {}
             Letter::Log(message) => match (&mut self.proof, &mut self.stage) {
                 (
                     Some(Proof {
@@ -83,13 +80,18 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     _,
                 )
                 | (_, Stage::Joining(Joining { messages, .. })) => {
-                    if !self.limits.is_reached(Limit::EarlyMessages, messages.len()) {
+                    let weights = messages.iter().map(|(_, message)| message_weight(message));
+                    if !self.limits.is_reached(Limit::EarlyMessages, messages.len())
+                        && !self.limits.is_reached(Limit::EarlyBytes, weights.sum())
+                    {
                         messages.push((from, message));
                     }
                 }
                 (_, Stage::Active(replica)) => replica.handle_message(from, message),
                 (_, Stage::New) => {}
             },
+            // The node and its transport handle the others.
+            _ => {}
         }
         self.finish_joining(now);
         if is_log {
@@ -115,6 +117,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 Stage::Active(replica) => replica.is_silent(to),
                 _ => matches!(letter, Letter::Hello { asks: true, .. }),
             },
+            detour: None,
             letter,
         });
     }
@@ -137,18 +140,5 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             Stage::Joining(joining) => joining.commands.iter().map(Item::weight).sum(),
             Stage::Active(replica) => replica.pending_commands().map(Item::weight).sum(),
         }
-    }
-}
-
-impl<C, S> Packet<C, S> {
-    /// Whether the packet is newer than the last one of this sender. `seen` has the epoch and the
-    /// number of that one, for each sender.
-    pub fn is_newer(&self, seen: &mut BTreeMap<(usize, usize), (u64, u64)>) -> bool {
-        let last = seen.entry((self.from, self.to)).or_default();
-        let is_newer = last.0 != self.epoch || last.1 < self.number;
-        if is_newer {
-            *last = (self.epoch, self.number);
-        }
-        is_newer
     }
 }

@@ -48,6 +48,12 @@ fn run_without(
                 let (records, packets) = voters[from].end_turn(now);
                 stored[from].extend(records);
                 let is_cut = |end: usize| away == Some(end);
+                for to in voters[from]
+                    .take_pings()
+                    .filter(|to| !is_cut(from) && !is_cut(*to))
+                {
+                    voters[from].handle_pong(now, pong(to, now));
+                }
                 for packet in packets {
                     if !is_cut(from) && !is_cut(packet.to) {
                         voters[packet.to].handle_packet(now, &packet);
@@ -58,6 +64,15 @@ fn run_without(
         }
     }
     stored
+}
+
+fn pong(from: usize, sent_at: Instant) -> Pong {
+    Pong {
+        from,
+        sent_at,
+        is_busy: false,
+        has_new_route: false,
+    }
 }
 
 /// The newly committed commands.
@@ -261,10 +276,12 @@ fn commands_of_other_nodes_do_not_delay_the_next_term() {
             peer: 10,
             number: 1000 + number,
             checks_route: false,
+            detour: None,
             letter: Letter::Propose(number as i64),
         };
         voters[1].handle_packet(now, &packet);
         voters[1].end_turn(now);
+        voters[1].handle_pong(now, pong(2, now));
     }
     assert!(term(&voters[1]) > before);
 }
@@ -335,6 +352,7 @@ fn packets_that_name_nodes_that_do_not_exist_change_nothing() {
             peer: 10,
             number: 99,
             checks_route: false,
+            detour: None,
             letter: Letter::Log(message.clone()),
         };
         voters[1].handle_packet(ms(9000), &packet);
@@ -411,6 +429,7 @@ fn voter_without_memory_gets_an_incarnation_above_the_one_that_others_know() {
         peer: 7,
         number: 1,
         checks_route: false,
+        detour: None,
         letter: Letter::Log(message),
     };
     voter.handle_packet(ms(0), &packet);

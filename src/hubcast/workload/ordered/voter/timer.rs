@@ -119,8 +119,16 @@ impl<C: Item + Eq> Timer<C> {
         }
     }
 
-    /// Handles a timeout: the replica repeats its messages, or begins the next term.
-    pub fn handle_timeout<S: Item>(&mut self, replica: &mut Replica<C, S>) {
+    /// Whether the timeout that is about to be handled suggests that the leader has failed. The first
+    /// one does not, because a leader sends news that nobody needs at once on its own timer.
+    pub fn has_doubts<S: Item>(&self, replica: &Replica<C, S>) -> bool {
+        let is_stuck = self.count_timeouts(replica) > 0 && !replica.is_only_watching();
+        !replica.is_leading() && (is_stuck || replica.is_silent(replica.leader()))
+    }
+
+    /// Handles a timeout: the replica repeats its messages, or begins the next term if it
+    /// `may_begin_term`.
+    pub fn handle_timeout<S: Item>(&mut self, replica: &mut Replica<C, S>, may_begin_term: bool) {
         self.timeouts = self.count_timeouts(replica) + 1;
         self.progress = progress(replica);
         if replica.is_leading() {
@@ -131,6 +139,12 @@ impl<C: Item + Eq> Timer<C> {
             return;
         }
         if self.timeouts == 1 || !self.timeouts.is_multiple_of(self.patience) {
+            replica.repeat_messages();
+            return;
+        }
+        if replica.is_about_to_give_up() && !may_begin_term {
+            // The next timeout tries again.
+            self.timeouts -= 1;
             replica.repeat_messages();
             return;
         }

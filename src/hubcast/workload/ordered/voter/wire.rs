@@ -9,8 +9,9 @@ use crate::consensus::{Body, Configuration, Entry, LogPart, Memory, Message, Rec
 use crate::journal::crc32;
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
+use crate::time::Instant;
 use crate::workload::verbatim::Verbatim;
-use crate::workload::{Item, read_numbers, write_numbers};
+use crate::workload::{Digest, Item, Ranges, Route, read_numbers, write_numbers};
 
 /// The request that a command comes from: the index of its node, the epoch of the node, and the
 /// number of the request.
@@ -32,8 +33,21 @@ pub struct Packet<C, S> {
     /// Whether the sender has waited in vain for an answer, or has never had one. See
     /// [`Item::checks_route`].
     pub checks_route: bool,
+    /// The route, unless the packet follows the tree.
+    pub detour: Option<Detour>,
     /// The content.
     pub letter: Letter<C, S>,
+}
+
+/// The route of a packet that does not follow the tree.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Detour {
+    /// The node to which this copy is sent.
+    pub next: usize,
+    /// The nodes between the sender and the receiver, in order. In a flood, those so far.
+    pub relays: Vec<usize>,
+    /// Whether every voter relays the packet.
+    pub is_flood: bool,
 }
 
 /// The content of a packet.
@@ -50,25 +64,61 @@ pub enum Letter<C, S> {
     },
     /// A command of a client, from a node without a vote.
     Propose(C),
-    /// The result of a command, for the node without a vote that has sent it: the origin of the
-    /// command, and the body of the reply.
-    Answer(Origin, Verbatim),
+    /// The result of a command, for the node without a vote that has sent it.
+    Answer {
+        /// The origin of the command.
+        origin: Origin,
+        /// The body of the reply.
+        reply: Verbatim,
+        /// The leader, which is the fastest place to send the next command.
+        leader: usize,
+    },
     /// A message of the replicated log.
     Log(Message<C, S>),
     /// A part of a long message. See [`parts`](crate::workload::ordered::parts).
     Part {
+        /// The sender's number for the transfer.
+        transfer: u64,
         /// The place of the part, from 0 on.
         index: u64,
         /// The content.
         part: Part<C, S>,
     },
-    /// A long message without its parts.
+    /// A long message without its parts. It ends each round of the transfer.
     End {
+        /// The sender's number for the transfer.
+        transfer: u64,
+        /// The round, from 1 on.
+        round: u64,
         /// The number of the parts.
         parts: u64,
         /// The message.
         message: Message<C, S>,
     },
+    /// The answer to a part or an end.
+    Receipt {
+        /// The epoch of the transfer's sender.
+        epoch: u64,
+        /// Its number for the transfer.
+        transfer: u64,
+        /// The round of the end; 0 for a part.
+        round: u64,
+        /// The indices of the parts that have arrived.
+        have: Ranges,
+    },
+    /// A search for a route, with the time on the sender's clock.
+    Ping(Instant),
+    /// The answer to a ping.
+    Pong {
+        /// The time in the ping.
+        sent_at: Instant,
+        /// The relays through which the ping came.
+        relays: Vec<usize>,
+        /// Whether the sender is in the middle of a transfer.
+        is_busy: bool,
+    },
+    /// The relays through which a pong came.
+    WayBack(Vec<usize>),
 }
 
 /// A part of a long message or record.
@@ -96,11 +146,7 @@ impl<C, S> Letter<C, S> {
     pub fn commands_mut(&mut self) -> &mut [C] {
         match self {
             Letter::Propose(command) => std::slice::from_mut(command),
-            Letter::Part {
-                part: Part::Commands(commands),
-                ..
-            }
-            | Letter::Log(Message {
+            Letter::Log(Message {
                 body: Body::Ack { commands, .. },
                 ..
             }) => commands,
@@ -122,6 +168,13 @@ impl<C: Item, S: Item> Packet<C, S> {
         if self.checks_route {
             out.value("check", &Json::Bool(true));
         }
+        if let Some(detour) = &self.detour {
+            out.count("next", detour.next);
+            write_nodes(&detour.relays, out.field("via"));
+            if detour.is_flood {
+                out.value("flood", &Json::Bool(true));
+            }
+        }
         match &self.letter {
             Letter::Hello {
                 asks,
@@ -141,20 +194,59 @@ impl<C: Item, S: Item> Packet<C, S> {
                 }
             }
             Letter::Propose(command) => command.write(out.field("propose")),
-            Letter::Answer(origin, reply) => {
+            Letter::Answer {
+                origin,
+                reply,
+                leader,
+            } => {
                 write_numbers(origin, out.field("answers"));
+                out.count("leader", *leader);
                 out.field("reply")
                     .extend_from_slice(reply.text().as_bytes());
             }
             Letter::Log(message) => write_message(message, out),
-            Letter::Part { index, part } => {
+            Letter::Part {
+                transfer,
+                index,
+                part,
+            } => {
+                out.count("transfer", *transfer);
                 out.count("index", *index);
                 write_part(part, out);
             }
-            Letter::End { parts, message } => {
+            Letter::End {
+                transfer,
+                round,
+                parts,
+                message,
+            } => {
+                out.count("transfer", *transfer);
+                out.count("round", *round);
                 out.count("parts", *parts);
                 write_message(message, out);
             }
+            Letter::Receipt {
+                epoch,
+                transfer,
+                round,
+                have,
+            } => {
+                write_numbers(&[*epoch, *transfer, *round], out.field("receipt"));
+                have.write(out.field("have"));
+            }
+            Letter::Ping(sent_at) => out.count("ping", sent_at.as_micros()),
+            Letter::Pong {
+                sent_at,
+                relays,
+                is_busy,
+            } => {
+                out.count("pong", sent_at.as_micros());
+                write_nodes(relays, out.field("came_via"));
+                if *is_busy {
+                    out.value("busy", &Json::Bool(true));
+                }
+            }
+            Letter::WayBack(relays) => write_nodes(relays, out.field("way_back")),
         }
     }
 
@@ -182,20 +274,53 @@ impl<C: Item, S: Item> Packet<C, S> {
         } else if let Some(command) = json.get("propose") {
             Letter::Propose(C::read(command)?)
         } else if let Some(origin) = json.get("answers") {
-            let reply = Verbatim::from_json(json.get("reply")?);
-            Letter::Answer(read_numbers(origin)?, reply)
+            Letter::Answer {
+                origin: read_numbers(origin)?,
+                reply: Verbatim::from_json(json.get("reply")?),
+                leader: fields.count("leader").ok()? as usize,
+            }
+        } else if let Some(receipt) = json.get("receipt") {
+            let [epoch, transfer, round] = read_numbers(receipt)?;
+            let have = Ranges::read(json.get("have")?)?;
+            Letter::Receipt {
+                epoch,
+                transfer,
+                round,
+                have,
+            }
+        } else if let Some(time) = json.get("ping") {
+            Letter::Ping(Instant::from_micros(time.as_count()?))
+        } else if let Some(time) = json.get("pong") {
+            Letter::Pong {
+                sent_at: Instant::from_micros(time.as_count()?),
+                relays: read_nodes(json.get("came_via")?)?,
+                is_busy: fields.flag("busy").ok()?,
+            }
+        } else if let Some(relays) = json.get("way_back") {
+            Letter::WayBack(read_nodes(relays)?)
         } else if json.get("index").is_some() {
             Letter::Part {
+                transfer: fields.count("transfer").ok()?,
                 index: fields.count("index").ok()?,
                 part: read_part(json)?,
             }
         } else if json.get("parts").is_some() {
             Letter::End {
+                transfer: fields.count("transfer").ok()?,
+                round: fields.count("round").ok()?,
                 parts: fields.count("parts").ok()?,
                 message: read_message(json)?,
             }
         } else {
             Letter::Log(read_message(json)?)
+        };
+        let detour = match json.get("next") {
+            None => None,
+            Some(next) => Some(Detour {
+                next: next.as_count()? as usize,
+                relays: read_nodes(json.get("via")?)?,
+                is_flood: fields.flag("flood").ok()?,
+            }),
         };
         Some(Packet {
             from: fields.count("from").ok()? as usize,
@@ -204,30 +329,57 @@ impl<C: Item, S: Item> Packet<C, S> {
             peer: fields.optional("peer", Fields::count).ok()?.unwrap_or(0),
             number: fields.count("number").ok()?,
             checks_route: fields.flag("check").ok()?,
+            detour,
             letter,
         })
     }
 
-    /// The variable part of the packet's length. Unit: bytes.
+    /// The node to which the packet travels next, by the tree or directly.
+    pub fn route(&self) -> Route {
+        Route::To(self.detour.as_ref().map_or(self.to, |detour| detour.next))
+    }
+
+    /// The variable part of the packet's length, in bytes.
     pub fn weight(&self) -> usize {
         match &self.letter {
-            Letter::Hello { .. } => 0,
             Letter::Propose(command) => command.weight(),
-            Letter::Answer(_, reply) => reply.weight(),
-            Letter::Log(message) | Letter::End { message, .. } => match &message.body {
-                Body::Ack { commands, .. } => commands.iter().map(Item::weight).sum(),
-                Body::Append(log) | Body::Vote { log, .. } => {
-                    let snapshot = log.snapshot.iter().map(|snapshot| snapshot.state.weight());
-                    snapshot.chain(log.entries.iter().map(entry_weight)).sum()
-                }
-                Body::NewTerm => 0,
-            },
-            Letter::Part { part, .. } => match part {
-                Part::State(state) => state.weight(),
-                Part::Entries(entries) => entries.iter().map(entry_weight).sum(),
-                Part::Commands(commands) => commands.iter().map(Item::weight).sum(),
-            },
+            Letter::Answer { reply, .. } => reply.weight(),
+            Letter::Log(message) | Letter::End { message, .. } => message_weight(message),
+            Letter::Part { part, .. } => part.weight(),
+            _ => 0,
         }
+    }
+}
+
+impl<C: Item, S: Item> Part<C, S> {
+    /// The variable part of the part's length, in bytes.
+    pub fn weight(&self) -> usize {
+        match self {
+            Part::State(state) => state.weight(),
+            Part::Entries(entries) => entries.iter().map(entry_weight).sum(),
+            Part::Commands(commands) => commands.iter().map(Item::weight).sum(),
+        }
+    }
+}
+
+fn write_nodes(nodes: &[usize], out: &mut Vec<u8>) {
+    json::list(out, nodes, |node, out| json::encode_count(*node, out));
+}
+
+fn read_nodes(json: &Json<'_>) -> Option<Vec<usize>> {
+    let nodes = json.as_array()?.iter();
+    nodes.map(|node| Some(node.as_count()? as usize)).collect()
+}
+
+/// The variable part of a message's length, in bytes.
+pub fn message_weight<C: Item, S: Item>(message: &Message<C, S>) -> usize {
+    match &message.body {
+        Body::Ack { commands, .. } => commands.iter().map(Item::weight).sum(),
+        Body::Append(log) | Body::Vote { log, .. } => {
+            let snapshot = log.snapshot.iter().map(|snapshot| snapshot.state.weight());
+            snapshot.chain(log.entries.iter().map(entry_weight)).sum()
+        }
+        Body::NewTerm => 0,
     }
 }
 

@@ -1,0 +1,90 @@
+//! Direct messages: items sent straight to another node, outside any link.
+//!
+//! ```text
+//! {"type":"direct","values":[{"from":3,"to":1,...}]}
+//! ```
+//!
+//! Nothing acknowledges or retransmits such a message. It carries only [direct](Item::is_direct)
+//! items, whose senders retry what matters.
+
+use super::Node;
+use crate::limits::Limit;
+use crate::message::{self, Message, Refusal};
+use crate::time::Instant;
+use crate::workload::{Effects, Item, Workload};
+
+impl<W: Workload> Node<W> {
+    /// Sends an item straight to the node at `position`. A working link to it is cheaper, because
+    /// the item can share a message there. But a heavy item would hold up the link's stream.
+    pub(super) fn send_direct(&mut self, now: Instant, position: usize, item: W::Item) {
+        if self.gossip.name_of(position).is_none() {
+            return;
+        }
+        if item.weight() < self.limits.get(Limit::RepeatedBytes)
+            && self.gossip.has_working_link(position)
+        {
+            self.gossip.spread(now, &item, None);
+        } else {
+            self.queue_direct(position, item);
+        }
+    }
+
+    /// Queues an item for the node at `position`, in the last message to it if that has room.
+    fn queue_direct(&mut self, position: usize, item: W::Item) {
+        let has_room = |items: &[W::Item]| {
+            let bytes = items.iter().map(Item::weight).sum();
+            !self.limits.is_reached(Limit::SegmentItems, items.len())
+                && !self.limits.is_reached(Limit::PartBytes, bytes)
+        };
+        match self.direct.iter_mut().rfind(|(to, _)| *to == position) {
+            Some((_, items)) if has_room(items) => items.push(item),
+            _ => self.direct.push_back((position, vec![item])),
+        }
+    }
+
+    /// Appends the next direct message. Returns whether there was one.
+    pub(super) fn write_direct(&mut self, out: &mut Vec<u8>) -> bool {
+        let Some((position, items)) = self.direct.pop_front() else {
+            return false;
+        };
+        let peer = self
+            .gossip
+            .name_of(position)
+            .expect("checked when it was queued");
+        message::write(out, &self.id, peer, |body| {
+            body.word("type", "direct");
+            body.list("values", &items, Item::write);
+        });
+        true
+    }
+
+    /// Handles a direct message.
+    ///
+    /// # Errors
+    ///
+    /// [`Refusal`] if it has anything but direct items.
+    pub(super) fn handle_direct(
+        &mut self,
+        now: Instant,
+        message: &Message<'_>,
+    ) -> Result<(), Refusal> {
+        let items = message
+            .body
+            .list("values", "a packet on a detour", |json| {
+                W::Item::read(json).filter(Item::is_direct)
+            })?;
+        if !self.gossip.has_node(message.src) {
+            self.report_ignored(message, "not a peer in this cluster");
+            return Ok(());
+        }
+        let mut effects = Effects::new(now, &self.id, &mut self.replies);
+        for item in &items {
+            if self.workload.merge(item) {
+                self.workload.heard(item, &mut effects);
+            }
+        }
+        let created = effects.into_created();
+        self.spread(now, created);
+        Ok(())
+    }
+}

@@ -1,0 +1,412 @@
+//! Transport: how a packet gets from one node to another, whatever its size and whichever links work.
+//!
+//! Packets may be dropped, duplicated and reordered, and their senders retry what matters. This
+//! module adds three things:
+//!
+//! - **Duplicates** are recognised, so that each node handles or relays a packet once.
+//! - **[`routes`]** lead around broken links. Any nodes that are connected through voters can
+//!   exchange packets, so the log never needs to care which of its voters leads.
+//! - **[`transfers`]** carry long messages in parts, with a window and receipts.
+
+mod routes;
+#[cfg(test)]
+mod tests;
+mod transfers;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use super::voter::{Detour, VOTERS};
+use super::{Letter, Packet, StateMachine, parts};
+use crate::limits::Limits;
+use crate::time::Instant;
+use crate::workload::{NodeInfo, Ranges};
+use routes::{Reach, Routes};
+use transfers::{Incoming, Outgoing};
+
+/// How many recent packets are recognised if they arrive again. An older duplicate is harmless.
+const RECENT_PACKETS: usize = 1024;
+
+/// How long after a transfer's last progress a node still reports that it is busy.
+const BUSY_TIME: Duration = Duration::from_secs(5);
+
+/// The sender, its epoch and its number for the packet.
+type PacketId = (usize, u64, u64);
+
+/// What an incoming packet means for this node.
+#[derive(Debug)]
+pub enum Arrival<M: StateMachine> {
+    /// A packet for this node. The parts of a long message have been joined.
+    Packet(Packet<M>),
+    /// A transfer from or to this node has made progress.
+    Progress(usize),
+    /// The long message to this node has been delivered.
+    Delivered(usize),
+    /// A node has answered a ping.
+    Pong(Pong),
+}
+
+/// The answer to a ping.
+#[derive(Clone, Copy, Debug)]
+pub struct Pong {
+    pub from: usize,
+    /// When the ping was sent.
+    pub sent_at: Instant,
+    /// Whether that node is in the middle of a transfer.
+    pub is_busy: bool,
+    /// Whether the ping has found a detour, so that packets which were dropped may now arrive.
+    pub has_new_route: bool,
+}
+
+/// One node's end of the packet traffic.
+#[derive(Clone, Debug, Default)]
+pub struct Transport<M: StateMachine> {
+    node: NodeInfo,
+    limits: Limits,
+    /// The number of this process's last packet or transfer.
+    sent: u64,
+    /// The most recent packets, as a set and in their order of arrival.
+    seen: (BTreeSet<PacketId>, VecDeque<PacketId>),
+    routes: Routes,
+    /// The transfers by their receivers.
+    outgoing: BTreeMap<usize, Outgoing<M>>,
+    /// The latest transfer of each sender.
+    incoming: BTreeMap<usize, Incoming<M>>,
+    /// Until when this node reports that it is busy.
+    busy_until: Instant,
+    outbox: Vec<Packet<M>>,
+}
+
+impl<M: StateMachine> Transport<M> {
+    pub fn new(node: NodeInfo, limits: Limits) -> Transport<M> {
+        Transport {
+            node,
+            limits,
+            ..Transport::default()
+        }
+    }
+
+    /// Takes the packets that are ready to leave.
+    pub fn take_outbox(&mut self) -> Vec<Packet<M>> {
+        std::mem::take(&mut self.outbox)
+    }
+
+    /// Sends a letter. `is_retry` says that the sender has waited in vain for an answer.
+    pub fn post(&mut self, now: Instant, to: usize, letter: Letter<M>, is_retry: bool) {
+        let packet = self.address(to, letter);
+        self.send(
+            now,
+            Packet::<M> {
+                checks_route: is_retry,
+                ..packet
+            },
+        );
+    }
+
+    /// Sends a packet of this node. A long message starts a transfer.
+    pub fn send(&mut self, now: Instant, mut packet: Packet<M>) {
+        let to = packet.to;
+        if let Some(reach) = self.routes.handle_send(now, to, packet.checks_route) {
+            self.ping(now, to, reach);
+        }
+        if let Letter::<M>::Log(message) = &mut packet.letter {
+            let parts = parts::divide_message::<M>(message, &self.limits);
+            if !parts.is_empty() {
+                self.sent += 1;
+                let transfer = Outgoing::new(self.sent, packet.peer, message.clone(), parts);
+                self.outgoing.insert(to, transfer);
+                self.note_progress(now, to);
+                return self.begin_round(now, to, &Ranges::default());
+            }
+        }
+        packet.detour = self.routes.relays(to).map(|relays| Detour {
+            next: relays.first().copied().unwrap_or(to),
+            relays: relays.to_vec(),
+            is_flood: false,
+        });
+        self.sent += 1;
+        packet.number = self.sent;
+        self.outbox.push(packet);
+    }
+
+    /// Pings a node, and so searches for a route to it, unless that was done a moment ago.
+    pub fn search(&mut self, now: Instant, to: usize) {
+        if let Some(reach) = self.routes.search(now, to) {
+            self.ping(now, to, reach);
+        }
+    }
+
+    fn ping(&mut self, now: Instant, to: usize, reach: Reach) {
+        self.send_with_reach(to, Letter::<M>::Ping(now), reach);
+    }
+
+    /// Creates a packet of this node, which has no number or route yet.
+    fn address(&self, to: usize, letter: Letter<M>) -> Packet<M> {
+        Packet::<M> {
+            from: self.node.index,
+            to,
+            epoch: self.node.epoch,
+            peer: 0,
+            number: 0,
+            checks_route: false,
+            detour: None,
+            letter,
+        }
+    }
+
+    /// Sends a ping or a pong.
+    fn send_with_reach(&mut self, to: usize, letter: Letter<M>, reach: Reach) {
+        self.sent += 1;
+        let packet = Packet::<M> {
+            number: self.sent,
+            ..self.address(to, letter)
+        };
+        self.pass_on(&packet, Vec::new(), reach);
+    }
+
+    /// Sends a packet that has passed these `relays` to its receiver. A flood also goes to every
+    /// voter that it has not passed.
+    fn pass_on(&mut self, packet: &Packet<M>, relays: Vec<usize>, reach: Reach) {
+        let is_flood = reach == Reach::Flood;
+        let voters = (0..self.node.nodes.min(VOTERS))
+            .filter(|voter| is_flood && ![packet.from, packet.to].contains(voter))
+            .filter(|voter| !relays.contains(voter));
+        for next in std::iter::once(packet.to).chain(voters) {
+            let relays = relays.clone();
+            self.outbox.push(Packet::<M> {
+                detour: Some(Detour {
+                    next,
+                    relays,
+                    is_flood,
+                }),
+                ..packet.clone()
+            });
+        }
+    }
+
+    /// Returns whether a packet is valid and has not arrived before.
+    pub fn is_new(&mut self, packet: &Packet<M>) -> bool {
+        let detour = packet.detour.iter();
+        let relays = detour.flat_map(|detour| detour.relays.iter().chain([&detour.next]));
+        let mut nodes = relays.chain([&packet.from, &packet.to]);
+        let id = (packet.from, packet.epoch, packet.number);
+        let (set, order) = &mut self.seen;
+        if nodes.any(|node| *node >= self.node.nodes) || !set.insert(id) {
+            return false;
+        }
+        order.push_back(id);
+        if order.len() > RECENT_PACKETS
+            && let Some(oldest) = order.pop_front()
+        {
+            set.remove(&oldest);
+        }
+        true
+    }
+
+    /// Handles a new packet: relays it if it is on a detour, or opens it if it is for this node.
+    pub fn receive(&mut self, now: Instant, packet: &Packet<M>) -> Option<Arrival<M>> {
+        if packet.to != self.node.index {
+            self.relay(packet);
+            return None;
+        }
+        let from = packet.from;
+        self.routes.handle_arrival(from);
+        let relays = || packet.detour.as_ref().map(|detour| detour.relays.clone());
+        match &packet.letter {
+            &Letter::<M>::Ping(sent_at) => {
+                let is_flood = packet.detour.as_ref()?.is_flood;
+                let pong = Letter::<M>::Pong {
+                    sent_at,
+                    relays: relays()?,
+                    is_busy: now < self.busy_until,
+                };
+                let reach = if is_flood {
+                    Reach::Flood
+                } else {
+                    Reach::Direct
+                };
+                self.send_with_reach(from, pong, reach);
+                None
+            }
+            &Letter::<M>::Pong {
+                sent_at,
+                relays: ref way_there,
+                is_busy,
+            } if sent_at <= now => {
+                self.routes.handle_pong(now, from, sent_at);
+                let has_new_route = self.routes.set_relays(now, from, way_there.clone());
+                self.post(now, from, Letter::<M>::WayBack(relays()?), false);
+                Some(Arrival::Pong(Pong {
+                    from,
+                    sent_at,
+                    is_busy,
+                    has_new_route,
+                }))
+            }
+            Letter::<M>::WayBack(relays) => {
+                self.routes.set_relays(now, from, relays.clone());
+                None
+            }
+            &Letter::<M>::Part { transfer, .. } => self.receive_part(now, packet, transfer, 0),
+            &Letter::<M>::End {
+                transfer, round, ..
+            } => self.receive_part(now, packet, transfer, round),
+            &Letter::<M>::Receipt {
+                epoch,
+                transfer,
+                round,
+                ref have,
+            } if epoch == self.node.epoch => self.receive_receipt(now, from, transfer, round, have),
+            Letter::<M>::Pong { .. } | Letter::<M>::Receipt { .. } => None,
+            letter => {
+                // A voter sends no other message during a transfer, so that one is over.
+                let is_over = |transfer: &Incoming<M>| transfer.id < (packet.epoch, packet.number);
+                if matches!(letter, Letter::<M>::Log(_))
+                    && self.incoming.get(&from).is_some_and(is_over)
+                {
+                    self.incoming.remove(&from);
+                }
+                Some(Arrival::Packet(packet.clone()))
+            }
+        }
+    }
+
+    /// Passes on a packet for another node. Those that follow the tree are left to the gossip.
+    fn relay(&mut self, packet: &Packet<M>) {
+        let Some(detour) = &packet.detour else { return };
+        let own = self.node.index;
+        if detour.is_flood {
+            self.pass_on(packet, [&detour.relays[..], &[own]].concat(), Reach::Flood);
+        } else {
+            let mut remaining = detour.relays.iter().skip_while(|relay| **relay != own);
+            let next = remaining.nth(1).copied().unwrap_or(packet.to);
+            self.outbox.push(Packet::<M> {
+                detour: Some(Detour {
+                    next,
+                    ..detour.clone()
+                }),
+                ..packet.clone()
+            });
+        }
+    }
+
+    /// Handles a part, or the end of a `round`. Each gets a receipt, which also shows the sender that
+    /// this node is alive.
+    fn receive_part(
+        &mut self,
+        now: Instant,
+        packet: &Packet<M>,
+        transfer: u64,
+        round: u64,
+    ) -> Option<Arrival<M>> {
+        let id = (packet.epoch, transfer);
+        let incoming = self
+            .incoming
+            .entry(packet.from)
+            .or_insert_with(|| Incoming::new(id));
+        if incoming.id.0 != id.0 || incoming.id < id {
+            *incoming = Incoming::new(id);
+        } else if incoming.id != id {
+            return None;
+        }
+        let message = incoming.add(packet);
+        let receipt = incoming.receipt(round);
+        self.post(now, packet.from, receipt, false);
+        let Some(message) = message else {
+            self.busy_until = now + BUSY_TIME;
+            return Some(Arrival::Progress(packet.from));
+        };
+        self.busy_until = now;
+        Some(Arrival::Packet(Packet::<M> {
+            peer: packet.peer,
+            from: packet.from,
+            epoch: packet.epoch,
+            ..self.address(packet.to, Letter::<M>::Log(message))
+        }))
+    }
+
+    fn receive_receipt(
+        &mut self,
+        now: Instant,
+        from: usize,
+        id: u64,
+        round: u64,
+        have: &Ranges,
+    ) -> Option<Arrival<M>> {
+        let transfer = self
+            .outgoing
+            .get(&from)
+            .filter(|transfer| transfer.id == id)?;
+        if round > 0 && transfer.is_delivered(have) {
+            self.outgoing.remove(&from);
+            self.busy_until = now;
+            return Some(Arrival::Delivered(from));
+        }
+        let is_round_over = transfer.is_current(round);
+        self.note_progress(now, from);
+        if is_round_over {
+            self.begin_round(now, from, have);
+        }
+        Some(Arrival::Progress(from))
+    }
+
+    /// Notes that the transfer to a node has begun or has been answered.
+    fn note_progress(&mut self, now: Instant, to: usize) {
+        self.busy_until = now + BUSY_TIME;
+        self.routes.pin(now, to);
+    }
+
+    fn begin_round(&mut self, now: Instant, to: usize, have: &Ranges) {
+        let Some(transfer) = self.outgoing.get_mut(&to) else {
+            return;
+        };
+        let peer = transfer.peer;
+        for letter in transfer.begin_round(now, have, &self.limits) {
+            self.send(
+                now,
+                Packet::<M> {
+                    peer,
+                    ..self.address(to, letter)
+                },
+            );
+        }
+    }
+
+    /// The nodes to which a long message is in flight.
+    pub fn receivers(&self) -> impl Iterator<Item = usize> {
+        self.outgoing.keys().copied()
+    }
+
+    /// Abandons the transfers to the nodes for which `is_wanted` returns false.
+    pub fn retain_transfers(&mut self, is_wanted: impl Fn(usize) -> bool) {
+        self.outgoing.retain(|to, _| is_wanted(*to));
+    }
+
+    /// When [`handle_timeout`](Transport::handle_timeout) is due.
+    pub fn poll_timeout(&self) -> Option<Instant> {
+        self.outgoing
+            .values()
+            .map(|transfer| transfer.repeat_at)
+            .min()
+    }
+
+    /// Asks again for the receipts that are overdue.
+    pub fn handle_timeout(&mut self, now: Instant) {
+        let ends: Vec<_> = self
+            .outgoing
+            .iter_mut()
+            .filter(|(_, transfer)| transfer.repeat_at <= now)
+            .map(|(to, transfer)| (*to, transfer.peer, transfer.end(now)))
+            .collect();
+        for (to, peer, end) in ends {
+            self.send(
+                now,
+                Packet::<M> {
+                    peer,
+                    checks_route: true,
+                    ..self.address(to, end)
+                },
+            );
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! Routes: how packets get around a broken link.
+//!
+//! Packets normally follow the tree. That is no help when the hub is down or reaches only some
+//! nodes, so a node whose packets go unanswered searches for a *detour*, as in Dynamic Source
+//! Routing (RFC 4728):
+//!
+//! 1. It pings the receiver directly. If that goes unanswered too, it *floods* the ping: every
+//!    voter relays it once, and adds itself to the ping's list of relays.
+//! 2. The pong travels in the same way and names the ping's relays. So the node learns a route that
+//!    works in each direction, even if some links work in only one.
+//! 3. It tells the receiver the way back. From then on, both put the relays into each packet.
+//!
+//! A direct route is never worse than the tree, so it stays until it fails. A route with relays
+//! gives way to a direct one as soon as a ping gets through.
+//!
+//! Nothing here runs on a timer: searches are driven by the packets that are sent.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::time::Instant;
+
+/// How long an answer may take before a search begins or widens, on top of the measured round trip.
+/// It is just under a voter's shortest timeout, so that each retry can take the search a step on.
+const MIN_PAUSE: Duration = Duration::from_millis(250);
+
+/// The longest time between two pings, while packets for a silent node keep coming.
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+
+/// The longest round trip that delays a search. A ping that a link has retransmitted after an outage
+/// measures the outage.
+const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
+
+/// The shortest time between two floods for one node, which cost up to 13 messages each among five
+/// voters. A route with relays is tried directly as often.
+const FLOOD_PAUSE: Duration = Duration::from_secs(3);
+
+/// How far a ping or a pong travels.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reach {
+    /// Straight to the receiver.
+    Direct,
+    /// Also through every voter.
+    Flood,
+}
+
+/// The way to one other node.
+#[derive(Clone, Debug, Default)]
+struct Route {
+    /// The relays of the detour, in order; `None` while packets follow the tree.
+    relays: Option<Vec<usize>>,
+    /// When the first retry was sent since the last packet from that node.
+    silent_since: Option<Instant>,
+    /// When the first ping was sent since the last pong.
+    searching_since: Option<Instant>,
+    next_ping: Instant,
+    next_flood: Instant,
+    next_shortcut: Instant,
+    /// Until when a transfer keeps the route from changing.
+    pinned_until: Instant,
+    /// The round trip of the last ping that was answered.
+    round_trip: Duration,
+}
+
+impl Route {
+    fn has_relays(&self) -> bool {
+        self.relays
+            .as_ref()
+            .is_some_and(|relays| !relays.is_empty())
+    }
+
+    fn is_overdue(&self, now: Instant, since: Option<Instant>) -> bool {
+        since.is_some_and(|since| now >= since + MIN_PAUSE.max(self.round_trip * 2))
+    }
+}
+
+/// The ways from this node to the others, by their indices.
+#[derive(Clone, Debug, Default)]
+pub struct Routes(BTreeMap<usize, Route>);
+
+impl Routes {
+    /// The relays of the detour to a node; `None` if packets follow the tree.
+    pub fn relays(&self, to: usize) -> Option<&[usize]> {
+        self.0.get(&to)?.relays.as_deref()
+    }
+
+    /// Notes that a packet is about to be sent. Returns the ping that should go with it, if any.
+    pub fn handle_send(&mut self, now: Instant, to: usize, is_retry: bool) -> Option<Reach> {
+        let route = self.0.entry(to).or_default();
+        if is_retry {
+            route.silent_since.get_or_insert(now);
+            if route.is_overdue(now, route.silent_since) {
+                return self.search(now, to);
+            }
+        }
+        if !route.has_relays() || now < route.next_shortcut {
+            return None;
+        }
+        route.next_shortcut = now + FLOOD_PAUSE;
+        Some(Reach::Direct)
+    }
+
+    /// Takes the search for a node one step further. Returns the ping to send, unless it is too
+    /// soon for another.
+    pub fn search(&mut self, now: Instant, to: usize) -> Option<Reach> {
+        let route = self.0.entry(to).or_default();
+        if now < route.next_ping {
+            return None;
+        }
+        let waited = now - route.searching_since.unwrap_or(now);
+        route.next_ping = now + waited.clamp(MIN_PAUSE, MAX_PAUSE);
+        let is_overdue = route.is_overdue(now, route.searching_since);
+        if (is_overdue || route.has_relays()) && now >= route.next_flood {
+            if is_overdue {
+                route.relays = None;
+            }
+            route.searching_since.get_or_insert(now);
+            route.next_flood = now + FLOOD_PAUSE;
+            return Some(Reach::Flood);
+        }
+        if !route.has_relays() {
+            // Otherwise this ping is not expected to get through.
+            route.searching_since.get_or_insert(now);
+        }
+        Some(Reach::Direct)
+    }
+
+    /// Notes that a packet has arrived from a node.
+    pub fn handle_arrival(&mut self, from: usize) {
+        if let Some(route) = self.0.get_mut(&from) {
+            route.silent_since = None;
+        }
+    }
+
+    /// Notes that a node has answered the ping that was sent at `sent_at`.
+    pub fn handle_pong(&mut self, now: Instant, from: usize, sent_at: Instant) {
+        let route = self.0.entry(from).or_default();
+        route.searching_since = None;
+        route.round_trip = MAX_ROUND_TRIP.min(now - sent_at);
+    }
+
+    /// Keeps the route to a node for a while, because a transfer is making progress on it.
+    ///
+    /// Pings queue up behind the parts, so a flood would seem to find a faster route. Taking it would
+    /// reorder the transfer, and load the links that the other voters need. For that reason, too, a
+    /// transfer starts out on the direct route rather than on the tree.
+    pub fn pin(&mut self, now: Instant, to: usize) {
+        let route = self.0.entry(to).or_default();
+        route.relays.get_or_insert_default();
+        route.pinned_until = now + FLOOD_PAUSE;
+        route.next_flood = route.pinned_until;
+    }
+
+    /// Adopts a detour that is known to work. Returns whether packets have followed the tree so far.
+    pub fn set_relays(&mut self, now: Instant, to: usize, relays: Vec<usize>) -> bool {
+        let route = self.0.entry(to).or_default();
+        route.next_shortcut = now + FLOOD_PAUSE;
+        now >= route.pinned_until && route.relays.replace(relays).is_none()
+    }
+}

@@ -1,0 +1,156 @@
+//! Tests of two transports. Those of whole nodes on broken networks are in `node`.
+
+use super::*;
+use crate::consensus::{Body, Message};
+use crate::limits::Limit;
+use crate::workload::lin_kv::Registers;
+use crate::workload::ordered::test_cluster::long_commands;
+use crate::workload::service::State;
+
+type M = State<Registers>;
+
+const NOW: Instant = Instant::ZERO;
+
+/// The transport of a node whose parts have two commands, and whose rounds have three parts.
+fn transport(index: usize) -> Transport<M> {
+    let node = NodeInfo {
+        index,
+        nodes: 5,
+        is_root: index == 0,
+        epoch: 17,
+    };
+    let limits = Limits::new(|limit| match limit {
+        Limit::PartBytes => 1500,
+        Limit::TransferBytes => 5000,
+        _ => limit.default_value(),
+    });
+    Transport::new(node, limits)
+}
+
+/// A message with this many commands of about a kilobyte.
+fn long_letter(commands: u64) -> Letter<M> {
+    Letter::<M>::Log(Message {
+        incarnation: 0,
+        peer: 0,
+        term: 0,
+        commit: 0,
+        is_everywhere: false,
+        body: Body::Ack {
+            end: 0,
+            commands: long_commands(commands, 800),
+        },
+    })
+}
+
+/// Delivers packets, and returns the letters that come out.
+fn deliver(to: &mut Transport<M>, packets: &[Packet<M>]) -> Vec<Letter<M>> {
+    let mut letters = Vec::new();
+    for packet in packets {
+        if to.is_new(packet)
+            && let Some(Arrival::Packet(packet)) = to.receive(NOW, packet)
+        {
+            letters.push(packet.letter);
+        }
+    }
+    letters
+}
+
+fn part_indices(packets: &[Packet<M>]) -> Vec<u64> {
+    let index = |packet: &Packet<M>| match packet.letter {
+        Letter::<M>::Part { index, .. } => Some(index),
+        _ => None,
+    };
+    packets.iter().filter_map(index).collect()
+}
+
+#[test]
+fn parts_may_arrive_twice_and_in_any_order() {
+    let (mut sender, mut receiver) = (transport(1), transport(0));
+    sender.post(NOW, 0, long_letter(6), false);
+    let packets = sender.take_outbox();
+    let shuffled: Vec<_> = packets.iter().rev().chain(&packets).cloned().collect();
+    assert_eq!(deliver(&mut receiver, &shuffled), [long_letter(6)]);
+}
+
+#[test]
+fn part_is_resent_only_when_a_later_round_shows_it_missing() {
+    let (mut sender, mut receiver) = (transport(1), transport(0));
+    sender.post(NOW, 0, long_letter(8), false);
+    let (mut rounds, mut letters) = (Vec::new(), Vec::new());
+    while sender.receivers().next().is_some() {
+        let mut packets = sender.take_outbox();
+        rounds.push(part_indices(&packets));
+        if rounds.len() == 1 {
+            packets.remove(1);
+        }
+        letters.extend(deliver(&mut receiver, &packets));
+        deliver(&mut sender, &receiver.take_outbox());
+    }
+    assert_eq!(rounds, [vec![0, 1, 2], vec![3], vec![1]]);
+    assert_eq!(letters, [long_letter(8)]);
+}
+
+#[test]
+fn timer_repeats_the_end_but_no_part() {
+    let mut sender = transport(1);
+    sender.post(NOW, 0, long_letter(6), false);
+    sender.take_outbox();
+    let times = [(); 5].map(|()| {
+        let at = sender.poll_timeout().expect("a transfer");
+        sender.handle_timeout(at);
+        let packets = sender.take_outbox();
+        assert!(!packets.is_empty() && part_indices(&packets).is_empty());
+        at
+    });
+    assert_eq!(
+        times,
+        [300, 900, 2100, 4500, 7500].map(Instant::from_millis)
+    );
+}
+
+#[test]
+fn parts_of_two_messages_are_never_joined() {
+    let (mut sender, mut receiver) = (transport(1), transport(0));
+    let [first, second] = [5, 6].map(|commands| {
+        sender.post(NOW, 0, long_letter(commands), false);
+        sender.take_outbox()
+    });
+    let packets = [&first[1..], &second[1..], &first[..1]].concat();
+    assert_eq!(deliver(&mut receiver, &packets), []);
+    assert_eq!(deliver(&mut receiver, &second), [long_letter(6)]);
+}
+
+#[test]
+fn only_recent_packets_are_remembered() {
+    let (mut sender, mut receiver) = (transport(1), transport(0));
+    for _ in 0..=RECENT_PACKETS {
+        sender.post(NOW, 0, Letter::<M>::hello(false), false);
+    }
+    let packets = sender.take_outbox();
+    assert_eq!(deliver(&mut receiver, &packets).len(), packets.len());
+    assert_eq!(deliver(&mut receiver, &packets[1..]).len(), 0);
+    assert_eq!(deliver(&mut receiver, &packets[..1]).len(), 1);
+}
+
+#[test]
+fn silent_node_gets_a_direct_ping_a_second_and_a_flood_every_three() {
+    let mut sender = transport(1);
+    let (mut pings, mut floods) = (0, 0);
+    for millis in (0..30_000).step_by(100) {
+        sender.post(
+            Instant::from_millis(millis),
+            0,
+            Letter::<M>::hello(true),
+            true,
+        );
+        let detours = sender
+            .take_outbox()
+            .into_iter()
+            .filter_map(|packet| packet.detour);
+        for detour in detours.filter(|detour| detour.next == 0) {
+            pings += 1;
+            floods += usize::from(detour.is_flood);
+        }
+    }
+    assert_eq!((pings, floods), (32, 10));
+}

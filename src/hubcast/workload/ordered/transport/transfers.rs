@@ -1,0 +1,199 @@
+//! Transfers: how a long message crosses a slow or lossy network about once.
+//!
+//! A voter repeats a short message whenever its timer expires. Doing that with a snapshot would
+//! bury a slow link in copies. So a long message travels in [parts](crate::workload::ordered::parts),
+//! and no timer ever resends those. As in QUIC (RFC 9002, 6), data counts as lost only when
+//! something sent after it has been answered:
+//!
+//! ```text
+//! sender     part 0   part 1   end of round 1      part 2   end of round 2     part 1
+//!               \        x          \             /   \          \            /
+//! receiver                        receipt: has 0                receipt: has 0, 2
+//! ```
+//!
+//! 1. Each *round* sends a window of parts, followed by the short *end* of the message. Only the end
+//!    is repeated on a timer.
+//! 2. The receiver answers the end with a *receipt* that lists the parts it has.
+//! 3. The receipt starts the next round. A part is resent if it is missing from the receipt of a
+//!    later round, because within its own it may merely have been overtaken.
+//!
+//! The window doubles up to [`Limit::TransferBytes`] for as long as that hardly makes a round take
+//! longer, so little data queues up on a narrow link. Each node has at most one transfer to each
+//! other node.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::consensus::Message;
+use crate::interval_set::IntervalSet;
+use crate::limits::{Limit, Limits};
+use crate::time::Instant;
+use crate::workload::Ranges;
+use crate::workload::ordered::voter::Part;
+use crate::workload::ordered::{CommandOf, Letter, Packet, StateMachine, parts};
+
+/// How long the sender waits for a receipt before it repeats the end. The time doubles with each
+/// repetition, up to [`MAX_PAUSE`].
+const MIN_PAUSE: Duration = Duration::from_millis(300);
+
+/// The longest time between two repetitions of the end.
+const MAX_PAUSE: Duration = Duration::from_secs(3);
+
+/// The window of the first round, in bytes.
+const FIRST_WINDOW: usize = 256 << 10;
+
+/// A round that is at least this quick lets the window grow, however quick the first one was.
+const QUICK_ROUND: Duration = Duration::from_millis(100);
+
+type PartOf<M> = Part<CommandOf<M>, M>;
+type MessageOf<M> = Message<CommandOf<M>, M>;
+
+/// The sender's side of a transfer.
+#[derive(Clone, Debug)]
+pub struct Outgoing<M: StateMachine> {
+    /// The transfer's number among those of this process.
+    pub id: u64,
+    /// The `peer` field of its packets.
+    pub peer: u64,
+    /// The message without its parts.
+    message: MessageOf<M>,
+    /// Each part, with the round in which it was last sent.
+    parts: Vec<(PartOf<M>, Option<u64>)>,
+    round: u64,
+    /// When the round began.
+    round_at: Instant,
+    /// How long the quickest round has taken.
+    quickest: Duration,
+    /// The bytes that a round may send.
+    window: usize,
+    /// When the end is repeated.
+    pub repeat_at: Instant,
+    pause: Duration,
+}
+
+impl<M: StateMachine> Outgoing<M> {
+    /// Creates a transfer. Nothing is sent before the first [round](Outgoing::begin_round).
+    pub fn new(id: u64, peer: u64, message: MessageOf<M>, parts: Vec<PartOf<M>>) -> Outgoing<M> {
+        Outgoing {
+            id,
+            peer,
+            message,
+            parts: parts.into_iter().map(|part| (part, None)).collect(),
+            round: 0,
+            round_at: Instant::ZERO,
+            quickest: Duration::MAX,
+            window: FIRST_WINDOW,
+            repeat_at: Instant::ZERO,
+            pause: MIN_PAUSE,
+        }
+    }
+
+    /// Whether a receiver that has these parts has the whole message.
+    pub fn is_delivered(&self, have: &Ranges) -> bool {
+        have.0 == [(0, self.parts.len() as i64 - 1)]
+    }
+
+    /// Whether a receipt for this round starts the next one.
+    pub fn is_current(&self, round: u64) -> bool {
+        round == self.round
+    }
+
+    /// Returns the letters of the next round, for a receiver that has these parts.
+    pub fn begin_round(&mut self, now: Instant, have: &Ranges, limits: &Limits) -> Vec<Letter<M>> {
+        let (transfer, answered) = (self.id, self.round);
+        if answered > 0 {
+            let took = now - self.round_at;
+            self.quickest = self.quickest.min(took);
+            if took <= QUICK_ROUND.max(self.quickest * 3 / 2) {
+                self.window = self.window.saturating_mul(2);
+            }
+        }
+        (self.round, self.round_at) = (answered + 1, now);
+        let (mut letters, mut bytes) = (Vec::new(), 0);
+        for ((part, sent_in), index) in self.parts.iter_mut().zip(0..) {
+            let is_needed = sent_in.is_none_or(|round| round < answered) && !have.contains(index);
+            if !is_needed {
+                continue;
+            }
+            if limits.is_reached(Limit::TransferBytes, bytes) || bytes >= self.window {
+                break;
+            }
+            bytes += part.weight();
+            *sent_in = Some(self.round);
+            letters.push(Letter::<M>::Part {
+                transfer,
+                index: index as u64,
+                part: part.clone(),
+            });
+        }
+        self.pause = MIN_PAUSE;
+        letters.push(self.end(now));
+        letters
+    }
+
+    /// Returns the end of the round, and schedules its repetition.
+    pub fn end(&mut self, now: Instant) -> Letter<M> {
+        self.repeat_at = now + self.pause;
+        self.pause = (self.pause * 2).min(MAX_PAUSE);
+        Letter::<M>::End {
+            transfer: self.id,
+            round: self.round,
+            parts: self.parts.len() as u64,
+            message: self.message.clone(),
+        }
+    }
+}
+
+/// The receiver's side of a transfer.
+#[derive(Clone, Debug)]
+pub struct Incoming<M: StateMachine> {
+    /// The sender's epoch, and the transfer's number.
+    pub id: (u64, u64),
+    /// The indices of the parts that have arrived.
+    have: IntervalSet,
+    /// Those parts, until the message is complete.
+    parts: BTreeMap<u64, PartOf<M>>,
+    /// The number of parts, and the message without them, until it is complete.
+    end: Option<(u64, MessageOf<M>)>,
+    is_complete: bool,
+}
+
+impl<M: StateMachine> Incoming<M> {
+    pub fn new(id: (u64, u64)) -> Incoming<M> {
+        Incoming {
+            id,
+            have: IntervalSet::new(),
+            parts: BTreeMap::new(),
+            end: None,
+            is_complete: false,
+        }
+    }
+
+    /// Adds a part or an end. Returns the whole message if this completes it.
+    pub fn add(&mut self, packet: &Packet<M>) -> Option<MessageOf<M>> {
+        match &packet.letter {
+            _ if self.is_complete => return None,
+            Letter::<M>::Part { index, part, .. } => {
+                self.have.insert(*index as i64);
+                self.parts.insert(*index, part.clone());
+            }
+            Letter::<M>::End { parts, message, .. } => self.end = Some((*parts, message.clone())),
+            _ => return None,
+        }
+        let (_, mut message) = self.end.take_if(|(count, _)| self.have.len() == *count)?;
+        parts::join_message::<M>(&mut message, std::mem::take(&mut self.parts).into_values());
+        self.is_complete = true;
+        Some(message)
+    }
+
+    /// Returns the receipt that answers the end of `round`; 0 for one that nobody has asked for.
+    pub fn receipt(&self, round: u64) -> Letter<M> {
+        let (epoch, transfer) = self.id;
+        Letter::<M>::Receipt {
+            epoch,
+            transfer,
+            round,
+            have: Ranges(self.have.ranges().collect()),
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Pre-vote: whether a voter whose timer keeps expiring may begin a new term.
+//!
+//! A new term deposes the leader, so it should be one that can succeed. Timeouts alone do not show
+//! that. They also expire on a voter that can send but not receive, and on a network that is slower
+//! than the voter believes. So the voter pings the others (compare Ongaro, 2014, section 9.6), and
+//! waits until all of these hold:
+//!
+//! - A majority has answered.
+//! - Nothing has been achieved for [`ROUND_TRIPS`] of the round trip that those answers took.
+//! - The leader is not in the middle of a long transfer, which a new term would have to start over.
+//! - The leader has stopped answering, or has achieved nothing for [`LEADER_PATIENCE`].
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::consensus::{Replica, is_majority};
+use crate::time::Instant;
+use crate::workload::Item;
+use crate::workload::ordered::transport::Pong;
+
+/// How many round trips a term gets for each step. Its election takes two, and the path to the
+/// leader may be twice as long as the paths that were measured.
+const ROUND_TRIPS: u32 = 4;
+
+/// How long a leader that answers pings may take to commit. It can be stuck for good, for example if
+/// most voters have lost their memory, but usually it is looking for routes or for another quorum.
+const LEADER_PATIENCE: Duration = Duration::from_secs(4);
+
+/// How long a pong shows that its sender is alive: the longest time between two pings.
+const PONG_LIFETIME: Duration = Duration::from_secs(1);
+
+/// How long a transfer counts as running after a sign of it. That spans the time between two floods,
+/// which are the only pings that get past a queue of parts.
+const TRANSFER_PATIENCE: Duration = Duration::from_secs(4);
+
+/// What a voter has learned since it began to wait.
+#[derive(Clone, Debug)]
+pub struct PreVote {
+    voters: usize,
+    own: usize,
+    /// The term, the log's term and the commit index; `None` if the replica waits for nothing.
+    progress: Option<(u64, Option<u64>, u64)>,
+    /// When that last changed.
+    since: Instant,
+    /// Until when the leader gets the benefit of the doubt.
+    held_until: Instant,
+    /// The latest round trip to each voter that has answered a ping sent since then.
+    round_trips: BTreeMap<usize, Duration>,
+}
+
+impl PreVote {
+    pub fn new(voters: usize, own: usize) -> PreVote {
+        PreVote {
+            voters,
+            own,
+            progress: None,
+            since: Instant::ZERO,
+            held_until: Instant::ZERO,
+            round_trips: BTreeMap::new(),
+        }
+    }
+
+    /// Begins a new wait if the replica has got anywhere.
+    pub fn update<C: Item + Eq, S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
+        let durable = replica.durable();
+        let progress = replica
+            .awaited()
+            .map(|_| (durable.term, durable.log_term, durable.commit));
+        if std::mem::replace(&mut self.progress, progress) != progress {
+            (self.since, self.held_until) = (now, now);
+            self.round_trips.clear();
+        }
+    }
+
+    /// Notes a sign that the leader is in the middle of a transfer.
+    pub fn handle_transfer(&mut self, now: Instant) {
+        self.held_until = now + TRANSFER_PATIENCE;
+    }
+
+    /// Counts the answer to a ping.
+    pub fn handle_pong<C: Item + Eq, S: Item>(
+        &mut self,
+        now: Instant,
+        pong: Pong,
+        replica: &Replica<C, S>,
+    ) {
+        if pong.sent_at < self.since || pong.from >= self.voters {
+            return;
+        }
+        self.round_trips.insert(pong.from, now - pong.sent_at);
+        if pong.from != replica.leader() {
+            return;
+        }
+        let durable = replica.durable();
+        if pong.is_busy {
+            self.handle_transfer(now);
+        } else if pong.has_new_route {
+            // The voter's messages may not have reached it so far.
+            self.held_until = self.held_until.max(now + PONG_LIFETIME);
+        } else if durable.log_term == Some(durable.term) {
+            let until = (now + PONG_LIFETIME).min(self.since + LEADER_PATIENCE);
+            self.held_until = self.held_until.max(until);
+        }
+    }
+
+    /// Whether the voter may begin a new term at `now`.
+    pub fn is_won(&self, now: Instant) -> bool {
+        let answered = self
+            .round_trips
+            .iter()
+            .filter(|(_, round_trip)| self.since + **round_trip * ROUND_TRIPS <= now)
+            .map(|(voter, _)| *voter);
+        self.held_until <= now && is_majority(self.voters, answered.chain([self.own]))
+    }
+}
