@@ -46,6 +46,8 @@ pub enum Input {
     Compact,
     /// The caller replaces the records on its disk by a shorter list.
     RewriteDisk,
+    /// The caller begins or ends the slow delivery of a message to this voter.
+    Delivering(usize, bool),
     /// Nothing. The turn ends.
     EndOfTurn,
 }
@@ -180,6 +182,7 @@ impl Cluster {
                 }
             }
             Input::Timeout => node.replica.handle_timeout(),
+            Input::Delivering(to, is_running) => node.replica.set_receiving(to, is_running),
             Input::Restart => {
                 let records = node.disk.iter().cloned();
                 node.replica = match node.disk.is_empty() {

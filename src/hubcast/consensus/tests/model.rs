@@ -33,6 +33,8 @@ struct Bounds {
     snapshots: u8,
     /// The number of messages that arrive once more.
     duplicates: u8,
+    /// The number of messages that are delivered slowly, so that their senders hold back others.
+    transfers: u8,
     /// The maximum number of messages in transit. Steps that would send more are left out.
     in_transit: usize,
 }
@@ -46,6 +48,7 @@ const NOTHING: Bounds = Bounds {
     rewinds: [0; 3],
     snapshots: 0,
     duplicates: 0,
+    transfers: 0,
     in_transit: 3,
 };
 
@@ -66,6 +69,8 @@ enum Step {
     Deliver(usize),
     Duplicate(usize),
     Lose(usize),
+    BeginTransfer(usize),
+    EndTransfer(usize, usize),
     Client(usize),
     Timeout(usize),
     Restart(usize),
@@ -81,8 +86,12 @@ impl State {
         let steps = messages.clone().map(Step::Deliver);
         let mut steps: Vec<Step> = steps.chain(messages.clone().map(Step::Lose)).collect();
         if self.left.duplicates > 0 {
-            steps.extend(messages.map(Step::Duplicate));
+            steps.extend(messages.clone().map(Step::Duplicate));
         }
+        if self.left.transfers > 0 {
+            steps.extend(messages.map(Step::BeginTransfer));
+        }
+        steps.extend(self.transfer_ends());
         for voter in 0..self.cluster.nodes.len() {
             let replica = &self.cluster.nodes[voter].replica;
             let possible = [
@@ -100,6 +109,16 @@ impl State {
             steps.extend(possible.map(|(_, step)| step));
         }
         steps
+    }
+
+    /// The steps that end the running transfers.
+    fn transfer_ends(&self) -> Vec<Step> {
+        let nodes = &self.cluster.nodes;
+        (0..nodes.len())
+            .flat_map(|from| (0..nodes.len()).map(move |to| (from, to)))
+            .filter(|&(from, to)| nodes[from].replica.is_receiving(to))
+            .map(|(from, to)| Step::EndTransfer(from, to))
+            .collect()
     }
 
     fn take(&mut self, step: Step) -> Result<(), Violation> {
@@ -123,6 +142,12 @@ impl State {
                     Input::Message(envelope.from, envelope.message.clone()),
                 )
             }
+            Step::BeginTransfer(index) => {
+                self.left.transfers -= 1;
+                let (_, envelope) = &self.in_transit[index];
+                (envelope.from, Input::Delivering(envelope.to, true))
+            }
+            Step::EndTransfer(from, to) => (from, Input::Delivering(to, false)),
             Step::Client(voter) => {
                 self.left.commands[voter] -= 1;
                 let number = 10 * voter + usize::from(self.left.commands[voter]);
@@ -238,7 +263,7 @@ impl Model for Situation {
         fingerprint(&state.cluster)
     }
 
-    /// The timers of all waiting voters expire, and all messages that follow arrive.
+    /// All transfers end, the timers of all waiting voters expire, and all messages that follow arrive.
     fn after_round(&self, state: &State) -> Result<Option<State>, Violation> {
         let nodes = state.cluster.nodes.iter().enumerate();
         let waiting = nodes.filter(|(_, node)| node.replica.awaited().is_some());
@@ -251,6 +276,9 @@ impl Model for Situation {
             in_transit: Vec::new(),
             left: NOTHING,
         };
+        for step in state.transfer_ends() {
+            next.take(step)?;
+        }
         for voter in waiting {
             next.take(Step::Timeout(voter))?;
         }
@@ -389,6 +417,19 @@ fn every_state_after_a_leader_restores_an_old_copy_is_safe_and_converges() {
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_a_snapshot_is_safe_and_converges() {
     check_all(SNAPSHOT);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_with_a_slow_transfer_is_safe_and_converges() {
+    let situations = [SNAPSHOT, OLD_LEADER];
+    for Situation { steps, bounds } in situations.into_iter().take(full_or_reduced(2, 1)) {
+        let bounds = Bounds {
+            transfers: 1,
+            ..bounds
+        };
+        check_all(Situation { steps, bounds });
+    }
 }
 
 /// `cargo test --lib one_more_fault -- --ignored --nocapture`

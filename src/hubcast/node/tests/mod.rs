@@ -4,6 +4,8 @@
 mod backlog;
 mod first_contact;
 mod formats;
+mod network;
+mod progress;
 mod wrong_workload;
 
 use super::*;

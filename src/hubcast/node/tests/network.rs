@@ -1,0 +1,219 @@
+//! Whole nodes in virtual time, on a network with broken, slow or narrow links.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::config::Config;
+use crate::json::Json;
+use crate::limits::Limits;
+use crate::message::Message;
+use crate::node::{AnyNode, create_node_with_limits};
+use crate::time::Instant;
+use crate::workload::Name;
+
+pub const fn ms(millis: u64) -> Duration {
+    Duration::from_millis(millis)
+}
+
+/// A reply, and how long after its request it came.
+#[derive(Clone, Debug)]
+pub struct Reply {
+    pub body: Json<'static>,
+    pub took: Duration,
+}
+
+impl Reply {
+    pub fn is_ok(&self) -> bool {
+        self.body.get("type").and_then(Json::as_str) != Some("error")
+    }
+}
+
+pub struct Network {
+    workload: Name,
+    pub nodes: Vec<Box<dyn AnyNode>>,
+    pub now: Instant,
+    pub latency: Duration,
+    /// The extra delay of each message in turn.
+    pub jitter: Vec<Duration>,
+    /// The directions that drop every message.
+    pub cuts: BTreeSet<(usize, usize)>,
+    /// The bytes per second in each direction of each link.
+    pub bandwidth: Option<u64>,
+    busy_until: BTreeMap<(usize, usize), Instant>,
+    /// The receiver and the line of each message in flight, by its arrival and number.
+    in_flight: BTreeMap<(Instant, usize), (usize, Vec<u8>)>,
+    /// The number of messages between nodes.
+    pub messages: usize,
+    /// Their bytes, by receiver.
+    pub bytes: Vec<usize>,
+    /// When each request was sent, and its reply.
+    requests: Vec<(Instant, Option<Reply>)>,
+}
+
+impl Network {
+    pub fn new(workload: Name, nodes: usize, latency: Duration) -> Network {
+        let config = Config {
+            workload,
+            ..Config::default()
+        };
+        Network::with_config(config, Limits::default(), nodes, latency)
+    }
+
+    pub fn with_config(config: Config, limits: Limits, nodes: usize, latency: Duration) -> Network {
+        let create = |_| create_node_with_limits(config.clone(), limits.clone());
+        let mut network = Network {
+            workload: config.workload,
+            nodes: (0..nodes).map(create).collect(),
+            now: Instant::ZERO,
+            latency,
+            jitter: vec![Duration::ZERO],
+            cuts: BTreeSet::new(),
+            bandwidth: None,
+            busy_until: BTreeMap::new(),
+            in_flight: BTreeMap::new(),
+            messages: 0,
+            bytes: vec![0; nodes],
+            requests: Vec::new(),
+        };
+        let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
+        for node in 0..nodes {
+            network.request(
+                node,
+                &format!(r#""type":"init","node_id":"n{node}","node_ids":{ids:?}"#),
+            );
+        }
+        network
+    }
+
+    /// Cuts both directions between each of `ones` and each of `others`.
+    pub fn cut(&mut self, ones: &[usize], others: &[usize]) {
+        for &one in ones {
+            self.cuts.extend(
+                others
+                    .iter()
+                    .flat_map(|&other| [(one, other), (other, one)]),
+            );
+        }
+    }
+
+    /// Cuts a node off from all others.
+    pub fn isolate(&mut self, node: usize) {
+        self.cut(&[node], &Vec::from_iter(0..self.nodes.len()));
+    }
+
+    /// Sends a request with these fields, and returns its number.
+    pub fn request(&mut self, node: usize, fields: &str) -> usize {
+        let number = self.requests.len();
+        self.requests.push((self.now, None));
+        let line =
+            format!(r#"{{"src":"c1","dest":"n{node}","body":{{"msg_id":{number},{fields}}}}}"#);
+        self.take_turn(node, Some(line.as_bytes()));
+        number
+    }
+
+    /// Sends a request that stores a string of this many bytes under a key.
+    pub fn write(&mut self, node: usize, key: usize, bytes: usize) -> usize {
+        let value = "x".repeat(bytes);
+        let fields = match self.workload {
+            Name::Kafka => format!(r#""type":"send","key":"{key}","msg":"{value}""#),
+            Name::LinKv => format!(r#""type":"write","key":{key},"value":"{value}""#),
+            _ => format!(r#""type":"txn","txn":[["append",{key},"{value}"]]"#),
+        };
+        self.request(node, &fields)
+    }
+
+    /// Sends `count` short writes, to these nodes in turn and `gap` apart. Returns how long each
+    /// took; [`Duration::MAX`] if it failed.
+    pub fn time_writes(&mut self, nodes: &[usize], count: usize, gap: Duration) -> Vec<Duration> {
+        let mut numbers = Vec::new();
+        for &node in nodes.iter().cycle().take(count) {
+            numbers.push(self.write(node, 0, 1));
+            self.run(gap);
+        }
+        self.run(ms(5000));
+        let time = |number| {
+            self.reply(number)
+                .filter(|reply| reply.is_ok())
+                .map_or(Duration::MAX, |reply| reply.took)
+        };
+        numbers.into_iter().map(time).collect()
+    }
+
+    pub fn reply(&self, number: usize) -> Option<&Reply> {
+        self.requests[number].1.as_ref()
+    }
+
+    /// Whether no message is in flight, and no node has a timer.
+    pub fn is_quiet(&self) -> bool {
+        self.in_flight.is_empty() && self.nodes.iter().all(|node| node.poll_timeout().is_none())
+    }
+
+    pub fn run(&mut self, time: Duration) {
+        let end = self.now + time;
+        loop {
+            let timers = self.nodes.iter().zip(0..);
+            let timer = timers
+                .filter_map(|(node, index)| Some((node.poll_timeout()?, index)))
+                .min();
+            let until = timer.map_or(end, |(at, _)| at.min(end));
+            if let Some(message) = self
+                .in_flight
+                .first_entry()
+                .filter(|message| message.key().0 <= until)
+            {
+                let ((at, _), (node, line)) = message.remove_entry();
+                self.now = self.now.max(at);
+                self.take_turn(node, Some(&line));
+                continue;
+            }
+            self.now = self.now.max(until);
+            match timer {
+                Some((at, node)) if at <= end => self.take_turn(node, None),
+                _ => return,
+            }
+        }
+    }
+
+    fn take_turn(&mut self, node: usize, line: Option<&[u8]>) {
+        if let Some(line) = line {
+            self.nodes[node].handle_line(self.now, line);
+        }
+        self.nodes[node].end_turn(self.now);
+        let mut output = Vec::new();
+        while self.nodes[node].poll_transmit(&mut output) {}
+        for line in output
+            .split(|byte| *byte == b'\n')
+            .filter(|line| !line.is_empty())
+        {
+            self.transmit(node, line);
+        }
+    }
+
+    fn transmit(&mut self, src: usize, line: &[u8]) {
+        let json = Json::parse(line).expect("JSON");
+        let message = Message::read(&json).expect("a message");
+        let Some(dest) = message.dest.strip_prefix('n') else {
+            let number = message.body.count("in_reply_to").expect("a reply");
+            let (sent_at, reply) = &mut self.requests[number as usize];
+            *reply = Some(Reply {
+                body: message.body.0.to_static(),
+                took: self.now - *sent_at,
+            });
+            return;
+        };
+        let dest: usize = dest.parse().expect("a node");
+        self.messages += 1;
+        if self.cuts.contains(&(src, dest)) {
+            return;
+        }
+        self.bytes[dest] += line.len();
+        let busy_until = self.busy_until.entry((src, dest)).or_default();
+        let micros = self
+            .bandwidth
+            .map_or(0, |rate| line.len() as u64 * 1_000_000 / rate);
+        *busy_until = self.now.max(*busy_until) + Duration::from_micros(micros);
+        let at = *busy_until + self.latency + self.jitter[self.messages % self.jitter.len()];
+        self.in_flight
+            .insert((at, self.messages), (dest, line.to_vec()));
+    }
+}

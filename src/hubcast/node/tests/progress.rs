@@ -1,0 +1,296 @@
+//! The replicated log keeps serving on partial, slow and narrow networks, and catches up cheaply.
+
+use std::time::Duration;
+
+use super::network::{Network, ms};
+use crate::config::Config;
+use crate::json::Json;
+use crate::limits::{Limit, Limits};
+use crate::node::Node;
+use crate::workload::Name;
+use crate::workload::lin_kv::LinKv;
+
+const VOTERS: [usize; 5] = [0, 1, 2, 3, 4];
+
+/// Lets a new cluster commit one command and go idle.
+fn warm(mut network: Network) -> Network {
+    assert!(network.time_writes(&[0], 1, ms(0))[0] < ms(1000));
+    network
+}
+
+fn slowest(times: &[Duration]) -> Duration {
+    *times.iter().max().expect("some requests")
+}
+
+/// After six seconds in which to adapt, writes on these nodes must all be fast.
+fn assert_adapts(network: &mut Network, nodes: &[usize]) {
+    let times = network.time_writes(nodes, 120, ms(100));
+    assert!(
+        slowest(&times[60..]) < ms(200),
+        "{:?}: {times:?}",
+        network.cuts
+    );
+}
+
+fn terms(network: &Network) -> Vec<u64> {
+    let term = |node: &dyn std::any::Any| {
+        let node: &Node<LinKv> = node.downcast_ref().expect("lin-kv");
+        node.workload().records().find_map(|record| match record {
+            crate::consensus::Record::Term(term) => Some(term),
+            _ => None,
+        })
+    };
+    network
+        .nodes
+        .iter()
+        .filter_map(|node| term(node.as_any()))
+        .collect()
+}
+
+#[test]
+fn voters_are_served_while_they_are_connected_in_any_way() {
+    let graphs: [&[(usize, usize)]; 3] = [
+        &[(0, 4), (1, 4), (2, 4), (3, 4)],
+        &[(0, 1), (1, 2), (1, 3), (1, 4), (2, 3), (2, 4), (3, 4)],
+        &[(0, 3), (3, 1), (1, 4), (4, 2)],
+    ];
+    for links in graphs {
+        let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+        network.cut(&VOTERS, &VOTERS);
+        network
+            .cuts
+            .retain(|&(a, b)| !links.contains(&(a, b)) && !links.contains(&(b, a)));
+        assert_adapts(&mut network, &VOTERS);
+    }
+}
+
+#[test]
+fn voters_are_served_on_a_ring_of_one_way_links() {
+    let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+    network.cut(&VOTERS, &VOTERS);
+    network.cuts.retain(|&(src, dest)| dest != (src + 1) % 5);
+    assert_adapts(&mut network, &VOTERS);
+}
+
+#[test]
+fn latency_returns_to_normal_after_a_detour() {
+    let mut network = warm(Network::new(Name::LinKv, 5, ms(20)));
+    let before = slowest(&network.time_writes(&[2], 5, ms(500)));
+    network.cut(&[0], &[2]);
+    let during = network.time_writes(&[2], 20, ms(500));
+    assert!(
+        (before * 3 / 2..ms(200)).contains(&during[19]),
+        "{during:?}"
+    );
+    network.cuts.clear();
+    let after = network.time_writes(&[2], 20, ms(500));
+    assert_eq!(slowest(&after[10..]), before);
+    network.run(ms(30_000));
+    assert!(network.is_quiet());
+}
+
+#[test]
+fn voter_that_hears_nothing_does_not_depose_the_leader() {
+    let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+    network.cuts.extend(VOTERS.map(|voter| (voter, 3)));
+    network.write(3, 0, 1);
+    assert_adapts(&mut network, &[0, 1, 2, 4]);
+    assert_eq!(terms(&network), [0; 5]);
+}
+
+#[test]
+fn elections_settle_on_a_network_with_seconds_of_latency() {
+    for is_leader_away in [false, true] {
+        let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
+        network.latency = ms(2500);
+        if is_leader_away {
+            network.isolate(0);
+        }
+        network.time_writes(&[1, 2, 3], 3, ms(0));
+        network.run(ms(90_000));
+        // The first candidate needs extra time to find routes, and may be passed over.
+        let most = if is_leader_away { 2 } else { 0 };
+        let terms = terms(&network);
+        assert!(
+            terms[1..]
+                .iter()
+                .all(|term| *term == terms[1] && *term <= most),
+            "{terms:?}"
+        );
+    }
+}
+
+#[test]
+fn leaf_is_served_while_its_hub_is_cut_off_from_the_root() {
+    for workload in [Name::LinKv, Name::Kafka] {
+        let config = Config {
+            workload,
+            hubs: Some(6),
+            ..Config::default()
+        };
+        let mut network = warm(Network::with_config(config, Limits::default(), 12, ms(5)));
+        network.cut(&[0], &[5]);
+        let times = network.time_writes(&[11], 20, ms(500));
+        assert!(slowest(&times[10..]) < ms(500), "{times:?}");
+    }
+}
+
+#[test]
+fn non_voter_is_served_through_the_only_voter_that_it_reaches() {
+    for workload in [Name::LinKv, Name::Kafka] {
+        let mut network = warm(Network::new(workload, 6, ms(5)));
+        network.cut(&[5], &[0, 1, 2, 4]);
+        let times = network.time_writes(&[5], 60, ms(250));
+        assert!(slowest(&times[40..]) < ms(1000), "{workload:?}: {times:?}");
+    }
+}
+
+#[test]
+fn overtaken_requests_and_answers_still_count() {
+    let mut network = warm(Network::new(Name::LinKv, 7, ms(0)));
+    network.jitter = [19, 2, 11, 0, 17, 5, 8].map(ms).into();
+    let times = network.time_writes(&[6], 200, ms(5));
+    assert!(slowest(&times) < ms(200), "{times:?}");
+}
+
+#[test]
+fn non_voter_returns_to_the_leader_after_an_outage() {
+    for workload in [Name::LinKv, Name::Kafka] {
+        let mut network = warm(Network::new(workload, 7, ms(50)));
+        let before = slowest(&network.time_writes(&[6], 5, ms(1000)));
+        network.isolate(6);
+        network.write(6, 0, 1);
+        network.run(ms(700));
+        network.cuts.clear();
+        let after = network.time_writes(&[6], 10, ms(1000));
+        assert_eq!(slowest(&after[5..]), before, "{workload:?}");
+    }
+}
+
+#[test]
+fn timeout_errors_leave_one_latency_before_the_client_gives_up() {
+    for workload in [Name::Kafka, Name::TxnListAppend] {
+        let mut network = Network::new(workload, 3, ms(600));
+        network.time_writes(&[1], 10, ms(1000));
+        network.isolate(1);
+        let number = network.write(1, 0, 1);
+        network.run(ms(6000));
+        let reply = network.reply(number).expect("an error");
+        assert_eq!((reply.is_ok(), reply.took), (false, ms(4150)));
+
+        // A node that was paused past the client's timeout stays silent.
+        let number = network.write(1, 0, 1);
+        network.now = network.now + ms(5000);
+        network.run(ms(1000));
+        assert!(network.reply(number).is_none());
+    }
+}
+
+#[test]
+fn hub_that_catches_up_by_snapshot_gets_every_message() {
+    let config = Config {
+        workload: Name::Kafka,
+        ..Config::default()
+    };
+    let limits = Limits::new(|limit| match limit {
+        Limit::CompactionCommands => 4,
+        _ => limit.default_value(),
+    });
+    let mut network = warm(Network::with_config(config, limits, 3, ms(2)));
+    network.isolate(0);
+    assert!(slowest(&network.time_writes(&[1], 50, ms(100))) < ms(4500));
+    network.cuts.clear();
+    network.run(ms(20_000));
+    let number = network.request(0, r#""type":"poll","offsets":{"0":0}"#);
+    let messages = network
+        .reply(number)
+        .and_then(|reply| reply.body.get("msgs")?.get("0"));
+    assert_eq!(messages.and_then(Json::as_array).map(<[_]>::len), Some(51));
+}
+
+/// A `lin-kv` cluster whose other voters have stored 1 MB while one was cut off. Transfers send a
+/// fifth of that per round.
+fn with_voter_behind(voter: usize) -> Network {
+    let config = Config {
+        workload: Name::LinKv,
+        ..Config::default()
+    };
+    let limits = Limits::new(|limit| match limit {
+        Limit::TransferBytes => 200_000,
+        _ => limit.default_value(),
+    });
+    let mut network = warm(Network::with_config(config, limits, 5, ms(10)));
+    network.isolate(voter);
+    network.time_writes(&[1], 10, ms(300));
+    for key in 1..=50 {
+        network.write(1, key, 20_000);
+        network.run(ms(50));
+    }
+    network.run(ms(5000));
+    network.cuts.clear();
+    network.bytes.fill(0);
+    network
+}
+
+#[test]
+fn returning_voter_is_sent_the_state_once_while_the_others_keep_serving() {
+    for voter in [0, 2] {
+        let mut network = with_voter_behind(voter);
+        network.bandwidth = Some(100_000);
+        // Its own client makes it wait for the leader, too.
+        network.write(voter, 0, 1);
+        let times = network.time_writes(&[1, 3, 4], 100, ms(100));
+        assert!(slowest(&times) < ms(500), "n{voter}: {times:?}");
+        network.run(ms(10_000));
+        assert_eq!(network.nodes[voter].items(), 51);
+        assert!(network.bytes[voter] < 1_200_000, "{:?}", network.bytes);
+    }
+}
+
+#[test]
+fn transfer_resends_only_what_an_outage_has_dropped() {
+    let mut network = with_voter_behind(2);
+    network.bandwidth = Some(100_000);
+    network.write(2, 0, 1);
+    network.run(ms(4000));
+    assert!(
+        (200_000..900_000).contains(&network.bytes[2]),
+        "{:?}",
+        network.bytes
+    );
+    network.cuts.insert((0, 2));
+    network.cut(&[2], &[1, 3, 4]);
+    network.run(ms(5000));
+    network.cuts.clear();
+    network.run(ms(20_000));
+    assert_eq!(network.nodes[2].items(), 51);
+    assert!(network.bytes[2] < 1_400_000, "{:?}", network.bytes);
+}
+
+#[test]
+fn leader_is_not_deposed_while_it_catches_up_a_voter_that_it_needs() {
+    let mut network = with_voter_behind(2);
+    network.bandwidth = Some(100_000);
+    network.isolate(3);
+    network.isolate(4);
+    network.write(1, 99, 1);
+    network.run(ms(25_000));
+    assert_eq!(network.nodes[1].items(), 52);
+    assert_eq!(terms(&network), [0; 5]);
+}
+
+#[test]
+fn large_commands_in_flight_are_not_repeated_with_every_message() {
+    let mut network = warm(Network::new(Name::LinKv, 3, ms(50)));
+    network.bytes.fill(0);
+    for key in 0..50 {
+        network.write(1, key, 20_000);
+        network.run(ms(10));
+    }
+    network.run(ms(5000));
+    assert!(
+        network.bytes.iter().all(|bytes| *bytes < 1_200_000),
+        "{:?}",
+        network.bytes
+    );
+}
