@@ -368,11 +368,20 @@ impl<'a> Run<'a> {
         let items: Vec<Json<'static>> = items.map(Json::to_static).collect();
         let parts = items.iter().filter(|item| item.get("index").is_some());
         self.statistics[Counter::Parts] += parts.count() as u64;
+        // A direct message belongs to no link.
+        let is_direct = message.kind()? == "direct";
+        let epoch = |name| {
+            if is_direct {
+                Ok(0)
+            } else {
+                message.body.count(name)
+            }
+        };
         Ok(Some(Packet {
             src,
             dest: cluster::index(message.dest).ok_or("there is no such receiver")?,
-            epoch: message.body.count("epoch")?,
-            peer_epoch: message.body.count("peer")?,
+            epoch: epoch("epoch")?,
+            peer_epoch: epoch("peer")?,
             line: line.into(),
             items: items.into(),
         }))
