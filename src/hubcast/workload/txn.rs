@@ -217,7 +217,10 @@ impl Txn {
         });
         let room = MAX_REPLY.saturating_sub(repeated.sum());
         let stored_size = |key: &Verbatim| self.get(key).map_or(0, Verbatim::weight);
-        operations::check_reads(&operations, room, stored_size)?;
+        // A short transaction fits whatever it reads, which saves a lookup per key.
+        if operations.len() > room / verbatim::MAX_LENGTH {
+            operations::check_reads(&operations, room, stored_size)?;
+        }
         let mut writes = Writes::new();
         let mut results = Vec::new();
         json::list(&mut results, operations, |operation, out| match operation {
