@@ -46,18 +46,31 @@ limits! {
     SegmentBytes = 1 << 20;
     /// The items in flight on a link: 80,000 a second with a round trip of 200 ms.
     WindowItems = 16 << 10;
+    /// The bytes in flight on a link, however fast it is: 80 MB a second with the same round trip.
+    WindowBytes = 16 << 20;
+    /// The items queued for a neighbour on top of a full window. Beyond it, a digest replaces the
+    /// queue.
+    QueueItems = 256 << 10;
+    /// The bytes queued for a neighbour on top of a full window, with the same effect.
+    QueueBytes = 16 << 20;
     /// The items queued for a suspect neighbour: what one probe can carry. Beyond it, a digest
     /// replaces the queue.
     SuspectQueueItems = 1024;
     /// The items, new and repeated, in a delta that repeats some. They fit into one packet of 1500
     /// bytes, so they cost the network next to nothing.
     RedundantItems = 64;
+    /// The bytes in flight that are cheap enough to repeat without evidence of their loss.
+    RedundantBytes = 4 << 10;
+    /// The bytes that a probe repeats: a full segment of integers. With more in flight, it is empty.
+    ProbeBytes = 8 << 10;
     /// The gaps that one segment reports, in under 3 kB. The next segment follows at once.
     ReportedGaps = 64;
 
     // Gossip.
     /// The items for single nodes that wait for a neighbour's digest. Further ones are dropped.
     DelayedItems = 64;
+    /// The bytes of those items.
+    DelayedBytes = 8 << 20;
     /// The ranges in the digest of a set, at most 180 kB. The neighbour resends the values of all others.
     DigestRanges = 4096;
     /// The bytes in a `kafka` digest, enough for 100,000 keys. The neighbour resends the entries of

@@ -66,7 +66,7 @@ use crate::event::{Event, Events, SyncCause};
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Came;
 use crate::limits::{Limit, Limits};
-use crate::link::{Link, LinkError, Segment};
+use crate::link::{self, Link, LinkError, Segment};
 use crate::time::Instant;
 use crate::workload::{Item, Route};
 use backup_hub::{BackupHubs, BackupLink, LinkKind};
@@ -300,11 +300,13 @@ impl<I: Item> Gossip<I> {
                 self.batches.flush_to_parent(now);
             }
             self.neighbours.touch(next);
-        } else if !self
-            .limits
-            .is_reached(Limit::DelayedItems, neighbour.delayed.len())
-        {
-            neighbour.delayed.push(item.clone());
+        } else {
+            let (delayed, limits) = (&mut neighbour.delayed, &self.limits);
+            if !limits.is_reached(Limit::DelayedItems, delayed.len())
+                && !limits.is_reached(Limit::DelayedBytes, delayed.iter().map(link::size).sum())
+            {
+                delayed.push(item.clone());
+            }
         }
     }
 
@@ -441,8 +443,11 @@ impl<I: Item> Gossip<I> {
             Route::Down(_) => neighbour.is_on_route(Route::All),
             route => neighbour.is_on_route(route),
         });
-        items.append(&mut neighbour.delayed);
         neighbour.link.queue_missing_items(now, items);
+        for item in neighbour.delayed.drain(..) {
+            neighbour.link.push(item);
+        }
+        neighbour.link.release();
     }
 
     /// Makes this node wait for the items of all its neighbours, and not only of one of them: see
@@ -534,6 +539,14 @@ impl<I: Item> Gossip<I> {
             return Some((&self.neighbours[index].id, segment));
         }
         None
+    }
+
+    /// Records the length in bytes of the digest that goes with the segment which
+    /// [`poll_transmit`](Gossip::poll_transmit) has just returned.
+    pub(crate) fn record_digest(&mut self, bytes: usize) {
+        if let Some(index) = self.neighbours.next_to_poll() {
+            self.neighbours[index].link.record_digest(bytes);
+        }
     }
 
     /// Updates the timer of a link that has sent all its segments, and removes the link from the

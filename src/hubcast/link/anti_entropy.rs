@@ -12,6 +12,10 @@
 //!    stream.
 //! 4. The restarted node is synced when all items up to this end have arrived
 //!    ([`is_synced`](Link::is_synced)).
+//!
+//! A digest may be megabytes long, and so may the one that answers it. So no timer repeats one.
+//! The link probes instead, and repeats the request only if the reply to the probe arrives first
+//! ([`resume_sync`](Link::resume_sync)).
 
 use super::*;
 
@@ -67,6 +71,10 @@ impl<I: Item> Link<I> {
         self.timeouts = 0;
         self.is_probe_due = false;
         self.is_pinging = false;
+        self.asked_at = None;
+        self.grace_until = None;
+        self.sync_bytes = 0;
+        self.owes_digest = false;
         self.watch_at = None;
         self.sync_request = None;
         self.is_digest_due = false;
@@ -86,7 +94,7 @@ impl<I: Item> Link<I> {
     pub fn probe_before_sync(&mut self) {
         self.stop_sending();
         self.sync_request = Some(SyncRequest::Digest);
-        self.timeouts = MAX_DIGEST_TIMEOUTS;
+        self.timeouts = UNREACHABLE_TIMEOUTS;
         self.is_probe_due = true;
     }
 
@@ -96,6 +104,7 @@ impl<I: Item> Link<I> {
         self.is_watch_ping = false;
         if !self.is_suspect() && !self.is_pinging {
             self.is_pinging = true;
+            self.asked_at = None;
             self.is_probe_due = true;
         }
     }
@@ -118,24 +127,23 @@ impl<I: Item> Link<I> {
     }
 
     /// Opens a sync request, and makes this node's digest due.
-    fn open_request(&mut self, request: SyncRequest) {
+    pub(super) fn open_request(&mut self, request: SyncRequest) {
         self.sync_request = Some(request);
         self.sync_end = None;
         self.is_digest_due = true;
     }
 
-    /// Whether the open sync request waits until the neighbour answers a probe. A digest may be
-    /// long, so it is not sent again and again to a neighbour that does not answer.
-    pub(super) fn is_sync_suspended(&self) -> bool {
-        self.sync_request.is_some() && self.timeouts >= MAX_DIGEST_TIMEOUTS
+    /// Repeats the sync request after the neighbour has answered a later probe, which shows that
+    /// the request or its answer was lost. Returns whether there is a request.
+    pub(super) fn resume_sync(&mut self) -> bool {
+        self.is_digest_due |= self.sync_request.is_some();
+        self.sync_request.is_some()
     }
 
-    /// Resumes a suspended sync request after the neighbour has answered a probe. Returns whether
-    /// there was one.
-    pub(super) fn resume_sync(&mut self) -> bool {
-        let is_suspended = self.is_sync_suspended();
-        self.is_digest_due |= is_suspended;
-        is_suspended
+    /// Records the length in bytes of the digest that was just sent, so that the link allows time
+    /// for it and for a similar one in reply.
+    pub(crate) fn record_digest(&mut self, bytes: usize) {
+        self.sync_bytes = self.sync_bytes.max(2 * bytes);
     }
 
     /// Whether the link is unused: no segment has arrived, and no item or request is to be sent.
@@ -172,6 +180,7 @@ impl<I: Item> Link<I> {
     ) -> bool {
         if segment.probe {
             self.is_digest_due = true;
+            self.owes_digest = true;
             // The neighbour can serve other nodes only when it has all items, so the present
             // batch departs early.
             self.release();
@@ -201,12 +210,8 @@ impl<I: Item> Link<I> {
 
     /// Queues the items that are missing in the neighbour's digest. They may be sent at once.
     pub fn queue_missing_items(&mut self, now: Instant, items: impl IntoIterator<Item = I>) {
-        if self.outgoing.queue.is_empty() {
-            // This takes over the memory of a `Vec`, which may have all items of the node.
-            self.outgoing.queue = items.into_iter().collect();
-        } else {
-            self.outgoing.queue.extend(items);
-        }
+        self.outgoing.extend_backlog(items);
+        self.outgoing.refill(self.window_bytes(), &self.limits);
         // The digest may have been a request of the neighbour and not its answer. Then the end of
         // its stream is still to come.
         self.sync_request = self.sync_end.is_none().then_some(SyncRequest::StreamEnd);
@@ -226,7 +231,9 @@ impl<I: Item> Link<I> {
             self.request_digest();
         }
         if has_restarted {
+            self.window = Window::default();
             self.incoming = Incoming::default();
+            self.announced_until = None;
             self.items_since_ack = 0;
             self.ack_at = None;
             self.is_ack_due = false;
@@ -248,13 +255,16 @@ impl<I: Item> Link<I> {
     /// is open.
     pub(super) fn digest_segment(&mut self, now: Instant) -> Segment<I> {
         self.is_digest_due = false;
+        self.owes_digest = false;
         let is_request = self.sync_request.is_some();
         if is_request {
             self.probed_at = Some(now);
+            self.asked_at = None;
+            self.grace_until = None;
             self.retry_at = Some(now + self.timeout());
         }
         // The end is unknown until this node has queued the items that the neighbour lacks.
-        let end = (!self.needs_digest()).then(|| self.outgoing.end());
+        let end = (!self.needs_digest()).then(|| self.outgoing.backlog_end());
         Segment {
             digest: true,
             end,

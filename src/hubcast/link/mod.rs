@@ -23,8 +23,12 @@
 //!
 //! A [`Segment`] carries consecutive items from the queue. New items, retransmissions and probes
 //! differ only in their starting offset. Items sent together form a *flight*, and the sender
-//! records where each flight ends and when it was last sent. At most [`WINDOW`] items are in flight
-//! (*flow control*).
+//! records where each flight ends and when it was last sent.
+//!
+//! At most [`WINDOW`] items are in flight (*flow control*), and only as many bytes as the network
+//! has been seen to deliver promptly (the *congestion window*). The queue is limited in items and
+//! in bytes, too. If a neighbour is down or too slow for the load, the link drops the queue, and a
+//! digest shows later what is missing (see [Anti-entropy](#anti-entropy)).
 //!
 //! There is no handshake. The first segment addresses any incarnation of the neighbour (`peer` 0).
 //! Every segment carries `una`, below which the receiver needs no items, so a receiver can join a
@@ -35,7 +39,8 @@
 //! Acks are *cumulative*: every item below the offset `ack` has arrived. One is *piggybacked* on
 //! every segment. A standalone ack goes out only if no other segment is sent within the *ack delay*
 //! (a *delayed ack*, RFC 1122, 4.2.3.2). If the link's round trip has not been measured yet, that
-//! ack requests a reply.
+//! ack requests a reply. So that the sender never waits for a delayed ack, a full segment is
+//! acknowledged at once, and the sender requests an ack once half of its congestion window is used.
 //!
 //! Items may arrive out of order. The receiver counts them immediately and reports the *gaps*
 //! before them (*holes*, in the code) in the `missing` field, so the sender retransmits only what
@@ -58,8 +63,16 @@
 //! After a timeout the link is *suspect* and sends only *probes*, at increasing intervals
 //! (*backoff*). A probe retransmits the unacknowledged items and requests an immediate reply. The
 //! first reply, usually an ack for those items, makes the link healthy again and releases all
-//! pending items. If they do not fit in one segment, the two ends exchange digests instead (see
-//! [Anti-entropy](#anti-entropy)).
+//! pending items.
+//!
+//! These rules suit a few kilobytes in flight. Beyond that, a slow link looks like a lossy one, and
+//! every retransmission would make it slower. So with more in flight:
+//!
+//! - Items are lost only if something that was sent later has arrived, as a gap or an echoed
+//!   timestamp shows.
+//! - Probes are empty.
+//! - A timeout makes the link suspect only after a *grace period* that grows with the size.
+//! - A very large segment is announced by an ack, so the receiver extends its grace period, too.
 //!
 //! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
 //! repeat the items in flight, provided that costs no extra message. This fills a gap before it is
@@ -97,8 +110,11 @@
 //!    its queue.
 //! 3. If either end has restarted, the node cannot tell what the neighbour is missing. It queues
 //!    nothing until the neighbour's digest arrives, then queues the missing items.
-//! 4. The node is *synced* once all items below `end` have arrived. Until then it retries the
-//!    request on a timer.
+//! 4. The node is *synced* once all items below `end` have arrived. If nothing arrives, it probes,
+//!    and retries the request when the probe is answered.
+//!
+//! New items overtake the missing ones that do not fit into the window yet. That moves `end`, so
+//! the following segments carry its new value.
 //!
 //! The [lesson](crate::lesson) shows all of this in action, starting with [late, lost or
 //! dead](crate::lesson::late_lost_or_dead).
@@ -112,6 +128,7 @@ mod retransmission;
 mod round_trip;
 mod segment;
 mod stats;
+mod window;
 
 use std::time::Duration;
 
@@ -124,10 +141,12 @@ use anti_entropy::{Addressee, SyncRequest};
 use incoming::Incoming;
 pub use incoming::Range;
 use outgoing::Outgoing;
+pub(crate) use outgoing::size;
 pub use retransmission::ResendCause;
 pub use round_trip::{INITIAL_ROUND_TRIP, RoundTrip};
 pub use segment::Segment;
 pub use stats::{LinkState, LinkStats};
+use window::Window;
 
 /// The maximum number of items in one segment: the default of [`Limit::SegmentItems`].
 pub const MAX_ITEMS: usize = Limit::SegmentItems.default_value();
@@ -162,11 +181,12 @@ fn within(ack_delay: Duration) -> Duration {
 /// end of the partition sooner where no hub probes.
 pub const BACKOFF_CAP: Duration = Duration::from_secs(3);
 
-/// The number of timeouts after which a link sends no more digests until the neighbour answers a
-/// probe.
-///
-/// Unit: timeouts. One digest may get lost.
-const MAX_DIGEST_TIMEOUTS: u32 = 2;
+/// The number of timeouts after which a neighbour is [unreachable](Link::is_unreachable) in any
+/// case.
+const UNREACHABLE_TIMEOUTS: u32 = 2;
+
+/// The longest silence that a neighbour can announce: enough for 8 MB at 64 kB a second.
+const MAX_ANNOUNCED: Duration = Duration::from_secs(128);
 
 /// The number of deltas after a loss that also repeat the items in flight.
 ///
@@ -262,7 +282,7 @@ pub struct SegmentEffects {
 ///
 /// While a link waits for an answer of any kind, its timer runs (`retry_at`). When the timer
 /// expires, the link is suspect in addition to its state (`timeouts` is above 0). Until an answer
-/// arrives, it sends only acks and digests, or probes if no sync request is open.
+/// arrives, it sends only acks, probes and the digests that the neighbour requests.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Link<I> {
     /// The epoch of this node.
@@ -281,19 +301,30 @@ pub struct Link<I> {
     is_digest_due: bool,
     /// The neighbour's answer: the end of its stream, with everything that this node lacked.
     sync_end: Option<u64>,
+    /// Whether the neighbour has requested a digest that has not been sent yet.
+    owes_digest: bool,
+    /// The bytes that may be in transit for this exchange, apart from the items in flight.
+    sync_bytes: usize,
 
     // The outgoing stream.
     outgoing: Outgoing<I>,
+    window: Window,
+    /// Whether the last segment has announced a large one.
+    has_announced: bool,
     /// The retransmission timer. It runs while this node awaits an answer.
     retry_at: Option<Instant>,
     /// The number of timeouts since the last answer. The link is suspect if there are any.
     timeouts: u32,
+    /// Until when timeouts do not count, because large messages may delay the answer.
+    grace_until: Option<Instant>,
     /// Whether the next segment asks for an immediate answer.
     is_probe_due: bool,
     /// Whether this node checks if the neighbour is reachable, and has no answer yet.
     is_pinging: bool,
     /// When the last probe or sync request was sent.
     probed_at: Option<Instant>,
+    /// When the first probe since the last answer or sync request was sent.
+    asked_at: Option<Instant>,
     /// When this node pings the neighbour over which it [watches](Link::watch).
     watch_at: Option<Instant>,
     /// The number of these pings since the watch began.
@@ -313,6 +344,8 @@ pub struct Link<I> {
 
     // The incoming stream.
     incoming: Incoming,
+    /// Until when a large segment that the neighbour has announced may be in transit.
+    announced_until: Option<Instant>,
     /// When the last segment with items or a timestamp arrived.
     arrived_at: Option<Instant>,
     /// The timestamp of that segment, until it is sent back.
@@ -342,12 +375,18 @@ impl<I: Item> Link<I> {
             sync_request: None,
             is_digest_due: false,
             sync_end: None,
+            owes_digest: false,
+            sync_bytes: 0,
             outgoing: Outgoing::default(),
+            window: Window::default(),
+            has_announced: false,
             retry_at: None,
             timeouts: 0,
+            grace_until: None,
             is_probe_due: false,
             is_pinging: false,
             probed_at: None,
+            asked_at: None,
             watch_at: None,
             watch_pings: 0,
             is_watch_ping: false,
@@ -357,6 +396,7 @@ impl<I: Item> Link<I> {
             round_trip: RoundTrip::default(),
             measured_at: None,
             incoming: Incoming::default(),
+            announced_until: None,
             arrived_at: None,
             echo: None,
             items_since_ack: 0,
@@ -388,31 +428,45 @@ impl<I: Item> Link<I> {
     /// Returns false, and drops the item, if this node waits for the neighbour's digest. The
     /// digest will show whether the neighbour lacks the item.
     pub fn push(&mut self, item: I) -> bool {
-        if self.is_suspect()
-            && self
-                .limits
-                .is_reached(self.suspect_queue_limit(), self.unacked())
-        {
-            // A digest will replace the queue when the neighbour answers.
-            self.probe_before_sync();
+        if self.is_queue_full() {
+            self.replace_queue_by_digest();
         }
         let is_accepted = !self.needs_digest();
         if is_accepted {
-            self.outgoing.queue.push_back(item);
+            self.outgoing.push(item);
         }
         is_accepted
     }
 
-    /// The maximum number of items to queue for a suspect neighbour: what one probe can carry.
+    /// Whether the queue has reached a limit. For a suspect neighbour, that is the items that one
+    /// probe can carry.
     ///
     /// A ping has a much shorter timeout than items do, so on a slow network it often expires
     /// although the neighbour is fine. Dropping the queue would then stall the stream for several
     /// round trips, so the link keeps a whole window.
-    fn suspect_queue_limit(&self) -> Limit {
-        if self.is_pinging {
-            Limit::WindowItems
+    fn is_queue_full(&self) -> bool {
+        let (queued, limits) = (self.outgoing.counted(), &self.limits);
+        let beyond = |window, amount: usize| amount.saturating_sub(limits.get(window));
+        let has_too_many_items = if !self.is_suspect() {
+            limits.is_reached(Limit::QueueItems, beyond(Limit::WindowItems, queued.items))
+        } else if self.is_pinging {
+            limits.is_reached(Limit::WindowItems, queued.items)
         } else {
-            Limit::SuspectQueueItems
+            limits.is_reached(Limit::SuspectQueueItems, queued.items)
+        };
+        has_too_many_items
+            || limits.is_reached(Limit::QueueBytes, beyond(Limit::WindowBytes, queued.bytes))
+    }
+
+    /// Drops the queue. The neighbour's digest will show which items it lacks.
+    #[cold]
+    fn replace_queue_by_digest(&mut self) {
+        if self.is_suspect() {
+            self.probe_before_sync();
+        } else {
+            let in_transit = self.outgoing.flight_bytes();
+            self.request_digest();
+            self.sync_bytes = in_transit;
         }
     }
 
@@ -436,14 +490,14 @@ impl<I: Item> Link<I> {
         let required = if is_reliable && !self.is_watch_ping {
             1
         } else {
-            2
+            UNREACHABLE_TIMEOUTS
         };
         self.timeouts >= required
     }
 
     /// The number of items that are not acknowledged yet, whether sent or not.
     pub fn unacked(&self) -> usize {
-        self.outgoing.queue.len()
+        self.outgoing.queue.len() + self.outgoing.backlog.len()
     }
 
     /// Whether the link has nothing left to do: no item, no ack and no digest to send, and no
@@ -522,12 +576,16 @@ impl<I: Item> Link<I> {
         let mut has_new_ack = false;
         if is_current && !effects.restarted {
             effects.trip = self.sample_round_trip(now, segment);
-            has_new_ack = self.outgoing.handle_ack(segment.ack);
+            has_new_ack = self.handle_ack(segment, effects.trip);
         }
         if addressee != Addressee::Other {
             // A neighbour without this node's epoch has received nothing. So even the first
             // flight may be lost.
             self.detect_losses(now, segment);
+        }
+        if self.is_syncing() && !segment.digest {
+            // New items may have overtaken the missing ones.
+            self.sync_end = self.sync_end.max(segment.end);
         }
         let has_new_items = self.handle_items(now, segment) > 0;
 
@@ -535,11 +593,16 @@ impl<I: Item> Link<I> {
             segment.digest && self.handle_digest(segment, addressee, &mut effects);
         // The echo of a probe, or of a later segment, proves that the neighbour has received it.
         let echo = segment.echo.map(Instant::from_micros);
-        let is_probe_answered = is_current && echo.is_some() && echo >= self.probed_at;
-        let is_sync_resumed = is_probe_answered && self.resume_sync();
+        let is_probe_answered = is_current && self.asked_at.is_some() && echo >= self.asked_at;
+        let has_progress = is_sync_answered || has_new_ack || has_new_items;
+        if is_probe_answered && self.is_syncing() && !has_progress && !self.is_pinging {
+            // The announced items are not coming. Their end may be that of a late digest.
+            self.open_request(SyncRequest::StreamEnd);
+        }
+        let is_sync_resumed = is_probe_answered && !is_sync_answered && self.resume_sync();
 
         let is_answer = if is_sync_answered || self.sync_request.is_some() {
-            // Only a digest answers a sync request. An answered probe resumes a suspended one.
+            // Only a digest answers a sync request. An answered probe makes it go out again.
             is_sync_answered || is_sync_resumed
         } else if self.is_pinging {
             // A neighbour that receives nothing may still send items, so they prove nothing.
@@ -549,7 +612,7 @@ impl<I: Item> Link<I> {
             // more, the timer must stop.
             has_new_ack || is_current && has_new_items || !self.is_awaiting_answer()
         } else {
-            has_new_ack
+            has_new_ack || is_probe_answered
         };
         if is_answer {
             effects.healthy = self.handle_answer(now);
@@ -605,14 +668,23 @@ impl<I: Item> Link<I> {
         }
         self.stats.duplicates += u64::from(new_items == 0 && !segment.items.is_empty());
 
+        if !segment.items.is_empty() {
+            self.announced_until = None;
+        } else if let Some((millis, _)) = segment.next {
+            self.announced_until = Some(now + Duration::from_millis(millis).min(MAX_ANNOUNCED));
+        }
+
         self.items_since_ack += new_items;
         if new_items > 0 {
             self.ack_at.get_or_insert(now + self.ack_delay);
         }
         // A sender that has filled a segment may wait for room in its window.
-        let is_segment_full = self.items_since_ack >= self.limits.get(Limit::SegmentItems) as u64;
-        // The answer to a digest is a digest, not an ack.
-        let is_probe = segment.probe && !segment.digest;
+        let full = [Limit::SegmentItems, Limit::WindowItems].map(|limit| self.limits.get(limit));
+        let is_segment_full = self.items_since_ack >= full[0].min(full[1]) as u64;
+        // The answer to a digest is a digest, not an ack. Until it is sent, an ack for an empty
+        // probe would tell the neighbour that its digest was lost.
+        let is_about_digest = segment.digest || self.owes_digest && segment.items.is_empty();
+        let is_probe = segment.probe && !is_about_digest;
         self.is_ack_due |= is_segment_full || is_probe || has_closed_hole;
         new_items
     }
@@ -629,16 +701,7 @@ impl<I: Item> Link<I> {
             self.is_watch_ping = is_routine;
         }
         if self.retry_at.take_if(|at| *at <= now).is_some() {
-            if !self.is_suspect() {
-                self.probe_cause = ResendCause::Timeout;
-            }
-            self.timeouts = self.timeouts.saturating_add(1);
-            self.is_probe_due = true;
-            if self.is_syncing() && self.sync_request.is_none() {
-                // The stream end may come from a late digest, so this node requests it again.
-                self.sync_request = Some(SyncRequest::StreamEnd);
-                self.sync_end = None;
-            }
+            self.handle_silence(now);
         }
     }
 
@@ -658,22 +721,43 @@ impl<I: Item> Link<I> {
     /// Returns the next segment to send at `now`, if there is one. It contains a digest only if
     /// `may_send_digest`; otherwise the digest remains due.
     pub fn poll_transmit(&mut self, now: Instant, may_send_digest: bool) -> Option<Segment<I>> {
-        let segment = self.next_segment(now, may_send_digest)?;
+        let Some(segment) = self.next_segment(now, may_send_digest) else {
+            self.end_turn();
+            return None;
+        };
         self.stats.count_sent(&segment);
         Some(segment)
     }
 
+    /// Ends a turn, and checks the invariants.
+    fn end_turn(&mut self) {
+        self.outgoing.end_turn();
+        debug_assert!(!self.needs_digest() || self.unacked() == 0);
+        debug_assert!(!self.owes_digest || self.is_digest_due);
+        // A digest that has to wait starts the timer when it is sent.
+        debug_assert!(self.retry_at.is_some() || !self.is_awaiting_answer() || self.is_digest_due);
+    }
+
     /// Creates the next segment: a digest, a probe, a delta or an ack, in this order.
     fn next_segment(&mut self, now: Instant, may_send_digest: bool) -> Option<Segment<I>> {
-        let mut needs_probe = std::mem::take(&mut self.is_probe_due);
-        if needs_probe && self.sync_request.is_some() && !self.is_sync_suspended() {
-            // The digest asks for an immediate answer as well, so it replaces the probe.
-            self.is_digest_due = true;
-            needs_probe = false;
-        }
         if self.is_digest_due && may_send_digest {
+            // A sync request asks for an immediate answer as well, so it replaces a probe.
+            self.is_probe_due &= self.sync_request.is_none();
+            if self.is_probe_due
+                && self.is_pinging
+                && !self.is_suspect()
+                && self.grace_until.is_none()
+            {
+                // The neighbour has just asked for this digest, so it needs no ping.
+                (self.is_probe_due, self.is_pinging, self.is_watch_ping) = (false, false, false);
+            }
             return Some(self.digest_segment(now));
         }
+        // A request that the node holds back cannot be answered, so a probe would be a false alarm.
+        let is_request_held = self.is_digest_due
+            && self.sync_request.is_some()
+            && self.timeouts < UNREACHABLE_TIMEOUTS;
+        let needs_probe = std::mem::take(&mut self.is_probe_due) && !is_request_held;
         if needs_probe && (self.is_awaiting_answer() || self.unacked() > 0) {
             return Some(self.probe_segment(now));
         }
@@ -696,7 +780,17 @@ impl<I: Item> Link<I> {
         if self.is_suspect() {
             return None;
         }
+        if self
+            .measured_at
+            .is_some_and(|at| now - at > 2 * (self.round_trip.longest() + self.ack_delay))
+        {
+            // The network may have changed since the last sample (RFC 5681, 4.1).
+            self.window.restart();
+        }
         if let Some((start, end)) = self.outgoing.first_lost_range() {
+            if let Some(notice) = self.announce(now, start, end) {
+                return Some(notice);
+            }
             self.stats.retransmitted += 1;
             let mut flights = self.outgoing.flights.iter();
             if !flights.any(|flight| flight.is_lost && flight.is_resent) {
@@ -707,24 +801,60 @@ impl<I: Item> Link<I> {
             return Some(self.send(now, start, end));
         }
         let (una, nxt) = (self.outgoing.una, self.outgoing.nxt());
-        let count = self.outgoing.count_sendable(&self.limits);
+        let count = self
+            .outgoing
+            .count_sendable(self.window_bytes(), &self.limits);
         if count == 0 {
             return None;
+        }
+        if let Some(notice) = self.announce(now, nxt, nxt + count) {
+            return Some(notice);
         }
         let start = if self.use_redundancy(count) { una } else { nxt };
         Some(self.send(now, start, nxt + count))
     }
 
+    /// Creates an ack that precedes the segment with the items from `start` up to `end`, if that may
+    /// take longer than an ack may. Otherwise the neighbour would take the silence for a failure.
+    fn announce(&mut self, now: Instant, start: u64, end: u64) -> Option<Segment<I>> {
+        let (outgoing, room) = (&self.outgoing, self.segment_room());
+        let count = outgoing.count_fitting(start, end - start, room, &self.limits);
+        let time = self
+            .window
+            .transfer_time(outgoing.bytes(start, start + count));
+        self.has_announced = !self.has_announced && time > ACK_DELAY;
+        self.has_announced.then(|| Segment {
+            next: Some((time.as_millis() as u64, 0)),
+            // The reply measures the round trip without the transfer.
+            probe: true,
+            ts: Some(now.as_micros()),
+            ..self.segment(now, self.outgoing.nxt(), 0)
+        })
+    }
+
     /// Sends the items from `start` up to `end`, or as many of them as fit into one segment. Some
     /// may be in flight already.
     fn send(&mut self, now: Instant, start: u64, end: u64) -> Segment<I> {
-        let end = start
-            + self
-                .outgoing
-                .count_fitting(start, end - start, &self.limits);
+        let (outgoing, room) = (&self.outgoing, self.segment_room());
+        let end = start + outgoing.count_fitting(start, end - start, room, &self.limits);
         self.outgoing.mark_sent(now, start, end);
         self.retry_at.get_or_insert(now + self.timeout());
-        self.segment(now, start, end - start)
+        Segment {
+            // The ack should make room before the window is full.
+            probe: self.outgoing.flight_bytes() >= room,
+            ..self.segment(now, start, end - start)
+        }
+    }
+
+    /// The bytes in flight from which new items wait.
+    fn window_bytes(&self) -> usize {
+        self.window.bytes(&self.limits)
+    }
+
+    /// The bytes in one segment: half of the window, so that one half travels while the other is
+    /// being acknowledged.
+    fn segment_room(&self) -> usize {
+        self.window_bytes().div_ceil(2)
     }
 
     /// Creates the segment with `count` items from `start` on. It carries the ack and the holes
@@ -751,7 +881,7 @@ impl<I: Item> Link<I> {
             waited: 0,
             next: None,
             digest: false,
-            end: None,
+            end: self.outgoing.moved_end(),
             missing,
             need: 0,
             watch: false,

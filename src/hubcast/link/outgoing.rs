@@ -5,13 +5,32 @@
 //!
 //! A *flight* consists of the items that were sent together. It stores the time when they were
 //! last sent. [Loss detection](super::retransmission) marks the lost flights.
+//!
+//! The items that a digest has shown to be missing may be the node's whole state. They wait in a
+//! *backlog* and get their offsets only when the window has room, so new items overtake them.
 
 use std::collections::VecDeque;
 
 use super::MAX_ITEMS;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
-use crate::workload::Item;
+use crate::workload::{Item, Route};
+
+/// The approximate length of an item in bytes: its [weight](Item::weight), plus a guess at the
+/// fixed part. Items without weight are mostly integers.
+pub fn size(item: &impl Item) -> usize {
+    match item.weight() {
+        0 => 8,
+        weight => weight + 64,
+    }
+}
+
+/// A number of items and their [size].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Amount {
+    pub items: usize,
+    pub bytes: usize,
+}
 
 /// The part of a stream that the neighbour has not acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -25,6 +44,19 @@ pub struct Outgoing<I> {
     pub flights: VecDeque<Flight>,
     /// The items below this offset may be sent. The others wait for their batch to depart.
     pub released: u64,
+    /// The items that the neighbour lacked, and that are not in the queue yet.
+    pub backlog: VecDeque<I>,
+    /// The offset to which overtaking items have moved the end of the backlog; 0 if none have.
+    moved_end: u64,
+    /// The size of the queue.
+    queue_bytes: usize,
+    /// The size of the items in flight.
+    flight_bytes: usize,
+    /// The items for single nodes that were queued in this turn.
+    burst: Amount,
+    /// The largest backlog or burst since the queue was empty. It does not count towards the
+    /// queue's limits, or a state that exceeds them could never be sent.
+    exempt: Amount,
 }
 
 /// Items that were sent together and are not acknowledged yet.
@@ -38,6 +70,8 @@ pub struct Flight {
     pub is_resent: bool,
     /// Whether the items are lost, and have to be sent again.
     pub is_lost: bool,
+    /// The bytes that were in flight when the items were last sent, including their own.
+    pub load: usize,
 }
 
 impl<I> Default for Outgoing<I> {
@@ -47,6 +81,12 @@ impl<I> Default for Outgoing<I> {
             queue: VecDeque::new(),
             flights: VecDeque::new(),
             released: 0,
+            backlog: VecDeque::new(),
+            moved_end: 0,
+            queue_bytes: 0,
+            flight_bytes: 0,
+            burst: Amount::default(),
+            exempt: Amount::default(),
         }
     }
 }
@@ -62,6 +102,93 @@ impl<I: Item> Outgoing<I> {
         self.flights.back().map_or(self.una, |flight| flight.end)
     }
 
+    /// One past the offset that the last item of the backlog will get, if no others overtake it.
+    pub fn backlog_end(&self) -> u64 {
+        self.end() + self.backlog.len() as u64
+    }
+
+    /// The end of the backlog if items have overtaken it, until the neighbour has reached it.
+    pub fn moved_end(&self) -> Option<u64> {
+        Some(self.moved_end).filter(|end| *end > self.una)
+    }
+
+    /// The size of the items in flight.
+    pub fn flight_bytes(&self) -> usize {
+        self.flight_bytes
+    }
+
+    /// The part of the queue that counts towards its limits.
+    pub fn counted(&self) -> Amount {
+        Amount {
+            items: self.queue.len().saturating_sub(self.exempt.items),
+            bytes: self.queue_bytes.saturating_sub(self.exempt.bytes),
+        }
+    }
+
+    /// Appends an item to the queue, ahead of the backlog.
+    pub fn push(&mut self, item: I) {
+        let bytes = size(&item);
+        if matches!(item.route(), Route::To(_)) {
+            // These may be the parts of a snapshot, which no digest would bring back.
+            self.burst.items += 1;
+            self.burst.bytes += bytes;
+            self.exempt_at_least(self.burst);
+        }
+        self.queue_bytes += bytes;
+        self.queue.push_back(item);
+        if !self.backlog.is_empty() {
+            self.moved_end = self.backlog_end();
+        }
+    }
+
+    /// Appends items to the backlog.
+    pub fn extend_backlog(&mut self, items: impl IntoIterator<Item = I>) {
+        if self.backlog.is_empty() {
+            // This takes over the memory of a `Vec`, which may have all items of the node.
+            self.backlog = items.into_iter().collect();
+        } else {
+            self.backlog.extend(items);
+        }
+        self.exempt_at_least(Amount {
+            items: self.backlog.len(),
+            bytes: self.backlog.iter().map(size).sum(),
+        });
+    }
+
+    fn exempt_at_least(&mut self, amount: Amount) {
+        self.exempt.items = self.exempt.items.max(amount.items);
+        self.exempt.bytes = self.exempt.bytes.max(amount.bytes);
+    }
+
+    /// Moves items from the backlog to the queue until that fills a window of `window` bytes, and
+    /// releases them.
+    pub fn refill(&mut self, window: usize, limits: &Limits) {
+        while self.queue_bytes < window
+            && self.queue.len() < limits.get(Limit::WindowItems)
+            && let Some(item) = self.backlog.pop_front()
+        {
+            self.queue_bytes += size(&item);
+            self.queue.push_back(item);
+            self.release();
+        }
+        if self.backlog.is_empty() {
+            self.backlog.shrink_to_fit();
+        }
+    }
+
+    /// Ends a turn, and checks the invariants.
+    pub fn end_turn(&mut self) {
+        self.burst = Amount::default();
+        debug_assert!(self.flights.iter().map(|flight| flight.end).is_sorted());
+        debug_assert!(self.una <= self.released && self.released.max(self.nxt()) <= self.end());
+        debug_assert!(self.backlog.is_empty() || !self.queue.is_empty());
+        // Adding up a long queue in every turn would take quadratic time.
+        if self.queue.len() <= MAX_ITEMS {
+            debug_assert_eq!(self.queue_bytes, self.bytes(self.una, self.end()));
+            debug_assert_eq!(self.flight_bytes, self.bytes(self.una, self.nxt()));
+        }
+    }
+
     /// Lets all items in the queue depart.
     pub fn release(&mut self) {
         self.released = self.end();
@@ -70,19 +197,23 @@ impl<I: Item> Outgoing<I> {
     /// Drops all items. The stream goes on behind the last offset that was sent, so it stays
     /// within the window of a neighbour that has received some of the items.
     pub fn clear(&mut self) {
-        self.una = self.nxt();
-        self.queue.clear();
-        self.flights.clear();
-        self.released = self.una;
+        *self = Outgoing {
+            una: self.nxt(),
+            released: self.nxt(),
+            ..Outgoing::default()
+        };
     }
 
     /// Removes all items below `ack` from the queue. Returns whether there were any.
     pub fn handle_ack(&mut self, ack: u64) -> bool {
         let count = ack.saturating_sub(self.una);
+        let bytes = self.bytes(self.una, self.una + count);
+        self.queue_bytes -= bytes;
+        self.flight_bytes -= bytes;
         self.queue.drain(..count as usize);
-        if self.queue.is_empty() {
-            // A neighbour that has restarted may have got all items of the node.
+        if self.queue.is_empty() && self.backlog.is_empty() {
             self.queue.shrink_to(MAX_ITEMS);
+            self.exempt = Amount::default();
         }
         self.una += count;
         self.released = self.released.max(self.una);
@@ -92,27 +223,61 @@ impl<I: Item> Outgoing<I> {
         count > 0
     }
 
-    /// How many new items may be sent now. They have departed, the window has room for them
-    /// (*flow control*), and they fit into one segment.
-    pub fn count_sendable(&self, limits: &Limits) -> u64 {
+    /// The last flight that `ack` covers.
+    pub fn last_flight_below(&self, ack: u64) -> Option<&Flight> {
+        let acked = self.flights.partition_point(|flight| flight.end <= ack);
+        self.flights.get(acked.checked_sub(1)?)
+    }
+
+    /// How many new items may be sent now. They have departed, a window of `window` bytes has room
+    /// for them (*flow control*), and they fit into one segment.
+    pub fn count_sendable(&self, window: usize, limits: &Limits) -> u64 {
         let nxt = self.nxt();
         let released = (self.released - self.una) as usize;
         let window_end = self.una + limits.cap(Limit::WindowItems, released) as u64;
-        self.count_fitting(nxt, window_end.saturating_sub(nxt), limits)
+        if window_end <= nxt
+            || limits.is_reached(Limit::WindowBytes, self.flight_bytes)
+            || self.flight_bytes >= window
+        {
+            return 0;
+        }
+        self.count_fitting(nxt, window_end - nxt, window - self.flight_bytes, limits)
     }
 
-    /// How many items from `start` on fit into one segment, up to `max`.
-    pub fn count_fitting(&self, start: u64, max: u64, limits: &Limits) -> u64 {
+    /// How many items from `start` on fit into one segment and into `room` bytes, up to `max`.
+    pub fn count_fitting(&self, start: u64, max: u64, room: usize, limits: &Limits) -> u64 {
         let max = limits.cap(Limit::SegmentItems, max as usize);
         let mut bytes = 0;
         let items = self.queue.range((start - self.una) as usize..);
         let fitting = items.take(max).take_while(|item| {
             // The last item may exceed the limit, so a single item always fits.
-            let has_room = !limits.is_reached(Limit::SegmentBytes, bytes);
-            bytes += item.weight();
+            let has_room = !limits.is_reached(Limit::SegmentBytes, bytes) && bytes < room;
+            bytes += size(*item);
             has_room
         });
         fitting.count() as u64
+    }
+
+    /// How many items from `una` on a probe carries. It repeats all items in flight or none, and
+    /// adds new ones as far as there is room.
+    pub fn count_for_probe(&self, limits: &Limits) -> u64 {
+        if limits.is_exceeded(Limit::ProbeBytes, self.flight_bytes) {
+            return 0;
+        }
+        let mut bytes = 0;
+        let fitting = self.queue.iter().take_while(|item| {
+            // A large first item is no repetition, so it goes, too.
+            let is_first = bytes == 0;
+            bytes += size(*item);
+            is_first || !limits.is_exceeded(Limit::ProbeBytes, bytes)
+        });
+        fitting.count() as u64
+    }
+
+    /// The size of the items from `start` up to `end`.
+    pub fn bytes(&self, start: u64, end: u64) -> usize {
+        let range = (start - self.una) as usize..(end - self.una) as usize;
+        self.queue.range(range).map(size).sum()
     }
 
     /// Returns copies of `count` items from `start` on.
@@ -125,16 +290,19 @@ impl<I: Item> Outgoing<I> {
     /// Records that the items from `start` up to `end` are sent at `now`, for the first time or
     /// again.
     pub fn mark_sent(&mut self, now: Instant, start: u64, end: u64) {
+        let nxt = self.nxt();
+        self.flight_bytes += self.bytes(nxt, end.max(nxt));
         let first = self.flights.partition_point(|flight| flight.end <= start);
         let behind = self.flights.partition_point(|flight| flight.end <= end);
         // Flights that lie within the range become one. A flight that only begins in it keeps its
         // time.
-        let replaced = self.flights.drain(first..behind).len();
+        self.flights.drain(first..behind);
         let flight = Flight {
             end,
             sent_at: now,
-            is_resent: replaced > 0,
+            is_resent: start < nxt,
             is_lost: false,
+            load: self.flight_bytes,
         };
         self.flights.insert(first, flight);
     }

@@ -9,7 +9,8 @@
 //!
 //! If no answer arrives at all, the retransmission timer expires, and the link becomes suspect.
 //! Then it sends probes ([`probe_segment`](Link::probe_segment)) until the neighbour answers
-//! ([`handle_answer`](Link::handle_answer)).
+//! ([`handle_answer`](Link::handle_answer)). While a large message may explain the silence, the
+//! link probes without becoming suspect ([`handle_silence`](Link::handle_silence)).
 
 use std::fmt;
 
@@ -57,6 +58,11 @@ impl<I: Item> Link<I> {
         let was_suspect = std::mem::take(&mut self.timeouts) > 0;
         self.is_pinging = false;
         self.is_watch_ping = false;
+        self.asked_at = None;
+        self.grace_until = None;
+        if !self.needs_sync() {
+            self.sync_bytes = 0;
+        }
         if was_suspect {
             // All waiting items are sent now, so no probe is needed.
             self.is_probe_due = false;
@@ -64,6 +70,38 @@ impl<I: Item> Link<I> {
         }
         self.retry_at = self.is_awaiting_answer().then(|| now + self.timeout());
         was_suspect
+    }
+
+    /// Handles the expiry of the retransmission timer. The link probes, and becomes suspect unless
+    /// its grace period lasts.
+    pub(super) fn handle_silence(&mut self, now: Instant) {
+        if !self.is_suspect() {
+            self.probe_cause = ResendCause::Timeout;
+            self.grace_until.get_or_insert(now + self.grace_period());
+            self.grace_until = self.grace_until.max(self.announced_until);
+        }
+        if self.grace_until.is_none_or(|until| until <= now) {
+            self.timeouts = self.timeouts.saturating_add(1);
+        }
+        self.is_probe_due = true;
+    }
+
+    /// How much later than the timeout an answer may arrive, because of the size of what precedes
+    /// it. Zero for as much as a probe carries.
+    fn grace_period(&self) -> Duration {
+        let load = if self.has_open_request() {
+            self.outgoing.flight_bytes()
+        } else {
+            self.outgoing.flights.front().map_or(0, |first| first.load)
+        };
+        let bytes = (load + self.sync_bytes).saturating_sub(Limit::ProbeBytes.default_value());
+        let time = self.window.transfer_time(bytes);
+        // A node that starts with a large digest must still notice soon that its hub is down.
+        if self.has_contact() {
+            time
+        } else {
+            time.min(BACKOFF_CAP)
+        }
     }
 
     /// Whether this node awaits an answer: an ack, a digest, or the items that the neighbour's
@@ -115,6 +153,11 @@ impl<I: Item> Link<I> {
         self.measured_at = Some(now);
         let was_measured = self.round_trip.is_measured();
         self.round_trip.sample(now - start, self.is_suspect());
+        if !self.round_trip.is_measured() {
+            // The sample was implausible. Another one shows whether the network is that slow.
+            self.is_ack_due = true;
+            self.is_echo_wanted = true;
+        }
         if !was_measured && !self.has_open_request() {
             // The running timer was set from a guess.
             self.retry_at = self.retry_at.map(|at| at.min(now + self.timeout()));
@@ -122,23 +165,49 @@ impl<I: Item> Link<I> {
         Some(now - start)
     }
 
+    /// Handles the ack and the echo of a segment for this incarnation. Returns whether it
+    /// acknowledges new items.
+    pub(super) fn handle_ack(&mut self, segment: &Segment<I>, trip: Option<Duration>) -> bool {
+        if let Some(trip) = trip {
+            let flight = self.outgoing.last_flight_below(segment.ack);
+            let echoed = flight.filter(|flight| Some(flight.sent_at.as_micros()) == segment.echo);
+            let load = echoed.map_or(0, |flight| flight.load);
+            self.window.sample(trip, load);
+        }
+        let has_new_ack = self.outgoing.handle_ack(segment.ack);
+        self.outgoing.refill(self.window_bytes(), &self.limits);
+        has_new_ack
+    }
+
     /// Marks the flights that the segment shows to be lost. There are two signs:
     ///
     /// - The segment reports offsets of the flight as missing.
     /// - The segment does not acknowledge the flight, although the flight was last sent more than
     ///   a round trip ago (RFC 9002, 6.1.2).
+    ///
+    /// The age of a flight with a large load proves nothing, because the link may be slow. Such a
+    /// flight is lost only if something that was sent later has arrived (RFC 9002, 6.1).
     pub(super) fn detect_losses(&mut self, now: Instant, segment: &Segment<I>) {
         let loss_delay = self.loss_delay();
         // A report follows about one round trip after the transmission that was lost. An earlier
         // report is about a previous transmission, and the last one may still arrive.
         let fastest_report = loss_delay.min(self.round_trip.smoothed()) * 7 / 8;
+        let reordering_window = self.round_trip.reordering_window();
+        let echo = segment.echo.map(Instant::from_micros);
         let mut start = self.outgoing.una;
         let mut is_overdue = true;
         for flight in &mut self.outgoing.flights {
             let age = now - flight.sent_at;
             let has_overlap = |(first, last): &Range| *first < flight.end && *last >= start;
-            let is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
+            let mut is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
             is_overdue &= age > loss_delay;
+            if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
+                let is_overtaken = echo > Some(flight.sent_at + reordering_window);
+                // A gap shows that the first transmission was overtaken, but not a later one.
+                is_missing &= is_overtaken || !flight.is_resent;
+                // The ack says nothing about the flights after the first.
+                is_overdue &= is_overtaken && start == self.outgoing.una;
+            }
             if is_overdue || is_missing {
                 flight.is_lost = true;
                 self.redundant_deltas = REDUNDANT_DELTAS;
@@ -251,17 +320,25 @@ impl<I: Item> Link<I> {
         self.is_probe_due = true;
     }
 
-    /// Creates a probe: a segment that asks for an immediate ack. It repeats the unacknowledged
-    /// items, lost or not, and adds new ones as far as there is room.
+    /// Creates a probe: a segment that asks for an immediate ack. It repeats the items in flight,
+    /// lost or not, if they are few. Otherwise it is empty, and the reply shows what was lost.
     pub(super) fn probe_segment(&mut self, now: Instant) -> Segment<I> {
         self.probed_at = Some(now);
+        self.asked_at.get_or_insert(now);
         self.resend_cause = std::mem::take(&mut self.probe_cause);
-        self.stats.retransmitted += u64::from(!self.outgoing.flights.is_empty());
-        self.retry_at = Some(now + self.timeout());
-        let segment = if self.unacked() == 0 {
-            self.segment(now, self.outgoing.una, 0)
+        self.retry_at = Some(match self.grace_until {
+            Some(until) if until > now => until.min(now + self.ack_delay),
+            _ => now + self.timeout(),
+        });
+        let (una, count) = (
+            self.outgoing.una,
+            self.outgoing.count_for_probe(&self.limits),
+        );
+        let segment = if count == 0 {
+            self.segment(now, self.outgoing.nxt(), 0)
         } else {
-            self.send(now, self.outgoing.una, self.outgoing.end())
+            self.stats.retransmitted += u64::from(!self.outgoing.flights.is_empty());
+            self.send(now, una, una + count)
         };
         Segment {
             probe: true,
@@ -279,10 +356,10 @@ impl<I: Item> Link<I> {
         self.redundant_deltas -= 1;
         let una = self.outgoing.una;
         let total = self.outgoing.nxt() - una + count;
-        !self
-            .limits
-            .is_exceeded(Limit::RedundantItems, total as usize)
-            && self.outgoing.count_fitting(una, total, &self.limits) == total
+        let (outgoing, limits) = (&self.outgoing, &self.limits);
+        !limits.is_exceeded(Limit::RedundantItems, total as usize)
+            && !limits.is_exceeded(Limit::RedundantBytes, outgoing.bytes(una, una + total))
+            && outgoing.count_fitting(una, total, self.segment_room(), limits) == total
     }
 
     /// The retransmission timeout: the longest round trip to expect, and the neighbour's ack

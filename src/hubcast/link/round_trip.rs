@@ -42,6 +42,8 @@ pub struct RoundTrip {
     /// starts with a guess, because only the timeout prevents unnecessary retransmissions there.
     /// Here each timeout also includes an ack delay of at least a second.
     deviation: Duration,
+    /// A long first sample from a suspect link, which the next sample has to confirm.
+    unconfirmed: Option<Duration>,
 }
 
 impl Default for RoundTrip {
@@ -54,6 +56,7 @@ impl Default for RoundTrip {
             // because it also sets the age at which a hole is reported and an item counts as
             // lost: 250 ms.
             deviation: INITIAL_ROUND_TRIP / 16,
+            unconfirmed: None,
         }
     }
 }
@@ -64,14 +67,19 @@ impl RoundTrip {
     ///
     /// If the link `was_suspect`, the sample may include the time during which the neighbour was
     /// away. So it counts as the first measurement only if it is no longer than the initial
-    /// estimate.
+    /// estimate. But a second long sample shows that the network is slow, and the shorter of the
+    /// two counts.
     pub fn sample(&mut self, time: Duration, was_suspect: bool) {
         let is_plausible = !was_suspect || time <= INITIAL_ROUND_TRIP;
-        if !self.is_measured && is_plausible {
-            self.is_measured = true;
-            self.smoothed = time;
-            self.deviation = Duration::ZERO;
-            return;
+        if !self.is_measured {
+            let previous = self.unconfirmed.take();
+            if is_plausible || previous.is_some() {
+                self.is_measured = true;
+                self.smoothed = previous.map_or(time, |previous| previous.min(time));
+                self.deviation = Duration::ZERO;
+                return;
+            }
+            self.unconfirmed = Some(time);
         }
         let time = time.min(self.smoothed * MAX_SAMPLE_RATIO);
         let deviation = self.smoothed.abs_diff(time);
@@ -146,6 +154,14 @@ mod tests {
         let mut slow = RoundTrip::default();
         slow.sample(ms(7000), false);
         assert_eq!(slow.smoothed(), ms(7000), "the link was healthy");
+    }
+
+    #[test]
+    fn a_second_long_sample_on_a_suspect_link_confirms_the_first() {
+        let mut trip = RoundTrip::default();
+        trip.sample(ms(3000), true);
+        trip.sample(ms(3100), true);
+        assert_eq!((trip.smoothed(), trip.is_measured()), (ms(3000), true));
     }
 
     #[test]

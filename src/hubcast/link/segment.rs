@@ -44,12 +44,13 @@ pub struct Segment<I> {
     pub waited: u64,
     /// In a segment to a child: the time until the next departure, before which items must arrive
     /// here, and the time between two departures. Unit: milliseconds. `None` if there is no
-    /// timetable.
+    /// timetable. In an ack: how long the next segment may take to arrive, and 0.
     pub next: Option<(u64, u64)>,
     /// Whether the segment carries a digest.
     pub digest: bool,
     /// With a digest: the end of the sender's stream, with all items that the receiver lacks.
-    /// Left out until the sender has queued these items.
+    /// Left out until the sender has queued these items. In other segments: the new end, if new
+    /// items have overtaken them.
     pub end: Option<u64>,
     /// On a backup link: a version number that is odd while the sender needs the link. One of the
     /// two nodes is then the backup hub of the other. The number grows by one when the need begins

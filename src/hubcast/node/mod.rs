@@ -286,12 +286,16 @@ impl<W: Workload> Node<W> {
         let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.events) else {
             return false;
         };
+        let start = out.len();
         message::write(out, &self.id, peer, |body| {
             segment.write(body);
             if segment.digest {
                 self.workload.digest().write(body.field("have"));
             }
         });
+        if segment.digest {
+            self.gossip.record_digest(out.len() - start);
+        }
         true
     }
 

@@ -122,8 +122,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "the initial estimate is also the first loss delay",
         file: "src/hubcast/link/retransmission.rs",
-        right: "self.round_trip.reordering_window()",
-        wrong: "self.round_trip.longest()",
+        right: "self.round_trip.reordering_window()\n",
+        wrong: "self.round_trip.longest()\n",
     },
     Patch {
         mistake: "holes are not reported",
@@ -254,8 +254,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "any message from a silent hub counts as its answer",
         file: "src/hubcast/link/mod.rs",
-        right: "let is_probe_answered = is_current && echo.is_some() && echo >= self.probed_at;",
-        wrong: "let is_probe_answered = is_current && (echo.is_none() || echo.is_some());",
+        right: "let is_probe_answered = is_current && self.asked_at.is_some() && echo >= self.asked_at;",
+        wrong: "let is_probe_answered = is_current && self.asked_at.is_some() && (echo.is_none() || echo.is_some());",
     },
     Patch {
         mistake: "batches are not longer after a partition",

@@ -34,10 +34,10 @@ scripts! {
     "
 
     /// A neighbour with the first 5 items would refuse a higher offset.
-    fn a_dropped_queue_uses_up_only_the_offsets_that_were_sent(new_link) "
-        0      send 0-16393                      > delta 0-16383
+    fn a_dropped_queue_uses_up_only_the_offsets_that_were_sent(fast) "
+        0      send 100-16493                    > delta 100-16483
                hold digests; request digest
-        200    < delta 0 ack 5 probe             > ack 1 una 16384
+        200    < delta 0 ack 105 probe           > ack 1 una 16484
     "
 
     fn new_items_wait_for_a_requested_digest_but_not_for_a_requested_stream_end(new_link) "
@@ -51,8 +51,9 @@ scripts! {
         0      request stream end                > sync probe end 0
         # The neighbour has not queued all items yet.
         200    < sync                            = not waiting for a digest
-        1250                                     > sync probe end 0 = suspect
-        1400   < sync end 0                      = healthy; synced; quiet
+        1250                                     > ack 0 probe = suspect
+        1400   < ack 0 echo 1250                 > sync probe end 0 = healthy; trip 150
+        1550   < sync end 0                      = synced; quiet
     "
 
     fn a_second_stream_end_request_is_ignored_until_the_link_is_synced(new_link) "
@@ -66,17 +67,17 @@ scripts! {
     fn a_digest_without_an_end_leads_to_a_stream_end_request(new_link) "
         0      request digest                    > sync probe
         200    < sync; queue 7                   > delta 0 [7]
-        1450                                     > sync probe end 1
+        1450                                     > delta 0 [7] probe
+        1650   < ack 1 echo 1450                 > sync probe end 1 = healthy; trip 200
     "
 
-    fn a_link_that_misses_announced_items_is_suspect_until_it_is_synced(new_link) "
+    fn a_link_whose_announced_items_do_not_come_requests_the_end_again(new_link) "
         0      request digest                    > sync probe
         200    < sync end 2; queue []            = former life
-        2450                                     > sync probe end 0 = suspect
-        2500   < ack 0 offset 2
-        2510   < delta 0-1                       = suspect    # The end may be that of a late digest.
-        2650   < sync end 2                      = healthy; synced
-        3510                                     > ack 2 probe = quiet
+        2450                                     > ack 0 probe = suspect
+        # The end may be that of a late digest.
+        2650   < ack 0 echo 2450                 > sync probe end 0 = healthy; trip 200
+        2850   < sync end 0                      = synced; quiet
     "
 
     fn items_for_any_incarnation_count_towards_the_announced_end(new_link) "
@@ -211,8 +212,8 @@ fn a_restarted_link_keeps_its_round_trip_and_counters_but_no_streams() {
 }
 
 #[test]
-fn an_unanswered_digest_is_repeated_once_and_then_only_after_an_answered_probe() {
-    let mut script = "0 request digest > sync probe\n1250 > sync probe".to_owned();
+fn an_unanswered_digest_is_repeated_only_after_an_answered_probe() {
+    let mut script = "0 request digest > sync probe\n1250 > ack 0 probe".to_owned();
     let mut now = 1250;
     for pause in [2500].into_iter().chain([3000; 19]) {
         now += pause;

@@ -5,10 +5,12 @@
 //! | `model` | two links, in every order of events |
 //! | `streams` | batches, flow control, acks, and the holes that a receiver reports |
 //! | `retransmission` | lost items, timeouts and probes |
+//! | `large` | large items, large digests and long queues |
 //! | `round_trip` | timestamps and samples |
 //! | `incarnations` | restarts, digests, pings and refused segments |
 
 mod incarnations;
+mod large;
 mod model;
 mod retransmission;
 mod round_trip;
@@ -40,6 +42,21 @@ fn measured() -> Player {
     let mut player = Player::new();
     player.link.set_round_trip_estimate(&estimate);
     player.play("0 send 0-99 > delta 0-99\n< ack 100 = quiet")
+}
+
+/// A [`measured`] link whose congestion window has its maximum.
+fn fast() -> Player {
+    let mut player = measured();
+    let (trip, load) = (Duration::from_millis(200), 1 << 24);
+    player.link.window.sample(trip, load);
+    player
+}
+
+/// A [`measured`] link with one limit set to `value`.
+fn limited(limit: Limit, value: usize) -> Player {
+    let mut player = measured();
+    player.link.limits = Limits::new(|other| if other == limit { value } else { usize::MAX });
+    player
 }
 
 /// A [`measured`] link that has lost the item at offset 100, and has retransmitted it.

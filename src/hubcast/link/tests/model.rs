@@ -67,6 +67,8 @@ struct Bounds {
     in_transit: usize,
     /// Whether items wait for their batch, whose departure is a step of its own.
     has_batches: bool,
+    /// The limits that are set to 1.
+    tiny_limits: &'static [Limit],
 }
 
 /// The first epoch of each end. A restart raises it by two. After the clock was set back, a
@@ -182,9 +184,9 @@ enum RestartKind {
 }
 
 impl End {
-    fn new(items: u8, restarts: u8, restart_kinds: &'static [RestartKind]) -> End {
+    fn new(items: u8, restarts: u8, restart_kinds: &'static [RestartKind], limits: Limits) -> End {
         End {
-            link: Link::new(FIRST_EPOCH, ACK_DELAY),
+            link: Link::new(FIRST_EPOCH, ACK_DELAY).with_limits(limits),
             items_left: items,
             restarts_left: restarts,
             restart_kinds,
@@ -239,7 +241,7 @@ impl End {
         } else {
             self.link.epoch + 2
         };
-        self.link = Link::new(epoch, ACK_DELAY);
+        self.link = Link::new(epoch, ACK_DELAY).with_limits(self.link.limits.clone());
         self.has_caught_up = false;
         self.is_catching_up = false;
         if kind == RestartKind::WithItems {
@@ -322,14 +324,20 @@ impl End {
             link.redundant_deltas = REDUNDANT_DELTAS;
         }
         // More timeouts than this change nothing but the backoff.
-        link.timeouts = link.timeouts.min(MAX_DIGEST_TIMEOUTS);
+        link.timeouts = link.timeouts.min(UNREACHABLE_TIMEOUTS);
         link.items_since_ack = 0;
         link.arrived_at = None;
         link.measured_at = None;
         link.probed_at = Some(NOW);
+        link.window = Window::default();
+        link.grace_until = None;
+        link.sync_bytes = 0;
         for flight in &mut link.outgoing.flights {
             flight.sent_at = NOW;
             flight.is_resent = false;
+            // All that matters is whether the load is large.
+            let is_large = link.limits.is_exceeded(Limit::RedundantBytes, flight.load);
+            flight.load = if is_large { 1 << 10 } else { 0 };
         }
         link.ack_at = link.ack_at.map(|_| LATER);
         link.retry_at = link.retry_at.map(|_| LATER);
@@ -372,9 +380,11 @@ impl End {
 
 impl State {
     fn initial(bounds: Bounds) -> State {
+        let is_tiny = |limit| bounds.tiny_limits.contains(&limit);
+        let limits = Limits::new(|limit| if is_tiny(limit) { 1 } else { usize::MAX });
         let ends = [0, 1].map(|end| {
             let (items, restarts) = (bounds.items[end], bounds.restarts[end]);
-            End::new(items, restarts, bounds.restart_kinds[end])
+            End::new(items, restarts, bounds.restart_kinds[end], limits.clone())
         });
         State {
             ends,
@@ -540,7 +550,8 @@ impl State {
 fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
     let (link, stream) = (&a.link, &a.link.outgoing);
     let has_present_epoch = link.peer_epoch == 0 || link.peer_epoch == b.link.epoch;
-    let queued = stream.queue.iter().fold(0, |set, item| set | 1 << item);
+    let queued = stream.queue.iter().chain(&stream.backlog);
+    let queued = queued.fold(0, |set, item| set | 1 << item);
     let is_item_safe = a.held & !(queued | mirrored(b.held)) == 0;
     let flight_ends = stream.flights.iter().map(|flight| flight.end);
     let offsets = std::iter::once(stream.una).chain(flight_ends);
@@ -681,6 +692,7 @@ const NO_RESTARTS: Bounds = Bounds {
     early_timeouts: 1,
     in_transit: 2,
     has_batches: true,
+    tiny_limits: &[],
 };
 
 /// Each end restarts once, at any time.
@@ -693,6 +705,7 @@ const RESTARTS: Bounds = Bounds {
     early_timeouts: 0,
     in_transit: 2,
     has_batches: false,
+    tiny_limits: &[],
 };
 
 /// One end restarts with a clock that was set back. The other end restarts before or after that,
@@ -724,6 +737,34 @@ fn every_state_with_a_clock_that_was_set_back_is_safe_and_converges() {
             ..CLOCK_SET_BACK
         });
     }
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_with_large_items_is_safe_and_converges() {
+    // Probes are empty, and no item is lost because of its age.
+    check_all(Bounds {
+        tiny_limits: &[Limit::RedundantBytes, Limit::ProbeBytes],
+        ..NO_RESTARTS
+    });
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_with_a_tiny_window_and_queue_is_safe_and_converges() {
+    // The second item overflows the queue, and a digest leads to a backlog.
+    check_all(Bounds {
+        items: [3, 0],
+        restarts: [0, 1],
+        early_timeouts: 1,
+        tiny_limits: &[
+            Limit::RedundantBytes,
+            Limit::ProbeBytes,
+            Limit::WindowBytes,
+            Limit::QueueBytes,
+        ],
+        ..RESTARTS
+    });
 }
 
 /// `cargo test model -- --ignored --nocapture --test-threads 1`

@@ -48,25 +48,11 @@ scripts! {
         750    send 165                          > delta 165
     "
 
-    fn heavy_items_in_flight_are_not_repeated(after_loss) "
-        500    send 1048576                      > delta 101 [1048576]
-        700    send 1048577                      > delta 102 [1048577]
-    "
-
     fn adjacent_lost_flights_are_retransmitted_together_up_to_a_full_segment(measured) "
         0      send 100-499                      > delta 100-499
                send 500-899                      > delta 500-899
                send 900-1299                     > delta 900-1299
         200    < ack 100 missing 100-1299        > delta 100-1299
-        400    < ack 1124 missing 1124-1299      > delta 1124-1299
-    "
-
-    fn the_rest_of_a_flight_that_does_not_fit_into_a_probe_keeps_its_age(measured) "
-        0      send 100-499                      > delta 100-499
-        100    send 500-1299                     > delta 500-1299
-        1210                                     > delta 100-1123 probe
-        # The probe was sent less than a round trip ago, the rest of the flight earlier.
-        1400   < ack 1124                        > delta 1124-1299 = healthy
     "
 
     fn a_report_within_a_round_trip_of_the_transmission_is_ignored(measured) "
@@ -103,7 +89,7 @@ scripts! {
 
     fn a_late_ack_of_the_first_transmission_counts_after_a_retransmission(new_link) "
         0      send 0-1028                       > delta 0-1028
-        2250                                     > delta 0-1023 probe
+        2250                                     > ack 0 probe
                < ack 1029                        = healthy; quiet
     "
 
@@ -131,7 +117,7 @@ scripts! {
     "
 
     fn an_ack_of_new_items_makes_a_suspect_link_healthy_and_all_items_are_sent(new_link) "
-        0      send 0-3071; push 3072            > delta 0-3071
+        0      send 0-99; push 100-3072          > delta 0-99
         2250                                     > delta 0-1023 probe
         2450   < ack 1024                        > delta 1024-3072 = healthy
     "
@@ -160,7 +146,7 @@ scripts! {
         0                                        = no timer; quiet
     "
 
-    fn heavy_items_are_split_into_segments_when_sent_and_when_retransmitted(measured) "
+    fn heavy_items_are_split_into_segments_when_sent_and_when_retransmitted(fast) "
         0      send [1000000,1000000,5,3000000,7]
                > delta 100 [1000000,1000000] > delta 102 [5,3000000] > delta 104 [7]
         1000   < ack 100 missing 100-104
@@ -186,4 +172,16 @@ fn probes_back_off_to_the_cap_and_never_end() {
         script += &format!("\n{now} > delta 100 probe = suspect");
     }
     measured().play(&script);
+}
+
+#[test]
+fn the_rest_of_a_flight_that_does_not_fit_into_a_probe_keeps_its_age() {
+    let script = "
+        0      send 100-102                      > delta 100-102
+        100    send 103-105                      > delta 103-105
+        1210                                     > delta 100-103 probe
+        # The probe was sent less than a round trip ago, the rest of the flight earlier.
+        1400   < ack 104                         > delta 104-105 = healthy
+    ";
+    limited(Limit::SegmentItems, 4).play(script);
 }

@@ -21,10 +21,11 @@ scripts! {
         2450   < ack 1 echo 2250                 = healthy; trip 200; round trip 200
     "
 
-    fn a_long_first_sample_on_a_suspect_link_is_no_measurement(new_link) "
+    fn a_long_first_sample_on_a_suspect_link_needs_a_second_one(new_link) "
         0      send 0                            > delta 0
         2250                                     > delta 0 probe
-        2300   < ack 1 echo 0                    = healthy; trip 2300; not measured
+        2300   < ack 1 echo 0                    > ack 0 probe = healthy; trip 2300; not measured
+        4600   < ack 1 echo 2300                 = trip 2300; round trip 2300
     "
 
     fn the_held_time_is_subtracted_from_the_sample(new_link) "

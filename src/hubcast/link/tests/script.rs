@@ -18,6 +18,7 @@
 //! | `send 3` | `push 3`, and its batch departs |
 //! | `queue [3,8]` | the neighbour's digest lacks these items |
 //! | `hold digests` | from now on the node lets the link send no digests |
+//! | `digest bytes 900` | the digest that was just sent had this length |
 //! | `stop` | the process is stopped until the next time |
 //!
 //! The other calls have the names of their functions. Calls with `;` between them are one turn.
@@ -185,6 +186,7 @@ impl Player {
             ("hold digests", _) => self.may_send_digest = false,
             ("stop", _) => self.is_stopped = true,
             (_, "<") => self.receive(object),
+            (_, "digest") => link.record_digest(number(object.trim_start_matches("bytes ")) as _),
             (_, "queue") => link.queue_missing_items(self.now, items(object)),
             (_, "push") => items(object).for_each(|item| assert!(link.push(item), "{item}")),
             (_, "refuse") => {
@@ -330,6 +332,7 @@ fn read(text: &str, usual: &Segment<u32>) -> Segment<u32> {
             "ts" => segment.ts = Some(number(value()).saturating_mul(1000)),
             "echo" => segment.echo = Some(number(value()).saturating_mul(1000)),
             "missing" => segment.missing = value().split(',').map(range).collect(),
+            "next" => segment.next = Some((number(value()), 0)),
             "probe" => segment.probe = true,
             _ => panic!("there is no field '{name}'"),
         }

@@ -15,9 +15,9 @@ scripts! {
         300    send 1                    > delta 1 peer 700
     "
 
-    fn a_long_queue_is_sent_in_full_segments_and_the_window_moves_with_the_acks(new_link) "
-        0      send 0-16393              > delta 0-16383
-        200    < ack 1024                > delta 16384-16393
+    fn a_long_queue_is_sent_in_full_segments_and_the_window_moves_with_the_acks(fast) "
+        0      send 100-16493            > delta 100-16483
+        200    < ack 1124                > delta 16484-16493
     "
 
     fn an_ack_is_piggybacked_on_the_next_delta_with_its_held_time(new_link) "

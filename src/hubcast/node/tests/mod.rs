@@ -6,6 +6,7 @@ mod first_contact;
 mod formats;
 mod network;
 mod progress;
+mod slow_links;
 mod wrong_workload;
 
 use super::*;

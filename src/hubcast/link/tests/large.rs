@@ -1,0 +1,204 @@
+//! Large items, large digests and long queues.
+
+use super::*;
+
+scripts! {
+    fn the_window_limits_the_bytes_in_flight_and_asks_for_acks(measured) "
+        0      send [1000000,5]
+               > ack 0 probe next 15259 > delta 100 [1000000] probe
+        200    < ack 101 echo 0                  > delta 101 [5] = trip 200
+        # The window has grown to 2.5 MB.
+               send 1000000                      > delta 102 [1000000]
+               send 1000000                      > delta 103 [1000000] probe
+    "
+
+    fn the_window_starts_again_after_a_pause(fast) "
+        0      send 1000000                      > delta 100 [1000000]
+        200    < ack 101 echo 0                  = trip 200
+        2700   send [1000000,5]
+               > ack 0 probe next 15259 > delta 101 [1000000] probe
+    "
+
+    fn the_window_starts_again_for_a_new_incarnation(fast) "
+        0      < sync epoch 701 peer 0 ack 0     > sync una 100 probe = restarted
+               queue [1000000,5]
+               > ack 0 probe next 15259 > delta 100 [1000000] probe
+    "
+
+    fn a_large_flight_is_not_lost_because_of_its_age(fast) "
+        0      send 1000000                      > delta 100 [1000000]
+        1000   < ack 100
+    "
+
+    fn an_empty_probe_shows_the_loss_of_a_large_flight(fast) "
+        0      send 1000000                      > delta 100 [1000000]
+        1210                                     > ack 0 probe = not suspect
+        1220   < ack 100 echo 1210               > delta 100 [1000000] = trip 10
+    "
+
+    fn an_answered_probe_says_nothing_about_later_large_flights(fast) "
+        0      send [1000000,1000000,5]          > delta 100 [1000000,1000000] > delta 102 [5]
+        1210                                     > ack 0 probe
+        1220   < ack 100 echo 1210               > delta 100 [1000000,1000000] = trip 10
+    "
+
+    fn an_old_gap_does_not_show_the_loss_of_a_large_retransmission(fast) "
+        0      send 1000000                      > delta 100 [1000000]
+               send 5                            > delta 101 [5]
+        200    < ack 100 missing 100             > delta 100 [1000000]
+        900    < ack 100 missing 100
+    "
+
+    fn a_large_flight_makes_a_link_suspect_only_after_a_grace_period(measured) "
+        0      send 100-8291
+               > delta 100-3171 > delta 3172-8291 probe
+        100    < ack 2148                        # The next flight had 24 kB ahead of it.
+        1310                                     > ack 0 probe = not suspect
+        1560                                     > ack 0 probe = suspect
+    "
+
+    fn a_large_digest_makes_a_link_suspect_only_after_a_grace_period(measured) "
+        0      request digest                    > sync probe
+               digest bytes 53248
+        210                                      > ack 0 probe = not suspect
+        1210                                     > ack 0 probe = not suspect
+        1710                                     > ack 0 probe = suspect
+    "
+
+    fn without_contact_the_grace_period_is_short(new_link) "
+        0      request digest                    > sync probe
+               digest bytes 5000000
+        1250                                     > ack 0 probe
+        2250                                     > ack 0 probe
+        3250                                     > ack 0 probe = not suspect
+        4250                                     > ack 0 probe = suspect
+    "
+
+    fn an_announced_segment_extends_the_grace_period(measured) "
+        0      < ack 100 next 2000; ping         > ack 0 probe
+        210                                      > ack 0 probe = not suspect
+        1210                                     > ack 0 probe = not suspect
+        2000                                     > ack 0 probe = suspect
+    "
+
+    fn a_ping_does_not_repeat_a_digest(measured) "
+        0      request stream end                > sync probe end 100
+        100    ping                              > ack 0 probe
+    "
+
+    fn a_node_that_owes_a_digest_does_not_answer_empty_probes(measured) "
+        0      hold digests; < sync probe
+        210    < ack 100 probe
+    "
+
+    fn the_reply_to_an_earlier_probe_counts(measured) "
+        0      ping                              > ack 0 probe
+        210                                      > ack 0 probe = suspect
+        300    < ack 100 echo 0                  = healthy; trip 300
+    "
+
+    fn new_items_overtake_the_backlog_and_move_its_end(measured) "
+        0      queue [1000000,1000001]
+               > ack 0 probe next 15259 > delta 100 [1000000] probe
+               send 5
+        200    < ack 101
+               > ack 0 probe next 15259 end 103 > delta 101 [5,1000001] end 103 probe
+    "
+
+    fn a_link_is_synced_only_at_the_moved_end(new_link) "
+        0      request stream end                > sync probe end 0
+        200    < sync end 1                      = former life
+               < delta 0 end 2                   = not synced
+               < delta 1 end 2                   = synced
+    "
+
+    fn a_digest_replaces_the_queue_of_a_suspect_at_the_limit_in_bytes(measured) "
+        0      send 100                          > delta 100
+        1210                                     > delta 100 probe
+               push [20000000,20000000]
+               refuse 5                          > ack 0 una 101 probe = unacked 0
+    "
+
+    fn a_digest_replaces_the_queue_of_a_neighbour_that_is_too_slow(measured) "
+        0      push [20000000,20000000]
+               refuse 5                          > sync probe = unacked 0; not suspect
+    "
+
+    fn a_backlog_does_not_count_towards_the_limits_until_it_is_acknowledged(measured) "
+        0      < sync end 0
+               queue [40000000]
+               > ack 0 probe next 610352 > delta 100 [40000000] probe
+               send 5
+        200    < ack 101                         > delta 101 [5]
+        400    < ack 102
+               push 40000000; refuse 6           > sync probe
+    "
+}
+
+#[test]
+fn a_digest_replaces_a_queue_of_too_many_items() {
+    limited(Limit::QueueItems, 2).play("0 push 0-16385\nrefuse 5 > sync probe");
+}
+
+#[test]
+fn a_full_window_of_items_is_acknowledged_at_once() {
+    limited(Limit::WindowItems, 2).play("0 < delta 0\n< delta 1 > ack 2");
+}
+
+#[test]
+fn few_items_with_many_bytes_are_not_repeated() {
+    limited(Limit::RedundantBytes, 16).play(
+        "
+        0      send 100                          > delta 100
+        200    < ack 100 missing 100             > delta 100
+               send 101                          > delta 100-101
+               send 102                          > delta 102
+        ",
+    );
+}
+
+/// An item of a megabyte for a single node.
+#[derive(Clone, Debug, PartialEq)]
+struct Part;
+
+impl Item for Part {
+    const WHAT: &'static str = "nothing";
+
+    fn write(&self, _: &mut Vec<u8>) {}
+
+    fn read(_: &crate::json::Json<'_>) -> Option<Part> {
+        None
+    }
+
+    fn route(&self) -> crate::workload::Route {
+        crate::workload::Route::To(1)
+    }
+
+    fn weight(&self) -> usize {
+        1 << 20
+    }
+}
+
+#[test]
+fn the_parts_of_one_snapshot_are_queued_however_large_it_is() {
+    let mut link = Link::new(2, ACK_DELAY);
+    assert!((0..100).all(|_| link.push(Part)));
+    let later = (0..100).take_while(|_| {
+        assert_eq!(link.poll_transmit(Instant::ZERO, false), None);
+        link.push(Part)
+    });
+    assert_eq!(later.count(), 32);
+}
+
+#[test]
+fn items_that_wait_for_a_digest_are_limited_in_bytes() {
+    let ids = ["n0", "n1"].map(String::from);
+    let now = Instant::ZERO;
+    let gossip = crate::gossip::Gossip::new(&Default::default(), now, "n0", &ids);
+    let mut gossip = gossip.expect("valid IDs");
+    gossip.restart(now, 2, true);
+    (0..20).for_each(|_| gossip.spread(now, &Part, None));
+    gossip.queue_missing_items(now, 0, Vec::new());
+    let unacked = gossip.links().map(|(_, link)| link.unacked());
+    assert_eq!(unacked.sum::<usize>(), 8);
+}

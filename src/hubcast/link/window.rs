@@ -1,0 +1,94 @@
+//! The congestion window: how many bytes may be in flight (RFC 9002, 7).
+//!
+//! Whatever a link sends beyond the network's bandwidth waits in some queue, and delays every ack,
+//! probe and new item after it. Maelstrom's queues never overflow, so loss is no signal. Instead the
+//! window follows the delay, as in TCP Vegas: it is the amount that the network delivers within the
+//! *target delay*.
+
+use std::time::Duration;
+
+use crate::limits::{Limit, Limits};
+
+/// The initial and smallest window, in bytes.
+const MIN_BYTES: usize = 64 << 10;
+
+/// The target delay is two of the shortest round trips plus this time. It is well below the ack
+/// delay, so that a full window causes no timeouts in the other direction.
+const QUEUE_DELAY: Duration = Duration::from_millis(500);
+
+/// The largest ratio of the window to an amount that has really been in flight.
+const MAX_GROWTH: usize = 4;
+
+/// What a link has learned about its bandwidth.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Window {
+    /// The bytes that the network delivers within the target delay.
+    bytes: usize,
+    /// The shortest round trip with a small load, which presumably includes no queueing.
+    shortest_trip: Option<Duration>,
+}
+
+impl Default for Window {
+    fn default() -> Window {
+        Window {
+            bytes: MIN_BYTES,
+            shortest_trip: None,
+        }
+    }
+}
+
+impl Window {
+    /// The bytes in flight from which new items wait.
+    pub fn bytes(&self, limits: &Limits) -> usize {
+        self.bytes.min(limits.get(Limit::WindowBytes))
+    }
+
+    /// Adapts the window to a round trip. `load` is the bytes that were in flight when it began,
+    /// or 0 if unknown.
+    pub fn sample(&mut self, trip: Duration, load: usize) {
+        if load < MIN_BYTES {
+            self.shortest_trip = Some(self.shortest_trip.unwrap_or(trip).min(trip));
+        }
+        let target = 2 * self.shortest_trip.unwrap_or_default() + QUEUE_DELAY;
+        let fitting = load as u128 * target.as_micros() / trip.as_micros().max(1);
+        let fitting = fitting.min((MAX_GROWTH * load) as u128) as usize;
+        if trip <= target {
+            self.bytes = self.bytes.max(fitting);
+        } else if load >= MIN_BYTES {
+            // A smaller load cannot have caused the delay.
+            self.bytes = self.bytes.min(fitting).max(MIN_BYTES);
+        }
+    }
+
+    /// Returns to the initial size.
+    pub fn restart(&mut self) {
+        self.bytes = MIN_BYTES;
+    }
+
+    /// A generous estimate of the time that `bytes` take to arrive: one second for each window.
+    pub fn transfer_time(&self, bytes: usize) -> Duration {
+        Duration::from_millis(bytes as u64 * 1000 / self.bytes as u64)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_window_grows_with_quick_acks_and_shrinks_with_slow_ones() {
+        let mut window = Window::default();
+        let mut sample = |millis, load| {
+            window.sample(Duration::from_millis(millis), load);
+            window.bytes(&Limits::default())
+        };
+        assert_eq!(sample(9000, 900_000), MIN_BYTES);
+        assert_eq!(sample(50, 100), MIN_BYTES, "the target delay is 600 ms");
+        assert_eq!(sample(60, 100_000), 400_000);
+        assert_eq!(sample(400, 400_000), 600_000);
+        assert_eq!(sample(9000, 100), 600_000);
+        assert_eq!(sample(1200, 600_000), 300_000);
+        assert_eq!(sample(9000, 300_000), MIN_BYTES);
+        assert_eq!(sample(60, 1 << 28), Limit::WindowBytes.default_value());
+    }
+}
