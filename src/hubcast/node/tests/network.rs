@@ -29,7 +29,8 @@ impl Reply {
 }
 
 pub struct Network {
-    workload: Name,
+    config: Config,
+    limits: Limits,
     pub nodes: Vec<Box<dyn AnyNode>>,
     pub now: Instant,
     pub latency: Duration,
@@ -39,7 +40,10 @@ pub struct Network {
     pub cuts: BTreeSet<(usize, usize)>,
     /// The bytes per second in each direction of each link.
     pub bandwidth: Option<u64>,
-    busy_until: BTreeMap<(usize, usize), Instant>,
+    /// Whether all links to a node share the bandwidth instead.
+    pub is_shared: bool,
+    /// When the queue from a sender (`None` if shared) to a receiver is empty.
+    busy_until: BTreeMap<(Option<usize>, usize), Instant>,
     /// The receiver and the line of each message in flight, by its arrival and number.
     in_flight: BTreeMap<(Instant, usize), (usize, Vec<u8>)>,
     /// The number of messages between nodes.
@@ -62,27 +66,43 @@ impl Network {
     pub fn with_config(config: Config, limits: Limits, nodes: usize, latency: Duration) -> Network {
         let create = |_| create_node_with_limits(config.clone(), limits.clone());
         let mut network = Network {
-            workload: config.workload,
             nodes: (0..nodes).map(create).collect(),
+            config,
+            limits,
             now: Instant::ZERO,
             latency,
             jitter: vec![Duration::ZERO],
             cuts: BTreeSet::new(),
             bandwidth: None,
+            is_shared: false,
             busy_until: BTreeMap::new(),
             in_flight: BTreeMap::new(),
             messages: 0,
             bytes: vec![0; nodes],
             requests: Vec::new(),
         };
-        let ids: Vec<String> = (0..nodes).map(|node| format!("n{node}")).collect();
-        for node in 0..nodes {
-            network.request(
-                node,
-                &format!(r#""type":"init","node_id":"n{node}","node_ids":{ids:?}"#),
-            );
-        }
+        (0..nodes).for_each(|node| network.init(node));
         network
+    }
+
+    fn init(&mut self, node: usize) {
+        let ids: Vec<String> = (0..self.nodes.len())
+            .map(|node| format!("n{node}"))
+            .collect();
+        self.request(
+            node,
+            &format!(r#""type":"init","node_id":"n{node}","node_ids":{ids:?}"#),
+        );
+    }
+
+    /// Restarts a node without its memory.
+    pub fn restart(&mut self, node: usize) {
+        let config = Config {
+            epoch: self.config.epoch + self.now.as_micros(),
+            ..self.config.clone()
+        };
+        self.nodes[node] = create_node_with_limits(config, self.limits.clone());
+        self.init(node);
     }
 
     /// Cuts both directions between each of `ones` and each of `others`.
@@ -114,8 +134,13 @@ impl Network {
     /// Sends a request that stores a string of this many bytes under a key.
     pub fn write(&mut self, node: usize, key: usize, bytes: usize) -> usize {
         let value = "x".repeat(bytes);
-        let fields = match self.workload {
+        let fields = match self.config.workload {
             Name::Kafka => format!(r#""type":"send","key":"{key}","msg":"{value}""#),
+            Name::Txn => format!(r#""type":"txn","txn":[["w",{key},"{value}"]]"#),
+            // A set has no values, so it gets an integer of 18 digits.
+            Name::Broadcast => {
+                format!(r#""type":"broadcast","message":{}"#, (1 << 58) + key as u64)
+            }
             Name::LinKv => format!(r#""type":"write","key":{key},"value":"{value}""#),
             _ => format!(r#""type":"txn","txn":[["append",{key},"{value}"]]"#),
         };
@@ -207,7 +232,8 @@ impl Network {
             return;
         }
         self.bytes[dest] += line.len();
-        let busy_until = self.busy_until.entry((src, dest)).or_default();
+        let queue = ((!self.is_shared).then_some(src), dest);
+        let busy_until = self.busy_until.entry(queue).or_default();
         let micros = self
             .bandwidth
             .map_or(0, |rate| line.len() as u64 * 1_000_000 / rate);
