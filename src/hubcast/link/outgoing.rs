@@ -235,9 +235,12 @@ impl<I: Item> Outgoing<I> {
         let nxt = self.nxt();
         let released = (self.released - self.una) as usize;
         let window_end = self.una + limits.cap(Limit::WindowItems, released) as u64;
+        // Otherwise each small ack would let one small segment go, and that would never end (the
+        // *silly window syndrome*, RFC 9293, 3.8.6.2).
+        let min_room = window / 4;
         if window_end <= nxt
             || limits.is_reached(Limit::WindowBytes, self.flight_bytes)
-            || self.flight_bytes >= window
+            || self.flight_bytes + min_room >= window
         {
             return 0;
         }

@@ -51,8 +51,9 @@ scripts! {
 
     fn a_large_flight_makes_a_link_suspect_only_after_a_grace_period(measured) "
         0      send 100-8291
-               > delta 100-3171 > delta 3172-8291 probe
-        100    < ack 2148                        # The next flight had 24 kB ahead of it.
+               > delta 100-3171 > delta 3172-6243 probe
+        100    < ack 2148                        > delta 6244-8291 probe
+        # The first flight was sent with 24 kB in flight.
         1310                                     > ack 0 probe = not suspect
         1560                                     > ack 0 probe = suspect
     "

@@ -123,18 +123,37 @@ impl Network {
 
     /// Sends a request with these fields, and returns its number.
     pub fn request(&mut self, node: usize, fields: &str) -> usize {
+        let number = self.submit(node, fields);
+        self.take_turn(node, None);
+        number
+    }
+
+    /// Passes a request to a node without ending its turn.
+    fn submit(&mut self, node: usize, fields: &str) -> usize {
         let number = self.requests.len();
         self.requests.push((self.now, None));
         let line =
             format!(r#"{{"src":"c1","dest":"n{node}","body":{{"msg_id":{number},{fields}}}}}"#);
-        self.take_turn(node, Some(line.as_bytes()));
+        self.nodes[node].handle_line(self.now, line.as_bytes());
         number
     }
 
     /// Sends a request that stores a string of this many bytes under a key.
     pub fn write(&mut self, node: usize, key: usize, bytes: usize) -> usize {
+        self.request(node, &self.write_fields(key, bytes))
+    }
+
+    /// Sends such a request for each key, all in one turn.
+    pub fn write_all(&mut self, node: usize, keys: std::ops::Range<usize>, bytes: usize) {
+        for key in keys {
+            self.submit(node, &self.write_fields(key, bytes));
+        }
+        self.take_turn(node, None);
+    }
+
+    fn write_fields(&self, key: usize, bytes: usize) -> String {
         let value = "x".repeat(bytes);
-        let fields = match self.config.workload {
+        match self.config.workload {
             Name::Kafka => format!(r#""type":"send","key":"{key}","msg":"{value}""#),
             Name::Txn => format!(r#""type":"txn","txn":[["w",{key},"{value}"]]"#),
             // A set has no values, so it gets an integer of 18 digits.
@@ -143,8 +162,7 @@ impl Network {
             }
             Name::LinKv => format!(r#""type":"write","key":{key},"value":"{value}""#),
             _ => format!(r#""type":"txn","txn":[["append",{key},"{value}"]]"#),
-        };
-        self.request(node, &fields)
+        }
     }
 
     /// Sends `count` short writes, to these nodes in turn and `gap` apart. Returns how long each

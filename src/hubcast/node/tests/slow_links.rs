@@ -50,9 +50,8 @@ impl Case {
     }
 
     fn write(self, network: &mut Network, node: usize) {
-        for key in node * self.items..(node + 1) * self.items {
-            network.write(node, key, self.item_bytes);
-        }
+        let keys = node * self.items..(node + 1) * self.items;
+        network.write_all(node, keys, self.item_bytes);
     }
 
     /// A cluster in which `node` has just lost the state, and the links have just become slow. Also
@@ -119,6 +118,18 @@ fn links_of_any_speed_carry_items_of_any_size_about_once() {
         }
     }
     assert!(worst <= 1.5, "{worst}");
+}
+
+#[test]
+fn small_segments_are_merged_once_the_window_is_full() {
+    let mut network = SLOW.cluster(2);
+    network.bandwidth = Some(SLOW.bytes_per_second);
+    // A leaf that knows no flush schedule yet sends each write at once.
+    for key in 0..5000 {
+        network.write(1, key, 10);
+    }
+    settle(&mut network, 5000);
+    assert!(network.messages < 1500, "{}", network.messages);
 }
 
 #[test]
