@@ -115,6 +115,7 @@ impl<M: StateMachine> Transport<M> {
                 self.sent += 1;
                 let transfer = Outgoing::new(self.sent, packet.peer, message.clone(), parts);
                 self.outgoing.insert(to, transfer);
+                self.routes.leave_tree(to);
                 self.note_progress(now, to);
                 return self.begin_round(now, to, &Ranges::default());
             }

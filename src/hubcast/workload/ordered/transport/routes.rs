@@ -139,14 +139,18 @@ impl Routes {
         route.round_trip = MAX_ROUND_TRIP.min(now - sent_at);
     }
 
+    /// Tries the direct route to a node unless there is a detour, so that a transfer does not load
+    /// the hub.
+    pub fn leave_tree(&mut self, to: usize) {
+        self.0.entry(to).or_default().relays.get_or_insert_default();
+    }
+
     /// Keeps the route to a node for a while, because a transfer is making progress on it.
     ///
     /// Pings queue up behind the parts, so a flood would seem to find a faster route. Taking it would
-    /// reorder the transfer, and load the links that the other voters need. For that reason, too, a
-    /// transfer starts out on the direct route rather than on the tree.
+    /// reorder the transfer, and load the links that the other voters need.
     pub fn pin(&mut self, now: Instant, to: usize) {
         let route = self.0.entry(to).or_default();
-        route.relays.get_or_insert_default();
         route.pinned_until = now + FLOOD_PAUSE;
         route.next_flood = route.pinned_until;
     }
