@@ -78,7 +78,8 @@ limits! {
     DigestBytes = 8 << 20;
 
     // The replicated log.
-    /// The commands that a voter keeps until they are committed. It rejects further ones.
+    /// The commands that a voter keeps until they are committed. Its own clients have room for
+    /// [`WaitingRequests`](Limit::WaitingRequests) more.
     PendingCommands = 4096;
     /// The bytes of pending commands from which a voter ignores those of other nodes, which retry.
     PendingBytes = 2 << 20;
@@ -89,6 +90,8 @@ limits! {
     RepeatedEntries = 64;
     /// The bytes of those entries.
     RepeatedBytes = 32 << 10;
+    /// The committed bytes that a candidate may lack. Otherwise a voter that has them takes over.
+    VoteBytes = 256 << 10;
     /// The messages that a voter keeps until it takes part. The others are retransmitted.
     EarlyMessages = 64;
     /// The bytes of those messages.

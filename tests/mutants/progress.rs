@@ -78,8 +78,8 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         mistake: "a non-voter never returns to the leader",
-        file: "src/hubcast/workload/ordered/mod.rs",
-        right: "self.requests.target = leader % voter::VOTERS;",
+        file: REQUESTS,
+        right: "self.target = leader % VOTERS;",
         wrong: "let _ = leader;",
     },
     Patch {
@@ -99,5 +99,71 @@ pub const PROGRESS: &[Patch] = &[
         file: "src/hubcast/workload/ordered/log/mod.rs",
         right: "effects.may_parent_lack_items |= !is_root_leading;",
         wrong: "",
+    },
+    Patch {
+        mistake: "retries ignore the size of the commands",
+        file: REQUESTS,
+        right: "Duration::from_micros(10);",
+        wrong: "Duration::ZERO;",
+    },
+    Patch {
+        mistake: "a repeated command never lengthens the timeout",
+        file: REQUESTS,
+        right: "at_least.max(time * 5 / 4)",
+        wrong: "at_least",
+    },
+    Patch {
+        mistake: "only the timer repeats a long command",
+        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        right: "self.timer.repeat_stuck_commands(now, replica);",
+        wrong: "",
+    },
+    Patch {
+        mistake: "other nodes' commands crowd out a voter's own",
+        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        right: "command, self.reserve())",
+        wrong: "command, 0)",
+    },
+    Patch {
+        mistake: "every transfer starts with a small window",
+        file: TRANSFERS,
+        right: "let is_one_round = bytes <=",
+        wrong: "let is_one_round = false && bytes <=",
+    },
+    Patch {
+        mistake: "a candidate that is far behind gets the whole log from every voter",
+        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        right: "&& replica.stand_for_election()",
+        wrong: "&& false",
+    },
+    Patch {
+        mistake: "reads compact the log during a transfer",
+        file: TRANSPORT,
+        right: "!self.outgoing.is_empty() && now < self.busy_until",
+        wrong: "false && now < self.busy_until",
+    },
+    Patch {
+        mistake: "a busy leader never hands the lead back",
+        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        right: "self.hand_back.update(now, replica);",
+        wrong: "",
+    },
+    Patch {
+        mistake: "a new leader sends its whole log to voters that have not voted",
+        file: "src/hubcast/consensus/election.rs",
+        right: "&& may_lack_much;",
+        wrong: "&& may_lack_much && false;",
+    },
+    Patch {
+        mistake: "a command waits for the long timer of a watch",
+        file: "src/hubcast/workload/ordered/voter/timer.rs",
+        right: "*expires_at = (now + time).min(*expires_at);",
+        wrong: "let _ = expires_at;",
+    },
+    Patch {
+        mistake: "answers from before an outage count towards a pre-vote",
+        file: PREVOTE,
+        right: "Duration::from_millis(3500)",
+        wrong: "Duration::from_secs(3500)",
     },
 ];

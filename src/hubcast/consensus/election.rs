@@ -84,6 +84,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // A log without the committed entries comes from a voter that has lost its memory and does not
         // know it. Committed entries never change, so such a log cannot win.
         let commit = self.durable.commit;
+        let has_voted: Vec<bool> = self.peers.iter().map(|peer| peer.vote.is_some()).collect();
         let votes = self.peers.iter_mut().filter_map(|peer| peer.vote.take());
         let votes = votes.filter(|vote| vote.log.end() >= commit);
         // The newest log has all committed entries, and wins as a whole: first the highest term
@@ -108,9 +109,26 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         });
         self.take_log(self.durable.term, newest.log);
         self.is_elected_by_all = tally.is_complete();
-        for (voter, peer) in self.peers.iter_mut().enumerate() {
-            peer.begin_term(voter != self.own);
+        for (voter, has_voted) in has_voted.into_iter().enumerate() {
+            self.peers[voter].begin_term(voter != self.own);
+            // What this voter knows about the others may be ancient. So it asks before it sends much.
+            let may_lack_much = self.peers[voter]
+                .start()
+                .is_some_and(|start| self.is_long(start));
+            self.peers[voter].is_silent |= !has_voted && voter != self.own && may_lack_much;
         }
+    }
+
+    /// Begins the next term that this voter leads. Returns false, and does nothing, if the voter
+    /// could not be elected because it has lost its memory.
+    pub(crate) fn stand_for_election(&mut self) -> bool {
+        let is_admitted = self.durable.is_admitted(self.own);
+        if is_admitted {
+            let mut terms = self.durable.term + 1..;
+            let term = terms.find(|term| self.leader_of(*term) == self.own);
+            self.begin_term(term.expect("the voters lead in turn"));
+        }
+        is_admitted
     }
 
     /// Gives the lead back to the first voter, once all voters have everything.
@@ -118,7 +136,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// The first of an even number of voters has two votes, and can do more as a leader.
     pub(super) fn return_lead(&mut self) {
         let is_idle = self.is_leading() && self.awaited().is_none();
-        if is_idle && self.own > 0 && self.durable.is_admitted(0) {
+        if is_idle {
+            self.hand_back_lead(0);
+        }
+    }
+
+    /// Gives the lead back to the first voter, if that has acknowledged the log up to `end`.
+    pub(crate) fn hand_back_lead(&mut self, end: u64) {
+        let is_ready = self.durable.is_admitted(0) && self.peers[0].acked >= Some(end);
+        if self.is_leading() && self.own > 0 && is_ready {
             let voters = self.peers.len() as u64;
             self.begin_term(self.durable.term + voters - self.own as u64);
         }

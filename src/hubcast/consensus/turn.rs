@@ -180,7 +180,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let snapshot = log.snapshot().map_or(0, |snapshot| snapshot.index);
         debug_assert!([log.first(), snapshot, commit, log.end()].is_sorted());
         debug_assert!(self.durable.log_term <= Some(self.durable.term));
-        debug_assert!(self.pending.len() <= self.limits.get(Limit::PendingCommands));
+        let limits = [Limit::PendingCommands, Limit::WaitingRequests];
+        debug_assert!(
+            self.pending.len() <= limits.map(|limit| self.limits.get(limit)).iter().sum()
+        );
         debug_assert!(self.peers.iter().all(|peer| peer.acked <= Some(log.end())));
     }
 
@@ -320,10 +323,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let (mut commands, mut bytes) = (Vec::new(), 0);
         for (index, pending) in self.pending.iter_mut().enumerate() {
             bytes += self.scale.0(&pending.command);
-            let is_repeated = index < self.limits.get(Limit::RepeatedEntries)
-                && bytes <= self.limits.get(Limit::RepeatedBytes)
-                && !is_in_log(&pending.command);
-            if !std::mem::replace(&mut pending.is_sent, true) || is_repeated {
+            let is_cheap = index < self.limits.get(Limit::RepeatedEntries)
+                && bytes <= self.limits.get(Limit::RepeatedBytes);
+            let is_new = !std::mem::replace(&mut pending.is_sent, true);
+            if is_new && is_cheap || (is_new || is_cheap) && !is_in_log(&pending.command) {
                 commands.push(pending.command.clone());
             }
         }
@@ -363,7 +366,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     }
 
     /// Whether the log from `start` on is too long to be sent again without need.
-    fn is_long(&self, start: u64) -> bool {
+    pub(super) fn is_long(&self, start: u64) -> bool {
         let log = &self.durable.log;
         let entries = log.end().saturating_sub(start) as usize;
         let weights = log.range(start, log.end()).map(|entry| match entry {

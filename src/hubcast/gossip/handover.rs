@@ -4,7 +4,7 @@
 //! two cases it does not:
 //!
 //! - The link has no round-trip sample yet, so its timeout is a long guess. The node then allows
-//!   only the [loss delay](Link::loss_delay) for the round trip.
+//!   a little less than the latency target for the round trip.
 //! - The parent has acknowledged the items while they may still be waiting for its next flush,
 //!   because it had to send an ack anyway. Unless it sends something later, the node pings it.
 
@@ -14,6 +14,10 @@ use super::neighbours::Neighbours;
 use crate::link::{self, Link, Segment};
 use crate::time::Instant;
 use crate::workload::Item;
+
+/// How much less than the latency target an unmeasured round trip may take. With the default target,
+/// waiting for all of it would leave no margin for a failover within 3 s.
+const HASTE: Duration = Duration::from_millis(150);
 
 /// The items that this node has most recently handed over to its parent in the tree.
 #[derive(Clone, Debug)]
@@ -61,7 +65,8 @@ impl Handover {
         } else if link.round_trip().is_measured() {
             None
         } else {
-            Some(link.in_flight_since()? + ack_delay + link.loss_delay())
+            let round_trip = link.loss_delay().max(self.within.saturating_sub(HASTE));
+            Some(link.in_flight_since()? + ack_delay + round_trip)
         }
     }
 

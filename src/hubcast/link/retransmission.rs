@@ -372,7 +372,10 @@ impl<I: Item> Link<I> {
         } else if self.has_open_request() {
             self.round_trip.longest()
         } else {
-            self.round_trip.longest() + self.ack_delay
+            // Without a sample, allow for any round trip that can meet the latency target.
+            let is_guess = !self.round_trip.is_measured();
+            let allowed = super::within(self.ack_delay) * u32::from(is_guess);
+            self.round_trip.longest().max(allowed) + self.ack_delay
         };
         match self.timeouts {
             0 => timeout,

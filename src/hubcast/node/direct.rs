@@ -15,12 +15,14 @@ use crate::workload::{Effects, Item, Workload};
 
 impl<W: Workload> Node<W> {
     /// Sends an item straight to the node at `position`. A working link to it is cheaper, because
-    /// the item can share a message there. But a heavy item would hold up the link's stream.
+    /// the item can share a message there. But a heavy item would hold up the link's stream, and one
+    /// that checks the route must not wait in it.
     pub(super) fn send_direct(&mut self, now: Instant, position: usize, item: W::Item) {
         if self.gossip.name_of(position).is_none() {
             return;
         }
         if item.weight() < self.limits.get(Limit::RepeatedBytes)
+            && !item.checks_route()
             && self.gossip.has_working_link(position)
         {
             self.gossip.spread(now, &item, None);

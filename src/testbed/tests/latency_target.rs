@@ -47,7 +47,7 @@ fn draw_healthy_run(seed: u64) -> Options {
         time_limit: Duration::from_secs((200 / rate).clamp(2, 20)),
         ..efficient(&format!("--within-ms {within} --hubs {hubs}"))
     };
-    options.network.latency = Duration::from_millis((within * percent / 100 / hops).min(500));
+    options.network.latency = Duration::from_millis(within * percent / 100 / hops);
     options
 }
 

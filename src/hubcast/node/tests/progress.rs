@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::network::{Network, ms};
+use super::network::{Network, Reply, ms};
 use crate::config::Config;
 use crate::json::Json;
 use crate::limits::{Limit, Limits};
@@ -16,6 +16,16 @@ const VOTERS: [usize; 5] = [0, 1, 2, 3, 4];
 fn warm(mut network: Network) -> Network {
     assert!(network.time_writes(&[0], 1, ms(0))[0] < ms(1000));
     network
+}
+
+/// A warm cluster with 10 ms of latency and one small limit.
+fn with_limit(workload: Name, nodes: usize, small: Limit, value: usize) -> Network {
+    let config = Config {
+        workload,
+        ..Config::default()
+    };
+    let limits = Limits::new(|limit| if limit == small { value } else { usize::MAX });
+    warm(Network::with_config(config, limits, nodes, ms(10)))
 }
 
 fn slowest(times: &[Duration]) -> Duration {
@@ -188,15 +198,7 @@ fn timeout_errors_leave_one_latency_before_the_client_gives_up() {
 
 #[test]
 fn hub_that_catches_up_by_snapshot_gets_every_message() {
-    let config = Config {
-        workload: Name::Kafka,
-        ..Config::default()
-    };
-    let limits = Limits::new(|limit| match limit {
-        Limit::CompactionCommands => 4,
-        _ => limit.default_value(),
-    });
-    let mut network = warm(Network::with_config(config, limits, 3, ms(2)));
+    let mut network = with_limit(Name::Kafka, 3, Limit::CompactionCommands, 4);
     network.isolate(0);
     assert!(slowest(&network.time_writes(&[1], 50, ms(100))) < ms(4500));
     network.cuts.clear();
@@ -211,19 +213,11 @@ fn hub_that_catches_up_by_snapshot_gets_every_message() {
 /// A `lin-kv` cluster whose other voters have stored 1 MB while one was cut off. Transfers send a
 /// fifth of that per round.
 fn with_voter_behind(voter: usize) -> Network {
-    let config = Config {
-        workload: Name::LinKv,
-        ..Config::default()
-    };
-    let limits = Limits::new(|limit| match limit {
-        Limit::TransferBytes => 200_000,
-        _ => limit.default_value(),
-    });
-    let mut network = warm(Network::with_config(config, limits, 5, ms(10)));
+    let mut network = with_limit(Name::LinKv, 5, Limit::TransferBytes, 200_000);
     network.isolate(voter);
-    network.time_writes(&[1], 10, ms(300));
+    network.time_writes(&[3], 10, ms(300));
     for key in 1..=50 {
-        network.write(1, key, 20_000);
+        network.write(3, key, 20_000);
         network.run(ms(50));
     }
     network.run(ms(5000));
@@ -240,7 +234,9 @@ fn returning_voter_is_sent_the_state_once_while_the_others_keep_serving() {
         // Its own client makes it wait for the leader, too.
         network.write(voter, 0, 1);
         let times = network.time_writes(&[1, 3, 4], 100, ms(100));
-        assert!(slowest(&times) < ms(500), "n{voter}: {times:?}");
+        // A returning hub attracts the others' packets, until a retry finds the direct route.
+        let bound = ms(if voter == 0 { 750 } else { 500 });
+        assert!(slowest(&times) < bound, "n{voter}: {times:?}");
         network.run(ms(10_000));
         assert_eq!(network.nodes[voter].items(), 51);
         assert!(network.bytes[voter] < 1_200_000, "{:?}", network.bytes);
@@ -290,6 +286,128 @@ fn large_commands_in_flight_are_not_repeated_with_every_message() {
     network.run(ms(5000));
     assert!(
         network.bytes.iter().all(|bytes| *bytes < 1_200_000),
+        "{:?}",
+        network.bytes
+    );
+}
+
+#[test]
+fn non_voter_does_not_swamp_a_narrow_link_with_retries() {
+    let mut network = warm(Network::new(Name::TxnListAppend, 6, ms(5)));
+    network.bandwidth = Some(250_000);
+    network.bytes.fill(0);
+    let numbers: Vec<usize> = (0..6).map(|key| network.write(5, key, 50_000)).collect();
+    network.run(ms(10_000));
+    assert!(
+        numbers
+            .iter()
+            .all(|&number| network.reply(number).is_some_and(Reply::is_ok))
+    );
+    assert!(
+        network.bytes.iter().take(5).all(|bytes| *bytes < 450_000),
+        "{:?}",
+        network.bytes
+    );
+}
+
+#[test]
+fn non_voter_stops_retrying_when_results_are_merely_slow() {
+    let mut network = Network::new(Name::TxnListAppend, 6, ms(400));
+    network.time_writes(&[5], 3, ms(5000));
+    network.bytes.fill(0);
+    network.write(5, 0, 20_000);
+    network.run(ms(10_000));
+    assert!(network.bytes[0] < 30_000, "{:?}", network.bytes);
+}
+
+#[test]
+fn dropped_long_command_is_repeated_while_others_keep_the_log_busy() {
+    let mut network = warm(Network::new(Name::Kafka, 3, ms(5)));
+    // This moves the packets to the direct route, on which nothing retransmits long ones.
+    network.write(1, 1, 100_000);
+    network.run(ms(3000));
+    network.cuts.insert((1, 0));
+    let number = network.write(1, 1, 40_000);
+    network.cuts.clear();
+    network.time_writes(&[0], 100, ms(50));
+    let reply = network.reply(number).expect("a reply");
+    assert!(reply.is_ok() && reply.took < ms(1000), "{:?}", reply.took);
+}
+
+#[test]
+fn other_nodes_commands_leave_room_for_a_voters_own() {
+    let mut network = with_limit(Name::LinKv, 6, Limit::PendingCommands, 4);
+    for key in 0..8 {
+        network.write(5, key, 1);
+    }
+    network.run(ms(15));
+    assert!(network.time_writes(&[0], 1, ms(0))[0] < ms(100));
+}
+
+#[test]
+fn burst_of_large_writes_takes_no_more_round_trips_than_small_ones() {
+    let mut network = warm(Network::new(Name::LinKv, 3, ms(100)));
+    let numbers: Vec<usize> = (0..15).map(|key| network.write(1, key, 100_000)).collect();
+    network.run(ms(5000));
+    assert!(
+        numbers
+            .iter()
+            .all(|&number| network.reply(number).is_some_and(Reply::is_ok))
+    );
+}
+
+#[test]
+fn voter_that_is_far_behind_is_passed_over_in_an_election() {
+    let mut network = with_voter_behind(1);
+    network.bandwidth = Some(100_000);
+    network.isolate(0);
+    let times = network.time_writes(&[2, 3, 4], 50, ms(100));
+    assert!(slowest(&times[25..]) < ms(500), "{times:?}");
+}
+
+#[test]
+fn reads_do_not_make_a_transfer_obsolete() {
+    let mut network = with_limit(Name::TxnListAppend, 3, Limit::CompactionBytes, 1);
+    network.isolate(2);
+    for _ in 0..4 {
+        network.write(0, 1, 25_000);
+        network.run(ms(500));
+    }
+    network.cuts.clear();
+    network.bandwidth = Some(50_000);
+    for _ in 0..80 {
+        network.request(
+            0,
+            r#""type":"txn","txn":[["r",1,null],["r",1,null],["r",1,null],["r",1,null]]"#,
+        );
+        network.run(ms(100));
+    }
+    assert_eq!(network.nodes[2].items(), network.nodes[0].items());
+}
+
+#[test]
+fn first_voter_leads_again_although_the_load_never_pauses() {
+    let mut network = warm(Network::new(Name::LinKv, 3, ms(50)));
+    network.isolate(0);
+    for step in 0..300 {
+        if step == 100 {
+            network.cuts.clear();
+        }
+        network.write(2, 0, 1);
+        network.run(ms(40));
+    }
+    assert_eq!(terms(&network), [3; 3]);
+}
+
+#[test]
+fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
+    let mut network = with_voter_behind(2);
+    network.run(ms(10_000));
+    network.bytes.fill(0);
+    network.isolate(0);
+    assert!(network.time_writes(&[1], 30, ms(100))[29] < ms(100));
+    assert!(
+        network.bytes.iter().all(|bytes| *bytes < 200_000),
         "{:?}",
         network.bytes
     );

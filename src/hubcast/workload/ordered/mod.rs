@@ -223,7 +223,7 @@ impl<M: StateMachine> OrderedCommands<M> {
     fn retry<I: From<Packet<M>>>(&mut self, effects: &mut Effects<'_, I>) {
         let failed = self.requests.target;
         let overdue = self.requests.take_overdue(effects.now);
-        if !overdue.is_empty() {
+        if !overdue.is_empty() || failed != self.requests.target {
             self.transport.search(effects.now, failed);
             self.transport.search(effects.now, self.requests.target);
             self.propose(overdue, true, effects);
@@ -269,7 +269,7 @@ impl<M: StateMachine> OrderedCommands<M> {
                     leader,
                 } = packet.letter
                 {
-                    self.requests.target = leader % voter::VOTERS;
+                    self.requests.handle_answer(origin[2], leader);
                     self.answer(origin, &reply, effects);
                 }
             }
@@ -444,7 +444,14 @@ impl<M: StateMachine> OrderedCommands<M> {
             let output = output.or_else(|| self.machine.recall(&command));
             let output_bytes = output.as_ref().map_or(0, M::output_weight);
             self.machine.trim(&self.limits);
-            self.log_size.add(index, command.weight(), output_bytes);
+            // Compacting for the sake of a quick replay would drop the entries that a voter needs
+            // after the snapshot that it is being sent.
+            let replay_bytes = if self.transport.is_sending(now) {
+                0
+            } else {
+                output_bytes
+            };
+            self.log_size.add(index, command.weight(), replay_bytes);
             results.extend(output.map(|output| (command, output)));
             reply_bytes += output_bytes;
             self.has_backlog = self.limits.is_reached(Limit::TurnReplyBytes, reply_bytes);

@@ -48,10 +48,16 @@ const MIN_TIMEOUT: Duration = Duration::from_millis(600);
 /// The time until a command is sent again before any result has arrived (RFC 6298, section 2).
 const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The maximum time until a command is sent again.
-///
-/// Unit: time. Three voters get it before its client gives up.
+/// The longest time until a command is sent again, unless results are known to take longer. Three
+/// voters get it before its client gives up.
 const MAX_TIMEOUT: Duration = Duration::from_millis(1500);
+
+/// The bytes of waiting commands that are cheap to send again.
+const CHEAP_BYTES: usize = 32 << 10;
+
+/// How long each further byte may take to reach a voter. Retries wait that much longer, so that they
+/// cannot swamp a link of 100 kB/s.
+const BYTE_TIME: Duration = Duration::from_micros(10);
 
 /// The requests by the numbers of their commands. Numbers ascend with time.
 #[derive(Clone, Debug)]
@@ -131,6 +137,7 @@ impl<C: Clone> Requests<C> {
             name: request.src.to_owned(),
             msg_id: msg_id.to_static(),
         });
+        self.bytes += bytes;
         let request = Request {
             client,
             created: now,
@@ -138,12 +145,17 @@ impl<C: Clone> Requests<C> {
             proposal: command.map(|command| Proposal {
                 command,
                 voter: self.target,
-                repeat_at: now + self.timeout,
+                repeat_at: now + self.retry_pause(),
                 is_repeated: false,
             }),
         };
-        self.bytes += bytes;
         self.requests.insert(number, request);
+    }
+
+    /// How long a command that is sent now waits for its result.
+    fn retry_pause(&self) -> Duration {
+        let bytes = self.bytes.saturating_sub(CHEAP_BYTES);
+        MAX_WAIT.min(self.timeout + BYTE_TIME * bytes as u32)
     }
 
     /// Sets how long clients wait, on a network with this round trip.
@@ -184,20 +196,32 @@ impl<C: Clone> Requests<C> {
 
     /// The result of a command has arrived. Returns the client that waits for it, if there is one.
     ///
-    /// The result shows how long one takes, unless the command was repeated (Karn's algorithm,
-    /// RFC 6298).
+    /// The result shows how long one takes. If the command was repeated, that is only an upper bound
+    /// (RFC 6298, 3), but the timeout has to grow or no command would ever get a clean sample.
     pub fn take(&mut self, now: Instant, number: u64) -> Option<Client> {
         let request = self.requests.remove(&number)?;
         self.bytes -= request.bytes;
-        if request
-            .proposal
-            .is_some_and(|proposal| !proposal.is_repeated)
-        {
+        if let Some(proposal) = request.proposal {
             let time = now - request.created;
-            self.timeout = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
+            let usual = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
+            let at_least = if proposal.is_repeated {
+                self.timeout
+            } else {
+                usual
+            };
+            self.timeout = at_least.max(time * 5 / 4).min(MAX_WAIT);
         }
         let is_in_time = number >= self.expired_below && now < request.created + self.patience;
         request.client.filter(|_| is_in_time)
+    }
+
+    /// Handles an answer from a voter, before the result is [taken](Requests::take). One that nobody
+    /// waits for shows that a retry was needless, or that the network is congested.
+    pub fn handle_answer(&mut self, number: u64, leader: usize) {
+        self.target = leader % VOTERS;
+        if !self.requests.contains_key(&number) {
+            self.timeout = MAX_WAIT.min(self.timeout * 2);
+        }
     }
 
     /// Returns the commands that have to be sent to the [target](Requests::target) again now. If the
@@ -210,6 +234,8 @@ impl<C: Clone> Requests<C> {
             .filter_map(|request| request.proposal.as_ref());
         if proposals.any(|proposal| is_overdue(proposal) && proposal.voter == self.target) {
             self.target = (self.target + 1) % VOTERS;
+            // A longer timeout was about the previous voter.
+            self.timeout = self.timeout.min(MAX_TIMEOUT);
         }
         self.repeat(now, is_overdue)
     }
@@ -221,6 +247,7 @@ impl<C: Clone> Requests<C> {
 
     /// Returns the commands that are `is_due`, and notes that the target gets them now.
     fn repeat(&mut self, now: Instant, is_due: impl Fn(&Proposal<C>) -> bool) -> Vec<C> {
+        let repeat_at = now + self.retry_pause();
         self.requests
             .values_mut()
             .filter(|request| request.created + MAX_WAIT > now)
@@ -228,7 +255,7 @@ impl<C: Clone> Requests<C> {
             .filter(|proposal| is_due(proposal))
             .map(|proposal| {
                 proposal.voter = self.target;
-                proposal.repeat_at = now + self.timeout;
+                proposal.repeat_at = repeat_at;
                 proposal.is_repeated = true;
                 proposal.command.clone()
             })

@@ -160,6 +160,7 @@ impl<M: StateMachine> Transport<M> {
         self.sent += 1;
         let packet = Packet::<M> {
             number: self.sent,
+            checks_route: true,
             ..self.address(to, letter)
         };
         self.pass_on(&packet, Vec::new(), reach);
@@ -376,6 +377,11 @@ impl<M: StateMachine> Transport<M> {
     /// The nodes to which a long message is in flight.
     pub fn receivers(&self) -> impl Iterator<Item = usize> {
         self.outgoing.keys().copied()
+    }
+
+    /// Whether a long message is in flight, and has recently made progress.
+    pub fn is_sending(&self, now: Instant) -> bool {
+        !self.outgoing.is_empty() && now < self.busy_until
     }
 
     /// Abandons the transfers to the nodes for which `is_wanted` returns false.

@@ -39,7 +39,7 @@ const MIN_PAUSE: Duration = Duration::from_millis(300);
 /// The longest time between two repetitions of the end.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
 
-/// The window of the first round, in bytes.
+/// The first window in bytes, unless one round can carry the whole message. Clients wait for those.
 const FIRST_WINDOW: usize = 256 << 10;
 
 /// A round that is at least this quick lets the window grow, however quick the first one was.
@@ -74,6 +74,8 @@ pub struct Outgoing<M: StateMachine> {
 impl<M: StateMachine> Outgoing<M> {
     /// Creates a transfer. Nothing is sent before the first [round](Outgoing::begin_round).
     pub fn new(id: u64, peer: u64, message: MessageOf<M>, parts: Vec<PartOf<M>>) -> Outgoing<M> {
+        let bytes: usize = parts.iter().map(Part::weight).sum();
+        let is_one_round = bytes <= Limit::TransferBytes.default_value();
         Outgoing {
             id,
             peer,
@@ -82,7 +84,11 @@ impl<M: StateMachine> Outgoing<M> {
             round: 0,
             round_at: Instant::ZERO,
             quickest: Duration::MAX,
-            window: FIRST_WINDOW,
+            window: if is_one_round {
+                usize::MAX
+            } else {
+                FIRST_WINDOW
+            },
             repeat_at: Instant::ZERO,
             pause: MIN_PAUSE,
         }

@@ -140,7 +140,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     replica.assume_new_cluster(self.node.epoch);
                 }
                 for command in joining.commands {
-                    replica.propose(command);
+                    replica.propose_with_reserve(command, self.reserve());
                 }
                 for (voter, message) in joining.messages {
                     replica.handle_message(voter, message);
@@ -148,7 +148,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             }
             Stage::Active(earlier) => {
                 for command in earlier.pending_commands() {
-                    replica.propose(command.clone());
+                    replica.propose_with_reserve(command.clone(), self.reserve());
                 }
             }
         }

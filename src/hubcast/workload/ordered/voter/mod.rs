@@ -21,8 +21,10 @@
 //! | `packets` | sending and receiving |
 //! | `timer` | timeouts, which run only while the log is waiting for something |
 //! | `prevote` | whether a timeout may begin a new term |
+//! | `hand_back` | returning the lead to the first voter under load |
 //! | `wire` | packets and records as JSON |
 
+mod hand_back;
 mod join;
 mod packets;
 mod prevote;
@@ -41,6 +43,7 @@ use crate::consensus::{Committed, MAX_VOTERS, Record, Replica};
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 use crate::workload::{Item, NodeInfo};
+use hand_back::HandBack;
 use join::Joining;
 use prevote::PreVote;
 use proof::Proof;
@@ -86,6 +89,7 @@ pub struct Voter<C, S> {
     /// It runs while the log waits for something.
     timer: Timer<C>,
     prevote: PreVote,
+    hand_back: HandBack,
     /// Whether the other voters are to be pinged.
     needs_pings: bool,
     outbox: Vec<Packet<C, S>>,
@@ -146,6 +150,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             turn_ends_at: Some(Instant::ZERO),
             timer: Timer::new(),
             prevote: PreVote::new(voters, node.index),
+            hand_back: HandBack::default(),
             needs_pings: false,
             outbox: Vec::new(),
         })
@@ -186,22 +191,30 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         self.turn_ends_at = Some(self.turn_ends_at.map_or(at, |before| before.min(at)));
     }
 
-    fn add_command(&mut self, now: Instant, command: C) {
+    /// How many pending commands are reserved for this node's clients. Other nodes retry theirs, but
+    /// nobody would retry these.
+    fn reserve(&self) -> usize {
+        self.limits.get(Limit::WaitingRequests)
+    }
+
+    /// Adds a command, unless too many are pending besides the `reserve`.
+    fn add_command(&mut self, now: Instant, command: C, reserve: usize) {
         self.join(now);
         match &mut self.stage {
             Stage::Active(replica) => {
                 let term = replica.durable().term;
                 self.timer.begin_measuring(now, &command, term);
-                replica.propose(command);
+                replica.propose_with_reserve(command, reserve);
                 if self.sent == 0 {
                     // After a restart, a leader first asks how much the others store.
                     replica.repeat_messages();
                 }
             }
             Stage::Joining(joining)
-                if !self
-                    .limits
-                    .is_reached(Limit::PendingCommands, joining.commands.len()) =>
+                if !self.limits.is_reached(
+                    Limit::PendingCommands,
+                    joining.commands.len().saturating_sub(reserve),
+                ) =>
             {
                 joining.commands.push(command);
             }
@@ -280,7 +293,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         let was_new = matches!(self.stage, Stage::New);
         for input in std::mem::take(&mut self.inbox) {
             match (input, &mut self.stage) {
-                (Input::Command(command), _) => self.add_command(now, command),
+                (Input::Command(command), _) => self.add_command(now, command, self.reserve()),
                 (Input::Packet(packet), _) => self.open_packet(now, packet),
                 // Without a journal that voter has lost its memory, and learns it from this.
                 (Input::Restart(node), _) => self.post(node, Letter::hello(false)),
@@ -309,12 +322,19 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
         if let Stage::Active(replica) = &mut self.stage {
             if !needs_proof {
+                self.timer.repeat_stuck_commands(now, replica);
+                self.hand_back.update(now, replica);
                 replica.end_turn();
+            }
+            let mut messages: Vec<_> = std::iter::from_fn(|| replica.poll_transmit()).collect();
+            let is_costly = |(_, message): &(_, _)| prevote::is_costly_vote(message, &self.limits);
+            if messages.iter().any(is_costly) && replica.stand_for_election() {
+                replica.end_turn();
+                messages = std::iter::from_fn(|| replica.poll_transmit()).collect();
             }
             records.extend(std::iter::from_fn(|| replica.poll_record()));
             let mut changes = records.iter();
             self.must_reset |= changes.any(|record| matches!(record, Record::MemoryLoss));
-            let messages: Vec<_> = std::iter::from_fn(|| replica.poll_transmit()).collect();
             for (voter, message) in messages {
                 self.post(voter, Letter::Log(message));
             }

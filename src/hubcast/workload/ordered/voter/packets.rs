@@ -67,7 +67,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     .limits
                     .is_reached(Limit::PendingBytes, self.pending_bytes())
                 {
-                    self.add_command(now, command);
+                    self.add_command(now, command, 0);
                 }
             }
             Letter::Log(message) => match (&mut self.proof, &mut self.stage) {

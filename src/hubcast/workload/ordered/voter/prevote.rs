@@ -5,7 +5,7 @@
 //! than the voter believes. So the voter pings the others (compare Ongaro, 2014, section 9.6), and
 //! waits until all of these hold:
 //!
-//! - A majority has answered.
+//! - A majority has recently answered.
 //! - Nothing has been achieved for [`ROUND_TRIPS`] of the round trip that those answers took.
 //! - The leader is not in the middle of a long transfer, which a new term would have to start over.
 //! - The leader has stopped answering, or has achieved nothing for [`LEADER_PATIENCE`].
@@ -13,7 +13,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::consensus::{Replica, is_majority};
+use super::wire::entry_weight;
+use crate::consensus::{Body, Message, Replica, is_majority};
+use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 use crate::workload::Item;
 use crate::workload::ordered::transport::Pong;
@@ -29,9 +31,25 @@ const LEADER_PATIENCE: Duration = Duration::from_secs(4);
 /// How long a pong shows that its sender is alive: the longest time between two pings.
 const PONG_LIFETIME: Duration = Duration::from_secs(1);
 
+/// How long an answer counts towards the majority: a little more than the time between two floods.
+const ANSWER_LIFETIME: Duration = Duration::from_millis(3500);
+
 /// How long a transfer counts as running after a sign of it. That spans the time between two floods,
 /// which are the only pings that get past a queue of parts.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(4);
+
+/// Whether a message is a vote for a candidate that lacks much of the committed log. Clients would
+/// wait until a majority had sent it that, so the voter had better stand for election itself.
+pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits) -> bool {
+    let Body::Vote { log, .. } = &message.body else {
+        return false;
+    };
+    // Every vote starts with an entry that the candidate has.
+    let committed = message.commit.saturating_sub(log.start) as usize;
+    let lacking = log.entries.iter().take(committed).skip(1).map(entry_weight);
+    let state = log.snapshot.iter().map(|snapshot| snapshot.state.weight());
+    limits.is_exceeded(Limit::VoteBytes, state.chain(lacking).sum())
+}
 
 /// What a voter has learned since it began to wait.
 #[derive(Clone, Debug)]
@@ -44,8 +62,9 @@ pub struct PreVote {
     since: Instant,
     /// Until when the leader gets the benefit of the doubt.
     held_until: Instant,
-    /// The latest round trip to each voter that has answered a ping sent since then.
-    round_trips: BTreeMap<usize, Duration>,
+    /// For each voter that has answered a ping sent since then, when it last did and how long that
+    /// took.
+    round_trips: BTreeMap<usize, (Instant, Duration)>,
 }
 
 impl PreVote {
@@ -87,7 +106,8 @@ impl PreVote {
         if pong.sent_at < self.since || pong.from >= self.voters {
             return;
         }
-        self.round_trips.insert(pong.from, now - pong.sent_at);
+        self.round_trips
+            .insert(pong.from, (now, now - pong.sent_at));
         if pong.from != replica.leader() {
             return;
         }
@@ -108,7 +128,8 @@ impl PreVote {
         let answered = self
             .round_trips
             .iter()
-            .filter(|(_, round_trip)| self.since + **round_trip * ROUND_TRIPS <= now)
+            .filter(|(_, (answered_at, _))| now < *answered_at + ANSWER_LIFETIME)
+            .filter(|(_, (_, round_trip))| self.since + *round_trip * ROUND_TRIPS <= now)
             .map(|(voter, _)| *voter);
         self.held_until <= now && is_majority(self.voters, answered.chain([self.own]))
     }

@@ -51,6 +51,8 @@ pub struct Timer<C> {
     patience: u32,
     /// The command that is measured, when it was proposed, and the term of that time.
     measured: Option<(C, Instant, u64)>,
+    /// The oldest pending command, and since when it has been the oldest or was last repeated.
+    oldest: Option<(C, Instant)>,
 }
 
 /// The term and the commit index of a replica.
@@ -68,6 +70,7 @@ impl<C: Item + Eq> Timer<C> {
             timeouts: 0,
             patience: 1,
             measured: None,
+            oldest: None,
         }
     }
 
@@ -98,7 +101,9 @@ impl<C: Item + Eq> Timer<C> {
                 }
                 false => self.timeout,
             };
-            self.expires_at.get_or_insert(now + time);
+            // A command must not wait for the long timer of a watch.
+            let expires_at = self.expires_at.get_or_insert(now + time);
+            *expires_at = (now + time).min(*expires_at);
         }
     }
 
@@ -153,6 +158,23 @@ impl<C: Item + Eq> Timer<C> {
         let has_begun_term = replica.durable().term > term;
         if has_begun_term && self.answer_time * self.patience * 2 <= MAX_PATIENCE {
             self.patience *= 2;
+        }
+    }
+
+    /// Repeats the pending commands if the oldest has waited for two round trips.
+    ///
+    /// Other voters' traffic keeps restarting the timer, and acks repeat only short commands. So
+    /// nothing else would replace a long command that the network or the leader has dropped.
+    pub fn repeat_stuck_commands<S: Item>(&mut self, now: Instant, replica: &mut Replica<C, S>) {
+        let oldest = replica.pending_commands().next();
+        match &mut self.oldest {
+            Some((command, since)) if Some(&*command) == oldest => {
+                if now >= *since + self.answer_time * 2 && !replica.is_leading() {
+                    *since = now;
+                    replica.repeat_commands();
+                }
+            }
+            _ => self.oldest = oldest.map(|command| (command.clone(), now)),
         }
     }
 

@@ -1,0 +1,41 @@
+//! Handing the lead back to the first voter while the log is busy.
+//!
+//! The first voter is the hub, so commands are fastest when it leads. An idle replica returns the
+//! lead by itself, but under steady load it is never idle.
+
+use std::time::Duration;
+
+use crate::consensus::Replica;
+use crate::time::Instant;
+use crate::workload::Item;
+
+/// How long another voter leads at least. An election delays commands by two round trips, so an
+/// unreliable first voter must not cause them often.
+const MIN_TENURE: Duration = Duration::from_secs(3);
+
+/// How far the first voter may lag behind: its entries come with the leader's timer.
+const MAX_LAG: Duration = Duration::from_secs(2);
+
+/// Whether the first voter is keeping up with this leader.
+#[derive(Clone, Debug, Default)]
+pub struct HandBack {
+    /// Since when this voter has led.
+    leading_since: Option<Instant>,
+    /// The end of the log at a recent time, and that time.
+    mark: Option<(u64, Instant)>,
+}
+
+impl HandBack {
+    /// Hands the lead back if the first voter has acknowledged entries that were new a moment ago.
+    pub fn update<C: Item + Eq, S: Item>(&mut self, now: Instant, replica: &mut Replica<C, S>) {
+        if !replica.is_leading() || replica.leader() == 0 {
+            *self = HandBack::default();
+        } else if now >= *self.leading_since.get_or_insert(now) + MIN_TENURE {
+            self.mark.take_if(|(_, at)| now > *at + MAX_LAG);
+            let (end, _) = *self
+                .mark
+                .get_or_insert((replica.durable().log.end() + 1, now));
+            replica.hand_back_lead(end);
+        }
+    }
+}
