@@ -74,6 +74,12 @@ pub struct LinkState {
 }
 
 impl<I: Item> Link<I> {
+    /// The [weight](Item::weight) of all items that are not acknowledged, in bytes. It is summed
+    /// afresh, so that tests need not trust a counter.
+    pub fn queue_weight(&self) -> usize {
+        self.outgoing.queue.iter().map(Item::weight).sum()
+    }
+
     /// Returns a summary of the link's state.
     pub fn state(&self) -> LinkState {
         LinkState {

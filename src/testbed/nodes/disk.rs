@@ -117,6 +117,11 @@ impl Disk {
         bytes
     }
 
+    /// The length of the journal in bytes.
+    pub fn journal_length(&self) -> usize {
+        self.0.borrow().file.bytes.len()
+    }
+
     /// A disk with this copy of a journal.
     pub fn with_journal(bytes: Vec<u8>) -> Disk {
         let file = File {

@@ -22,7 +22,8 @@
 //! | fault | what happens |
 //! |---|---|
 //! | bad network | messages are lost, duplicated and reordered |
-//! | partitions | of all kinds, and several at the same time. Some drop the messages of one direction only |
+//! | slow links | a bandwidth for each direction or each receiver, or up to 1.5 s of latency |
+//! | partitions | of all kinds, and several at the same time. Some drop the messages of one direction only, and some leave a bridge, a chain, a star or a random graph |
 //! | pauses | a node does nothing. The lines for it wait, as in a pipe |
 //! | stalls | a node stops for some milliseconds, before the heal and after it |
 //! | kills | often in the middle of a write. The disk keeps any pages of the data that were not synced. After the restart, the clock may be set back and the journal lost |
@@ -38,7 +39,22 @@
 //! the state of the replicated log is so large that it is sent and stored in several parts. Then
 //! voters are killed while such parts are on their way.
 //!
-//! The report counts the events ([`statistics`]).
+//! **Limits:** about half of the runs shrink a random subset of the node's
+//! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
+//!
+//! **Steady runs:** a quarter of the runs have continuous load, at most one fault, and no random
+//! drops. The load has overlapping requests, large values, many keys, large reads and extreme
+//! integers. These runs check the invariants only now and then, and two more things:
+//!
+//! - *Progress.* If the load is within the limits, a healthy cluster rejects nothing, replies within
+//!   a [response time](plan::Plan::response_time) and keeps its leader. [Some time](plan::Plan::settle_time)
+//!   into a fault, every node is served that is connected to a voter with a majority. As long after
+//!   the fault, latency is back to normal. No error comes after its client's timeout.
+//! - *Cost.* To catch up, a link carries at most 1.5 times what was missing, and the other nodes
+//!   keep serving. Queues, logs, journals and a turn's output stay within a multiple of the state
+//!   and the limits.
+//!
+//! The report counts the events, and how often each limit was reached ([`statistics`]).
 //!
 //! A [`Plan`](plan::Plan) is plain data. So the test can [shrink](plan::shrink) a failing plan to a smaller one.
 //!
@@ -54,6 +70,7 @@ pub mod stories;
 mod tests {
     use std::time::Duration;
 
+    use hubcast::limits::Limit;
     use hubcast::workload::Name;
 
     use super::plan::{Plan, shrink};
@@ -69,7 +86,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn hundreds_of_random_runs_pass_and_have_every_kind_of_fault() {
+    fn hundreds_of_runs_pass_and_reach_every_fault_and_limit() {
         let mut total = Statistics::default();
         for seed in 0..400 {
             let plan = Plan::draw(seed);
@@ -85,10 +102,22 @@ mod tests {
             Counter::Partitioned,
             Counter::Pauses,
             Counter::Survivors,
+            Counter::HealthyRequests,
+            Counter::RequestsInFaults,
+            Counter::RequestsInCatchUps,
+            Counter::CatchUpBytes,
+            Counter::SizesChecked,
         ] {
             assert!(total[fault] > 100, "{fault:?}:\n{total}");
         }
         assert!(total[Counter::RunsWithStalls] > 50 && total[Counter::RunsWithJvmDelays] > 50);
+        assert!(total[Counter::RunsWithBandwidth] > 20 && total[Counter::LatenciesCompared] > 20);
+        for limit in Limit::ALL {
+            assert!(
+                total.limits[limit] > 0,
+                "{limit:?} is never reached:\n{total}"
+            );
+        }
     }
 
     #[test]
@@ -97,6 +126,7 @@ mod tests {
         for (name, workload) in Name::ALL {
             let plan = Plan {
                 requests: Vec::new(),
+                streams: Vec::new(),
                 ..Plan::draw_for(Some(workload), 1)
             };
             assert_eq!(run(&plan).map(|_| ()), Ok(()), "{name}");
@@ -124,7 +154,8 @@ mod tests {
             plan.network.latency = Duration::from_millis(2);
             plan
         });
-        for plan in plans.filter(Plan::has_fast_network).take(60) {
+        let plans = plans.filter(|plan| plan.has_fast_network() && !plan.is_steady());
+        for plan in plans.take(60) {
             run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
         }
     }

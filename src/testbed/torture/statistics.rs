@@ -1,7 +1,10 @@
 //! What happened in the runs, as numbers for the report.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Index, IndexMut};
+
+use hubcast::limits::Limit;
 
 /// Defines the counters. Each line has a counter's name in the code and its text in the report.
 macro_rules! counters {
@@ -31,6 +34,15 @@ counters! {
     Survivors "clusters that converged despite dead nodes"
     RunsWithStalls "runs with stalls"
     RunsWithJvmDelays "runs with JVM-like delays"
+    RunsWithBandwidth "runs with a bandwidth"
+    RunsWithSmallLimits "runs with small limits"
+    SteadyRuns "runs with steady load"
+    HealthyRequests "requests that a healthy cluster had to serve"
+    RequestsInFaults "requests that had to be served during a fault"
+    RequestsInCatchUps "requests that had to be served while another node caught up"
+    LatenciesCompared "latencies compared before and after a fault"
+    CatchUpBytes "bytes of large states sent to catch up"
+    SizesChecked "checks of a node's queues, log, journal and output"
     RestartsWithoutJournal "restarts without a journal"
     RestartsWithJournal "restarts with a journal"
     OldCopies "journals replaced by older copies"
@@ -49,11 +61,23 @@ counters! {
 }
 
 /// The events of a run without a failure, or of several such runs.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Statistics {
     counts: [u64; TEXTS.len()],
+    /// How often each of the node's limits was reached.
+    pub limits: BTreeMap<Limit, u64>,
     /// The longest time from the heal until all nodes had everything, as a share of its limit.
     pub recovery: f64,
+}
+
+impl Default for Statistics {
+    fn default() -> Statistics {
+        Statistics {
+            counts: [0; TEXTS.len()],
+            limits: BTreeMap::new(),
+            recovery: 0.0,
+        }
+    }
 }
 
 impl Index<Counter> for Statistics {
@@ -76,6 +100,9 @@ impl Statistics {
         for (count, more) in self.counts.iter_mut().zip(other.counts) {
             *count += more;
         }
+        for (&limit, more) in &other.limits {
+            *self.limits.entry(limit).or_default() += more;
+        }
         self.recovery = self.recovery.max(other.recovery);
     }
 }
@@ -85,6 +112,9 @@ impl fmt::Display for Statistics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (count, text) in self.counts.iter().zip(TEXTS) {
             writeln!(f, "{count:>12} {text}")?;
+        }
+        for (limit, count) in &self.limits {
+            writeln!(f, "{count:>12} times at the limit {limit:?}")?;
         }
         let share = self.recovery * 100.0;
         writeln!(f, "the slowest recovery took {share:.0}% of its time limit")

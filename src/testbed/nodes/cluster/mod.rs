@@ -70,6 +70,8 @@ pub struct Cluster<E> {
     /// The lines that wait for each paused or stalled node, as in a pipe.
     waiting: BTreeMap<usize, Vec<Vec<u8>>>,
     down: BTreeSet<usize>,
+    /// The most bytes that each node has had ready at once.
+    largest_outputs: Vec<usize>,
     config: Config,
     limits: Limits,
     /// Each node's disk; empty if the nodes have no journals.
@@ -137,6 +139,7 @@ impl<E> Cluster<E> {
             processors: Vec::new(),
             waiting: BTreeMap::new(),
             down: BTreeSet::new(),
+            largest_outputs: vec![0; nodes],
             config: config.clone(),
             limits,
             disks: match config.data_dir {
@@ -180,6 +183,16 @@ impl<E> Cluster<E> {
     /// How often an operation on a disk has failed, without a crash.
     pub fn disk_errors(&self) -> u64 {
         self.disk_errors
+    }
+
+    /// The length of a node's journal in bytes; 0 if it has none.
+    pub fn journal_length(&self, node: usize) -> usize {
+        self.disks.get(node).map_or(0, Disk::journal_length)
+    }
+
+    /// The most bytes of output that a node has handed over at once.
+    pub fn largest_output(&self, node: usize) -> usize {
+        self.largest_outputs[node]
     }
 
     /// Sends `init` to all nodes, without a `msg_id`, so that there is no reply.
@@ -445,7 +458,10 @@ impl<E> Cluster<E> {
         }
         let mut output = Vec::new();
         self.nodes[node].end_turn(self.now);
+        let mut taken = 0;
         while self.nodes[node].poll_transmit(&mut output) {
+            let largest = &mut self.largest_outputs[node];
+            (*largest, taken) = ((output.len() - taken).max(*largest), output.len());
             assert!(output.len() < MAX_OUTPUT, "n{node} never stops sending");
         }
         if !self.store_records(node) {

@@ -93,6 +93,9 @@ impl Plan {
             heal,
             ..Plan::default()
         };
+        if plan.draw_steady(workload, &mut Rng::new(seed, "steady")) {
+            return plan;
+        }
         if rng.chance(0.1) && workload.is_none() {
             plan.make_simple_partition(rng);
             return plan;
@@ -107,6 +110,8 @@ impl Plan {
         plan.draw_machine(&mut Rng::new(seed, "machine"));
         plan.draw_disk_faults(&mut Rng::new(seed, "disks"));
         plan.draw_rolling_restart(&mut Rng::new(seed, "rolling restart"));
+        plan.draw_partial_partition(&mut Rng::new(seed, "graph"));
+        plan.draw_small_scale(&mut Rng::new(seed, "limits"));
         plan.draw_deaths(&mut Rng::new(seed, "deaths"));
         plan.draw_old_copies(&mut Rng::new(seed, "old copies"));
         plan
@@ -237,6 +242,14 @@ impl Plan {
         }
     }
 
+    /// Adds a partial partition to some plans. It lasts until the heal.
+    fn draw_partial_partition(&mut self, rng: &mut Rng) {
+        let (start, end, effect) = (self.draw_time(rng), self.heal, self.draw_graph(rng));
+        if rng.chance(0.1) && effect.has_effect() {
+            self.faults.push(Fault { start, end, effect });
+        }
+    }
+
     /// Adds many crashes to a quarter of the plans with journals. Only the next restart of a node
     /// shows whether it has recovered correctly from the last crash.
     fn draw_crashes(&mut self, rng: &mut Rng) {
@@ -326,7 +339,7 @@ impl Plan {
     }
 
     /// Keeps at most `max` requests, spread over the whole run.
-    fn keep_requests(&mut self, max: usize) {
+    pub(super) fn keep_requests(&mut self, max: usize) {
         let step = self.requests.len().div_ceil(max).max(1);
         self.requests = self.requests.iter().step_by(step).copied().collect();
     }

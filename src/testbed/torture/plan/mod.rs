@@ -8,21 +8,34 @@ use std::time::Duration;
 
 use hubcast::config::Config;
 use hubcast::consensus::MAX_VOTERS;
+use hubcast::limits::Limit;
 use hubcast::time::Instant;
 use hubcast::tree;
+use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::world::network::{Distribution, NetworkConfig};
+use crate::world::rng::Rng;
 
 mod draw;
+mod graphs;
+mod limits;
+mod load;
 mod shrink;
+mod steady;
 mod time_limits;
 
+pub use limits::REQUEST_BYTES;
+pub use load::{BULK_KEY_BYTES, Call, Stream};
 pub use shrink::shrink;
+pub use time_limits::CLIENT_TIMEOUT;
 
 /// The maximum extra delay of a message that is delayed for reordering, and the maximum of each
 /// latency. Without a maximum, an exponential latency could be longer than any time limit.
 pub const MAX_DELAY: Duration = Duration::from_secs(2);
+
+/// The most cut directions that a printed plan lists for one partition.
+const MAX_SHOWN_DIRECTIONS: usize = 24;
 
 /// All settings of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -33,6 +46,8 @@ pub struct Plan {
     pub nodes: usize,
     /// The settings of the nodes, with the workload.
     pub config: Config,
+    /// The limits that are below their defaults.
+    pub small_limits: BTreeMap<Limit, usize>,
     /// Journals are compacted from this length on. Unit: bytes.
     pub min_compaction_length: u64,
     /// The chance that a node compacts its journal after a turn, however short it is. From 0 to 1.
@@ -45,6 +60,8 @@ pub struct Plan {
     pub has_large_state: bool,
     /// The network between the nodes.
     pub network: NetworkConfig,
+    /// The bandwidth of the links. `None`: they carry any amount at once.
+    pub bandwidth: Option<Bandwidth>,
     /// The maximum time for which a node stalls. If it is 0, there are no stalls.
     pub max_stall: Duration,
     /// The mean time between two stalls of a node.
@@ -53,6 +70,8 @@ pub struct Plan {
     pub reorder: f64,
     /// The requests of the clients, in the order of their times.
     pub requests: Vec<Request>,
+    /// The further requests of a [steady run](Plan::is_steady).
+    pub streams: Vec<Stream>,
     /// The faults.
     pub faults: Vec<Fault>,
     /// When the network heals. All faults end by then, except that dead nodes stay dead until the
@@ -64,6 +83,32 @@ pub struct Plan {
     /// Whether the only fault is a partition of the hub, with the default settings and a steady
     /// load. After such a partition all nodes must have all values within 1.3 s.
     pub is_simple_partition: bool,
+}
+
+/// The bandwidth of the links between nodes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Bandwidth {
+    pub bytes_per_second: u64,
+    /// Whether all links to a node share it. Otherwise each direction has its own.
+    pub is_shared: bool,
+    /// When the links become this slow.
+    pub start: Instant,
+}
+
+impl Bandwidth {
+    /// Draws 2 to 4 Mbit/s. Faster links would need states that take too long to simulate.
+    fn draw(rng: &mut Rng) -> Bandwidth {
+        Bandwidth {
+            bytes_per_second: 1000 * (250 + rng.below(251)),
+            is_shared: rng.chance(0.5),
+            start: Instant::ZERO,
+        }
+    }
+
+    /// The time to transmit this many bytes.
+    pub fn time_for(self, bytes: usize) -> Duration {
+        Duration::from_micros(bytes as u64 * 1_000_000 / self.bytes_per_second)
+    }
 }
 
 /// A request of a client.
@@ -149,6 +194,17 @@ impl Fault {
 }
 
 impl FaultEffect {
+    /// The only node that the fault pauses, kills or cuts off, in a cluster of this size.
+    pub fn victim(&self, nodes: usize) -> Option<usize> {
+        match self {
+            FaultEffect::Pause(node) => Some(*node),
+            FaultEffect::Kill(kill) => (kill.nodes.len() == 1).then(|| kill.nodes[0]),
+            FaultEffect::Partition(_, cut) => (0..nodes).find(|&node| {
+                cut.len() == 2 * (nodes - 1) && cut.iter().all(|&(a, b)| a == node || b == node)
+            }),
+        }
+    }
+
     /// Whether the fault concerns any node.
     fn has_effect(&self) -> bool {
         match self {
@@ -160,6 +216,17 @@ impl FaultEffect {
 }
 
 impl Plan {
+    /// Whether this is a *steady run*: one with continuous load, at most one fault, and a network
+    /// that drops nothing else. That is simple enough to say how fast and how cheap the nodes must be.
+    pub fn is_steady(&self) -> bool {
+        !self.streams.is_empty()
+    }
+
+    /// Whether the workload is one of the counters.
+    pub fn is_counter(&self) -> bool {
+        matches!(self.config.workload, Name::GCounter | Name::PnCounter)
+    }
+
     /// Whether the nodes have journals.
     pub fn has_journals(&self) -> bool {
         self.config.data_dir.is_some()
@@ -201,8 +268,14 @@ impl Plan {
 
     /// Whether no node can measure a round trip above 10 ms.
     pub fn has_fast_network(&self) -> bool {
+        self.has_round_trips_below(Duration::from_millis(10))
+    }
+
+    /// Whether every round trip that a node can measure is shorter than this.
+    pub fn has_round_trips_below(&self, time: Duration) -> bool {
         let is_pause = |fault: &Fault| matches!(fault.effect, FaultEffect::Pause(_));
-        self.network.latency < Duration::from_millis(5)
+        self.network.latency * 2 < time
+            && self.bandwidth.is_none()
             && self.network.latency_dist == Distribution::Constant
             && self.reorder == 0.0
             && self.max_stall.is_zero()
@@ -237,6 +310,22 @@ impl fmt::Display for Plan {
             self.network.duplicate * 100.0,
             self.reorder * 100.0
         )?;
+        if let Some(bandwidth) = self.bandwidth {
+            let (rate, start) = (bandwidth.bytes_per_second / 1000, bandwidth.start);
+            let unit = if bandwidth.is_shared {
+                "receiver"
+            } else {
+                "direction"
+            };
+            writeln!(f, "  from {start} s: {rate} kB/s per {unit}")?;
+        }
+        let limits = self.small_limits.iter();
+        let limits: Vec<_> = limits
+            .map(|(limit, value)| format!("{limit:?} {value}"))
+            .collect();
+        for limits in limits.chunks(3) {
+            writeln!(f, "  {}", limits.join(", "))?;
+        }
         if !self.max_stall.is_zero() {
             writeln!(
                 f,
@@ -250,6 +339,9 @@ impl fmt::Display for Plan {
             self.requests.len(),
             self.heal
         )?;
+        for stream in &self.streams {
+            writeln!(f, "  {stream}")?;
+        }
         if self.has_large_state {
             writeln!(f, "  a large state, in several parts")?;
         }
@@ -287,7 +379,18 @@ impl fmt::Display for FaultEffect {
         match self {
             FaultEffect::Pause(node) => write!(f, "n{node} is paused"),
             FaultEffect::Partition(name, directions) => {
-                write!(f, "partition {name}, {} directions", directions.len())
+                write!(f, "partition {name}, {} directions", directions.len())?;
+                if directions.len() > MAX_SHOWN_DIRECTIONS {
+                    return Ok(());
+                }
+                f.write_str(":")?;
+                directions
+                    .iter()
+                    .try_for_each(|&(a, b)| match directions.contains(&(b, a)) {
+                        true if a > b => Ok(()),
+                        true => write!(f, " n{a}-n{b}"),
+                        false => write!(f, " n{a}>n{b}"),
+                    })
             }
             FaultEffect::Kill(kill) => kill.fmt(f),
         }

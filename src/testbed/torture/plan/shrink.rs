@@ -51,6 +51,16 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     add(&|plan| plan.max_stall = Duration::ZERO);
     add(&|plan| plan.compaction_chance = 0.0);
     add(&|plan| plan.has_large_state = false);
+    add(&|plan| plan.bandwidth = None);
+    for limit in plan.small_limits.keys() {
+        add(&|plan| plan.small_limits.retain(|other, _| other != limit));
+    }
+    // The stream to all nodes stays: without requests, a node cannot notice a fault.
+    for (index, stream) in plan.streams.iter().enumerate() {
+        if stream.node.is_some() {
+            add(&|plan| drop(plan.streams.drain(index..=index)));
+        }
+    }
     plans
 }
 
@@ -59,6 +69,9 @@ fn keep_nodes(plan: &mut Plan, nodes: usize) {
     plan.nodes = nodes;
     for request in &mut plan.requests {
         request.node %= nodes;
+    }
+    for stream in &mut plan.streams {
+        stream.node = stream.node.map(|node| node % nodes);
     }
     for fault in &mut plan.faults {
         match &mut fault.effect {

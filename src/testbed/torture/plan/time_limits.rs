@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use hubcast::link::{self, BACKOFF_CAP};
 use hubcast::time::Instant;
+use hubcast::workload::Name;
 
 use super::{MAX_DELAY, Plan};
 use crate::world::network::{Distribution, JVM_MAX};
@@ -32,7 +33,88 @@ const HOP_LATENCIES: u32 = 4;
 /// The maximum number of turns of a hop. A stall may delay each of them.
 const HOP_TURNS: u32 = 5;
 
+/// How long Maelstrom's clients wait for a reply.
+pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The messages on a request's longest way: to a voter, to the leader, to the other voters, and
+/// back along the same way.
+const REQUEST_LEGS: u32 = 6;
+
+/// The time that the nodes on that way may spend gathering commands.
+const GATHERING_TIME: Duration = Duration::from_millis(50);
+
+/// How often a link may carry the same data before a time limit is missed. The checks of cost are
+/// stricter.
+const COPIES: u32 = 4;
+
 impl Plan {
+    /// The longest latency in a steady run.
+    pub(super) fn max_latency(&self) -> Duration {
+        match self.network.latency_dist {
+            Distribution::Constant => self.network.latency,
+            _ => self.network.latency * 2,
+        }
+    }
+
+    /// The longest way between two nodes in the tree, in hops.
+    fn diameter(&self) -> u32 {
+        if self.hubs() > 1 { 4 } else { 2 }
+    }
+
+    /// When the nodes of a steady run must have met, measured the network and elected a leader.
+    pub fn warm_up_end(&self) -> Instant {
+        Instant::ZERO + VOTER_TIMEOUT + self.max_latency() * 40
+    }
+
+    /// The time in which a steady run must adapt to the start or the end of its fault: five of the
+    /// voters' longest timeouts to give up a route and a leader, thirty round trips to find new ones,
+    /// and the time to transmit the bulk of the state.
+    pub fn settle_time(&self) -> Duration {
+        VOTER_TIMEOUT * 5 + self.max_latency() * 60 + self.transmission_time(self.bulk_bytes())
+    }
+
+    /// The time in which a healthy cluster must reply to a request of a steady run.
+    pub fn response_time(&self) -> Duration {
+        self.max_latency() * REQUEST_LEGS * self.diameter() + GATHERING_TIME + self.batching_time()
+    }
+
+    /// The time for which a reply may wait in batches. A `kafka` node without a vote learns its
+    /// offsets from the entries that the hubs spread.
+    pub fn batching_time(&self) -> Duration {
+        self.config.within * u32::from(self.config.workload == Name::Kafka) * self.diameter() / 2
+    }
+
+    /// Whether the [response time](Plan::response_time) is within the node's deadline for a request.
+    /// That is just under 1 s in `lin-kv`. In the others it is the client's timeout less a margin, for
+    /// which 1.5 s is plenty on a network that is fast enough.
+    pub fn can_reply_in_time(&self) -> bool {
+        let deadline = match self.config.workload {
+            Name::LinKv => Duration::from_millis(950),
+            _ => CLIENT_TIMEOUT - Duration::from_millis(1500),
+        };
+        self.response_time() < deadline
+    }
+
+    /// The time in which the links carry some copies of this many bytes. Every other node may send
+    /// them to a receiver with a shared bandwidth.
+    fn transmission_time(&self, bytes: usize) -> Duration {
+        self.bandwidth.map_or(Duration::ZERO, |bandwidth| {
+            let senders = if bandwidth.is_shared {
+                self.nodes - 1
+            } else {
+                1
+            };
+            bandwidth.time_for(bytes) * COPIES.max(senders as u32 * 2)
+        })
+    }
+
+    /// The time that small limits and a bandwidth add, if the whole load has yet to pass them. Each
+    /// round takes a round trip and a delayed ack.
+    fn backlog_time(&self) -> Duration {
+        let round = self.max_retry_pause() / 3 + link::ack_delay(self.config.within);
+        round * self.count_rounds() + self.transmission_time(self.demand(Duration::MAX).bytes)
+    }
+
     /// The time from the heal until all nodes must have everything.
     ///
     /// Delayed messages may still be on their way. Then come the hops: two with one hub, and at
@@ -43,9 +125,8 @@ impl Plan {
         if self.is_simple_partition {
             return SIMPLE_PARTITION_LIMIT;
         }
-        let hops = if self.hubs() > 1 { 4 } else { 2 };
         let hop = self.max_retry_pause() + self.hop_time() + self.config.within;
-        MAX_DELAY * 2 + hop * hops + self.consensus_time()
+        MAX_DELAY * 2 + hop * self.diameter() + self.consensus_time() + self.backlog_time()
     }
 
     /// The time at which the cluster must be quiet, if all nodes have had everything since
@@ -69,6 +150,7 @@ impl Plan {
             + self.max_retry_pause()
             + self.hop_time()
             + self.consensus_time()
+            + self.backlog_time()
     }
 
     /// The time after which a connected component must have the same state on all its nodes, also
@@ -119,7 +201,7 @@ impl Plan {
     fn sync_time_without_hub(&self) -> Duration {
         let round_trips = self.max_retry_pause() / 3 * (2 * 6 + 8);
         let batches = link::ack_delay(self.config.within) + self.config.within * 4;
-        round_trips + batches + self.max_retry_pause() + MAX_DELAY * 2
+        round_trips + batches + self.max_retry_pause() + MAX_DELAY * 2 + self.backlog_time()
     }
 
     /// The time for the messages of a hop and for the stalls of its nodes.

@@ -1,6 +1,7 @@
 //! The checks of a run: after each turn, when the connections change, and at the end.
 
 use hubcast::event::Event;
+use hubcast::limits::Limit;
 use hubcast::link::LinkState;
 use hubcast::time::Instant;
 
@@ -30,7 +31,9 @@ impl Run<'_> {
         }
         self.check_events(index)?;
         let node = &self.cluster.nodes()[index];
-        self.invariants.check_turn(index, &**node)?;
+        if !self.plan.is_steady() {
+            self.invariants.check_turn(index, &**node)?;
+        }
         let now = self.cluster.now();
         if let Some(timer) = node.poll_timeout().filter(|&timer| timer <= now) {
             return Err(format!(
@@ -40,12 +43,28 @@ impl Run<'_> {
         self.check_links(index)
     }
 
-    /// Checks the new events of a node. It must not refuse any message.
+    /// Checks the invariants and the sizes of all running nodes of a steady run. Its states are too
+    /// large to check after every turn.
+    pub(super) fn audit(&mut self) -> Result<(), String> {
+        for index in 0..self.plan.nodes {
+            if self.plan.is_steady() && !self.cluster.is_down(index) {
+                let node = &*self.cluster.nodes()[index];
+                self.invariants.check_turn(index, node)?;
+                self.check_sizes(index)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the new events of a node. It must not reject any message from another node.
     fn check_events(&mut self, index: usize) -> Result<(), String> {
         while let Some(event) = self.cluster.poll_event(index) {
             match event {
                 Event::Torn(..) => self.statistics[Counter::DamagedJournals] += 1,
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
+                // The client gets an error, and decides whether the node had a reason.
+                Event::Ignored(_, from, _)
+                    if cluster::index(&from).is_none() && !self.plan.has_large_state => {}
                 Event::Ignored(..) | Event::Refused(..) => {
                     return Err(format!("n{index} rejects a message: {event}"));
                 }
@@ -162,6 +181,10 @@ impl Run<'_> {
             let reason = self.describe_incomplete();
             return Err(format!("the cluster is quiet, but {reason}"));
         };
+        if self.plan.is_steady() {
+            // Audits are too rare to time a recovery.
+            return Ok(());
+        }
         let recovery = complete - self.recovery_start;
         let recovery = recovery.div_duration_f64(self.plan.recovery_limit());
         self.statistics.recovery = self.statistics.recovery.max(recovery);
@@ -170,7 +193,9 @@ impl Run<'_> {
 
     /// Checks the answers to all clients at the end of the run, and adds the last statistics.
     pub(super) fn check_end(&mut self) -> Result<(), String> {
-        if !self.invariants.is_loss_possible() {
+        // The streams add to a counter without the checker's knowledge.
+        let has_unknown_sum = self.plan.is_steady() && self.plan.is_counter();
+        if !self.invariants.is_loss_possible() && !has_unknown_sum {
             self.clients.check()?;
         }
         let is_jvm = self.plan.network.latency_dist == Distribution::Jvm;
@@ -181,6 +206,11 @@ impl Run<'_> {
         statistics[Counter::SkippedCompactions] = self.cluster.skipped_compactions();
         statistics[Counter::RunsWithStalls] = u64::from(!self.plan.max_stall.is_zero());
         statistics[Counter::RunsWithJvmDelays] = u64::from(is_jvm);
+        statistics[Counter::RunsWithBandwidth] = u64::from(self.plan.bandwidth.is_some());
+        statistics[Counter::RunsWithSmallLimits] = u64::from(!self.plan.small_limits.is_empty());
+        statistics[Counter::SteadyRuns] = u64::from(self.plan.is_steady());
+        let count = |&limit: &Limit| (limit, self.limits.times_reached(limit));
+        statistics.limits = Limit::ALL.iter().map(count).collect();
         statistics[Counter::Retransmissions] =
             links.map(|(_, link)| link.stats.retransmitted).sum();
         Ok(())

@@ -1,9 +1,9 @@
 //! The clients of a run. They send the operations of the workload's [`Load`], and pass the answers
 //! to its checker, as in every other run of the testbed.
 //!
-//! A client waits until its node answers, or until the node is killed. Only `lin-kv` may let a
-//! request expire in silence, and not on a fast network; its client gives up once the cluster is
-//! quiet. After the faults, rounds of *final* operations show what the nodes have kept.
+//! A client waits until its node answers, or until the node is killed. A request may expire in
+//! silence only on a network so slow that an error could be late; its client gives up once the
+//! cluster is quiet. After the faults, rounds of *final* operations show what the nodes have kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -37,6 +37,13 @@ const MIN_WAIT: Duration = Duration::from_secs(1);
 /// The latency from which `lin-kv` may never answer in time. A request can take more than ten hops,
 /// and the node gives up when Maelstrom's client does, after 1 s or ten times the latency.
 const SLOW_LATENCY: Duration = Duration::from_millis(50);
+
+/// The round trip below which `kafka` and `txn-list-append` can always send an error in time: half
+/// of the margin between [`MAX_WAIT`] and the client's timeout.
+const SAFE_ROUND_TRIP: Duration = Duration::from_millis(250);
+
+/// The latency from which those two may never answer in time either.
+const VERY_SLOW_LATENCY: Duration = Duration::from_millis(301);
 
 /// The maximum number of problems in the report of a failure.
 const MAX_PROBLEMS: usize = 3;
@@ -80,11 +87,12 @@ pub struct Clients {
     marks: u64,
     /// Whether a node may refuse requests, because it needs a majority of the voters.
     needs_majority: bool,
-    /// Whether the network is too slow or lossy for the deadline of `lin-kv`. `txn-list-append` runs
-    /// the same service with a long deadline, and must make progress on every network.
+    /// Whether the network is too slow or lossy for the workload's deadline.
     may_time_out: bool,
     /// Whether a node may let a request expire without an error.
     may_be_silent: bool,
+    /// How long a request that expired in silence has waited at least.
+    silent_wait: Duration,
     /// Whether the final operations have begun.
     is_final: bool,
 }
@@ -104,6 +112,14 @@ impl Clients {
             final_operations: 0,
             refused_for: Duration::ZERO,
         };
+        let is_lin_kv = plan.config.workload == Name::LinKv;
+        let (may_time_out, is_error_in_time) = if is_lin_kv {
+            let is_slow = plan.network.latency >= SLOW_LATENCY;
+            (is_slow || plan.network.loss > 0.0, plan.has_fast_network())
+        } else {
+            let is_slow = plan.network.latency >= VERY_SLOW_LATENCY;
+            (is_slow, plan.has_round_trips_below(SAFE_ROUND_TRIP))
+        };
         Clients {
             load: options.create_load(),
             groups: (0..plan.nodes).map(group).collect(),
@@ -111,9 +127,9 @@ impl Clients {
             requests: 0,
             marks: 0,
             needs_majority: plan.has_replicated_log(),
-            may_time_out: plan.config.workload == Name::LinKv
-                && (plan.network.latency >= SLOW_LATENCY || plan.network.loss > 0.0),
-            may_be_silent: plan.config.workload == Name::LinKv && !plan.has_fast_network(),
+            may_time_out,
+            may_be_silent: plan.has_replicated_log() && !is_error_in_time,
+            silent_wait: if is_lin_kv { MIN_WAIT } else { MAX_WAIT },
             is_final: false,
         }
     }
@@ -138,7 +154,7 @@ impl Clients {
         }
         let unanswered = self.describe_waiting();
         for Request { operation, .. } in std::mem::take(&mut self.waiting).into_values() {
-            let expiry = operation.begun.time + MIN_WAIT;
+            let expiry = operation.begun.time + self.silent_wait;
             self.handle_error(expiry, &operation, ErrorCode::Timeout as i64)
                 .map_err(|reason| format!("{unanswered}: {reason}"))?;
             self.end(operation.client);
@@ -425,9 +441,20 @@ mod tests {
     }
 
     #[test]
-    fn only_lin_kv_may_leave_a_request_unanswered() {
-        for (workload, may) in [(Name::LinKv, true), (Name::TxnListAppend, false)] {
-            let mut clients = Clients::new(&Plan::draw_for(Some(workload), 1));
+    fn only_a_slow_network_excuses_a_request_without_a_reply() {
+        for (workload, latency, may) in [
+            (Name::LinKv, 2, false),
+            (Name::LinKv, 100, true),
+            (Name::TxnListAppend, 100, false),
+            (Name::TxnListAppend, 600, true),
+        ] {
+            let mut plan = Plan {
+                nodes: 3,
+                ..Plan::default()
+            };
+            plan.config.workload = workload;
+            plan.network.latency = Duration::from_millis(latency);
+            let mut clients = Clients::new(&plan);
             clients.begin_operation(Instant::ZERO, 0, 0);
             assert!(clients.is_waiting(Instant::ZERO + MIN_WAIT));
             assert_eq!(clients.is_waiting(Instant::ZERO + MAX_WAIT), !may);

@@ -4,36 +4,51 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use hubcast::json::Json;
+use hubcast::limits::Limits;
 use hubcast::link;
 use hubcast::message::Message;
+use hubcast::stdio::MAX_LINE;
 use hubcast::time::Instant;
 
 use super::invariants::{Invariants, create_checker};
-use super::plan::{MAX_DELAY, Plan};
+use super::plan::{Call, MAX_DELAY, Plan};
 use super::statistics::{Counter, Statistics};
 use crate::nodes::cluster::{self, Cluster, Step};
 use crate::world::network::Network;
 use crate::world::rng::Rng;
 use clients::Clients;
+use cost::CatchUp;
+use progress::Progress;
+use traffic::Traffic;
+use wires::Wires;
 
 mod checks;
 mod clients;
+mod cost;
 mod faults;
 mod large_state;
+mod progress;
+mod traffic;
+mod wires;
 
 /// The maximum number of steps. The largest runs have some hundred thousand. With more than the
 /// maximum, messages cause ever more messages.
 const MAX_STEPS: u64 = 20_000_000;
+
+/// The bytes of a line that a failure quotes.
+const MAX_QUOTED: usize = 1000;
+
+/// How often the nodes of a steady run are [audited](Run::audit) before the heal.
+const AUDITS: u32 = 8;
 
 /// A message between nodes, and the parts that the test needs.
 #[derive(Clone, Debug)]
 struct Packet {
     src: usize,
     dest: usize,
-    /// The sender's epoch.
-    epoch: u64,
-    /// The last epoch of the receiver that the sender has seen.
-    peer_epoch: u64,
+    /// The sender's epoch, and the last epoch of the receiver that the sender has seen. A `direct`
+    /// message belongs to no link, and has none.
+    epochs: Option<(u64, u64)>,
     line: Rc<[u8]>,
     items: Rc<[Json<'static>]>,
 }
@@ -43,6 +58,8 @@ struct Packet {
 enum Event {
     /// A node receives requests with these values in one turn.
     Requests(usize, Vec<i64>),
+    /// A node receives this many requests of a stream in one turn.
+    Calls(usize, Call, usize),
     /// The first node receives the requests that make the state large.
     LargeState,
     /// A node receives a further request of an operation, as a line.
@@ -66,7 +83,9 @@ enum Event {
 struct Run<'a> {
     plan: &'a Plan,
     cluster: Cluster<Event>,
+    limits: Limits,
     network: Network,
+    wires: Wires,
     rng: Rng,
     /// The random numbers that decide when a journal is compacted.
     compaction_rng: Rng,
@@ -94,6 +113,10 @@ struct Run<'a> {
     /// When each node last received a request with a new item.
     last_new_item: Vec<Instant>,
     clients: Clients,
+    traffic: Traffic,
+    catch_up: CatchUp,
+    /// When a message first showed each term of the replicated log.
+    terms: BTreeMap<u64, Instant>,
     invariants: Box<dyn Invariants>,
     statistics: Statistics,
 }
@@ -117,7 +140,8 @@ pub fn run_and_catch_panics(plan: &Plan) -> Result<Statistics, String> {
 
 impl<'a> Run<'a> {
     fn new(plan: &'a Plan) -> Run<'a> {
-        let mut cluster = Cluster::new(plan.nodes, &plan.config);
+        let limits = plan.create_limits();
+        let mut cluster = Cluster::with_limits(plan.nodes, &plan.config, limits.clone());
         cluster.set_compaction(plan.min_compaction_length, plan.compaction_room);
         cluster.init();
         cluster.set_stalls([plan.max_stall, plan.mean_stall_gap], plan.seed);
@@ -128,6 +152,13 @@ impl<'a> Run<'a> {
         for burst in bursts {
             let values = burst.iter().map(|request| request.value).collect();
             cluster.schedule(burst[0].time, Event::Requests(burst[0].node, values));
+        }
+        for stream in &plan.streams {
+            let requests: Vec<_> = stream.requests(plan.nodes).collect();
+            for batch in requests.chunk_by(PartialEq::eq) {
+                let (time, node) = batch[0];
+                cluster.schedule(time, Event::Calls(node, stream.call, batch.len()));
+            }
         }
         for (index, fault) in plan.faults.iter().enumerate() {
             cluster.schedule(fault.start, Event::BeginFault(index));
@@ -144,6 +175,8 @@ impl<'a> Run<'a> {
             plan,
             cluster,
             network: Network::new(plan.nodes, plan.network, plan.seed),
+            limits,
+            wires: Wires::new(plan.bandwidth),
             rng: Rng::new(plan.seed, "reorder"),
             compaction_rng: Rng::new(plan.seed, "compaction"),
             restarts: 0,
@@ -158,6 +191,9 @@ impl<'a> Run<'a> {
             last_request: vec![Instant::ZERO; plan.nodes],
             last_new_item: vec![Instant::ZERO; plan.nodes],
             clients: Clients::new(plan),
+            traffic: Traffic::default(),
+            catch_up: CatchUp::default(),
+            terms: BTreeMap::new(),
             invariants: create_checker(plan),
             statistics: Statistics::default(),
         }
@@ -167,8 +203,21 @@ impl<'a> Run<'a> {
         let mut limit = self.recovery_start + self.plan.recovery_limit();
         // Since when all nodes have had everything.
         let mut complete = None;
+        // When the cluster must be quiet. It is derived once, because that takes long.
+        let mut quiet_limit = None;
+        let audit_interval = (self.plan.heal - Instant::ZERO) / AUDITS;
+        let mut next_audit = Instant::ZERO;
         for _ in 0..MAX_STEPS {
-            let Some(next) = self.cluster.due() else {
+            let due = self.cluster.due();
+            let is_overdue = |due| complete.is_none() && due > limit;
+            if self.plan.is_steady() && due.is_none_or(|due| due >= next_audit || is_overdue(due)) {
+                self.audit()?;
+                next_audit = due.unwrap_or(self.cluster.now()) + audit_interval;
+                if self.is_healed && self.is_complete() {
+                    complete.get_or_insert(self.cluster.now());
+                }
+            }
+            let Some(next) = due else {
                 if self.clients.time_out()? && self.is_complete() {
                     complete.get_or_insert(self.cluster.now());
                 }
@@ -177,7 +226,7 @@ impl<'a> Run<'a> {
                     return self.check_end();
                 }
                 limit = self.recovery_start + self.plan.recovery_limit();
-                complete = None;
+                (complete, quiet_limit) = (None, None);
                 continue;
             };
             match complete {
@@ -186,7 +235,9 @@ impl<'a> Run<'a> {
                     let reason = self.describe_incomplete();
                     return Err(format!("after {time:.1} s without faults {reason}"));
                 }
-                Some(complete) if next > self.plan.quiet_limit(complete) => {
+                Some(at)
+                    if next > *quiet_limit.get_or_insert_with(|| self.plan.quiet_limit(at)) =>
+                {
                     return Err(self.describe_activity(next));
                 }
                 _ => {}
@@ -197,7 +248,8 @@ impl<'a> Run<'a> {
                 Some(Step::Sent(index, line)) => self.handle_line(index, &line)?,
                 None => {}
             }
-            if self.is_healed && complete.is_none() && self.is_complete() {
+            if self.is_healed && complete.is_none() && !self.plan.is_steady() && self.is_complete()
+            {
                 complete = Some(self.cluster.now());
             }
         }
@@ -228,6 +280,7 @@ impl<'a> Run<'a> {
     fn handle_event(&mut self, event: Event) -> Result<(), String> {
         match event {
             Event::Requests(node, values) => self.send_requests(node, &values),
+            Event::Calls(node, call, count) => self.send_calls(node, call, count),
             Event::LargeState => {
                 let lines = large_state::requests(self.plan.config.workload);
                 self.deliver_lines(0, &lines)
@@ -235,11 +288,13 @@ impl<'a> Run<'a> {
             Event::FurtherRequest(node, line) => self.deliver_lines(node, &[line]),
             Event::Deliver(packet) => self.deliver(&packet),
             Event::BeginFault(index) => {
+                self.audit()?;
                 self.check_components()?;
                 self.begin_fault(index);
                 Ok(())
             }
             Event::EndFault(index) => {
+                self.audit()?;
                 self.check_components()?;
                 self.end_fault(index)
             }
@@ -252,6 +307,14 @@ impl<'a> Run<'a> {
             }
             Event::EndRestart(index) => self.end_restart(index),
             Event::Heal => {
+                if self.plan.is_steady() {
+                    let progress = Progress {
+                        plan: self.plan,
+                        exchanges: &self.traffic.exchanges,
+                        terms: &self.terms,
+                    };
+                    progress.check(&mut self.statistics)?;
+                }
                 self.check_components()?;
                 self.is_healed = true;
                 Ok(())
@@ -280,6 +343,19 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
+    /// Sends requests of a stream to a node, unless it is down.
+    fn send_calls(&mut self, node: usize, call: Call, count: usize) -> Result<(), String> {
+        if self.cluster.is_down(node) {
+            return Ok(());
+        }
+        self.statistics[Counter::Requests] += count as u64;
+        let now = self.cluster.now();
+        self.last_request[node] = now;
+        let lines = (0..count).map(|_| self.traffic.begin(self.plan, now, node, call));
+        let lines: Vec<Vec<u8>> = lines.collect();
+        self.deliver_lines(node, &lines)
+    }
+
     /// Delivers a message between nodes, unless its direction is cut or the receiver is down.
     fn deliver(&mut self, packet: &Packet) -> Result<(), String> {
         let Packet { src, dest, .. } = *packet;
@@ -290,14 +366,17 @@ impl<'a> Run<'a> {
         if self.cluster.is_down(dest) {
             return Ok(());
         }
+        let Some((epoch, peer_epoch)) = packet.epochs else {
+            return self.deliver_lines(dest, &[&packet.line]);
+        };
         // If the sender has seen a later epoch of the receiver, the receiver raises its epoch.
-        if let Some(epoch) = link::epoch_above(self.epochs[dest], packet.peer_epoch) {
+        if let Some(epoch) = link::epoch_above(self.epochs[dest], peer_epoch) {
             self.begin_incarnation(dest, epoch);
         }
         let seen = self.seen_epochs.entry((dest, src)).or_default();
         // The receiver does not take the items of a stale segment.
-        if packet.epoch >= *seen {
-            *seen = packet.epoch;
+        if epoch >= *seen {
+            *seen = epoch;
             self.invariants.check_items(dest, &packet.items)?;
         }
         self.deliver_lines(dest, &[&packet.line])
@@ -323,17 +402,19 @@ impl<'a> Run<'a> {
     /// it.
     fn handle_line(&mut self, src: usize, line: &[u8]) -> Result<(), String> {
         let packet = self.read_line(src, line).map_err(|reason| {
-            let line = String::from_utf8_lossy(line);
+            let line = String::from_utf8_lossy(&line[..line.len().min(MAX_QUOTED)]);
             format!("n{src} sends {line}: {reason}")
         });
         let Some(packet) = packet? else {
             return Ok(());
         };
         self.statistics[Counter::Messages] += 1;
+        self.check_catch_up(src, packet.dest, line)?;
         let now = self.cluster.now();
+        let sent = self.wires.transmit(now, src, packet.dest, line.len());
         if self.is_healed {
             let delay = self.plan.network.latency.min(MAX_DELAY);
-            self.cluster.schedule(now + delay, Event::Deliver(packet));
+            self.cluster.schedule(sent + delay, Event::Deliver(packet));
             return Ok(());
         }
         let copies = self.network.send();
@@ -346,7 +427,7 @@ impl<'a> Run<'a> {
                 delay += MAX_DELAY.mul_f64(self.rng.fraction());
             }
             self.cluster
-                .schedule(now + delay, Event::Deliver(packet.clone()));
+                .schedule(sent + delay, Event::Deliver(packet.clone()));
         }
         Ok(())
     }
@@ -354,11 +435,19 @@ impl<'a> Run<'a> {
     /// Reads a line from node `src`. Returns the message if it is one to another node. The client
     /// handles an answer at once, and there is no other kind of line.
     fn read_line(&mut self, src: usize, line: &[u8]) -> Result<Option<Packet>, String> {
+        if line.len() > MAX_LINE {
+            return Err(format!(
+                "a line of {} bytes is too long to read",
+                line.len()
+            ));
+        }
         let json = Json::parse(line).map_err(|error| error.to_string())?;
         let message = Message::read(&json)?;
         if message.is_reply {
             let now = self.cluster.now();
-            if let Some(line) = self.clients.handle_answer(now, message.body)? {
+            if !self.traffic.handle_reply(now, &message)?
+                && let Some(line) = self.clients.handle_answer(now, message.body)?
+            {
                 self.cluster.schedule(now, Event::FurtherRequest(src, line));
             }
             return Ok(None);
@@ -368,20 +457,17 @@ impl<'a> Run<'a> {
         let items: Vec<Json<'static>> = items.map(Json::to_static).collect();
         let parts = items.iter().filter(|item| item.get("index").is_some());
         self.statistics[Counter::Parts] += parts.count() as u64;
-        // A direct message belongs to no link.
-        let is_direct = message.kind()? == "direct";
-        let epoch = |name| {
-            if is_direct {
-                Ok(0)
-            } else {
-                message.body.count(name)
-            }
+        for term in items.iter().filter_map(|item| item.get("term")?.as_count()) {
+            self.terms.entry(term).or_insert(self.cluster.now());
+        }
+        let epochs = match message.body.text("type")? {
+            "direct" => None,
+            _ => Some((message.body.count("epoch")?, message.body.count("peer")?)),
         };
         Ok(Some(Packet {
             src,
             dest: cluster::index(message.dest).ok_or("there is no such receiver")?,
-            epoch: epoch("epoch")?,
-            peer_epoch: epoch("peer")?,
+            epochs,
             line: line.into(),
             items: items.into(),
         }))

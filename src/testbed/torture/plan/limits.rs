@@ -1,0 +1,167 @@
+//! The node's [limits](hubcast::limits) in a plan.
+//!
+//! A random subset is small (*swarm testing*; Groce and others, 2012). If all were small in every
+//! run, the first limit on a request's way would hide the later ones.
+
+use std::time::Duration;
+
+use hubcast::limits::{Limit, Limits};
+
+use super::Plan;
+use crate::world::rng::Rng;
+
+/// The most requests in a run with small limits, which needs no large bursts.
+const MAX_REQUESTS: usize = 200;
+
+/// What one short request may weigh as an item or a command, in bytes.
+pub const REQUEST_BYTES: usize = 256;
+
+/// The most requests that are in flight at once, and their bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Demand {
+    pub requests: usize,
+    pub bytes: usize,
+}
+
+/// Whether a limit is in bytes. The others are counts.
+fn is_in_bytes(limit: Limit) -> bool {
+    format!("{limit:?}").ends_with("Bytes")
+}
+
+/// Whether a limit only decides how work is divided or when it is done, and delays no request.
+fn is_harmless(limit: Limit) -> bool {
+    use Limit::*;
+    matches!(limit, RedundantItems | ReportedGaps | PollBytes)
+        || format!("{limit:?}").starts_with("Compaction")
+}
+
+/// Whether what exceeds a limit is left out and made up for later, so that it caps no throughput.
+fn is_best_effort(limit: Limit) -> bool {
+    let name = format!("{limit:?}");
+    let prefixes = ["Delayed", "Digest", "Early", "Suspect"];
+    prefixes.iter().any(|prefix| name.starts_with(prefix))
+}
+
+impl Demand {
+    /// One short request.
+    const ONE: Demand = Demand {
+        requests: 1,
+        bytes: REQUEST_BYTES,
+    };
+
+    fn in_unit_of(self, limit: Limit) -> usize {
+        if is_in_bytes(limit) {
+            self.bytes
+        } else {
+            self.requests
+        }
+    }
+
+    /// The lowest value of a limit that does not get in the way of this demand.
+    fn needs(self, limit: Limit) -> usize {
+        use Limit::*;
+        match limit {
+            _ if is_harmless(limit) => Demand::ONE.in_unit_of(limit),
+            WaitingRequests | WaitingSendBytes | WaitingRequestBytes => self.in_unit_of(limit),
+            _ => limit.default_value(),
+        }
+    }
+}
+
+impl Plan {
+    /// The value of a limit in this run.
+    pub fn limit(&self, limit: Limit) -> usize {
+        let small = self.small_limits.get(&limit);
+        small.copied().unwrap_or(limit.default_value())
+    }
+
+    /// Creates the nodes' limits, with counters at zero.
+    pub fn create_limits(&self) -> Limits {
+        Limits::new(|limit| self.limit(limit))
+    }
+
+    /// The largest of the limits in bytes.
+    pub fn largest_byte_limit(&self) -> usize {
+        let limits = Limit::ALL.iter().filter(|&&limit| is_in_bytes(limit));
+        limits.map(|&limit| self.limit(limit)).max().unwrap_or(0)
+    }
+
+    /// Whether the load is within the limits, so that a node has no reason to reject or delay it.
+    pub fn is_within_limits(&self) -> bool {
+        let demand = self.demand(self.response_time());
+        let has_room = |&limit: &Limit| self.limit(limit) >= demand.needs(limit);
+        Limit::ALL.iter().all(has_room)
+    }
+
+    /// The number of rounds in which the whole load passes the narrowest of the small limits.
+    pub(super) fn count_rounds(&self) -> u32 {
+        let total = self.demand(Duration::MAX);
+        let limits = self.small_limits.iter();
+        let rounds = limits
+            .filter(|(limit, _)| !is_harmless(**limit) && !is_best_effort(**limit))
+            .map(|(&limit, &value)| total.in_unit_of(limit).div_ceil(value));
+        rounds.max().unwrap_or(0) as u32
+    }
+
+    /// Makes some limits small in a third of the plans, and gives some of those a bandwidth.
+    pub(super) fn draw_small_scale(&mut self, rng: &mut Rng) {
+        if self.has_large_state || !rng.chance(0.35) {
+            return;
+        }
+        self.keep_requests(MAX_REQUESTS);
+        self.draw_tight_limits(rng);
+        if rng.chance(0.3) {
+            self.bandwidth = Some(super::Bandwidth::draw(rng));
+        }
+    }
+
+    /// Draws limits that the load is likely to exceed. Only the final operations must fit, which
+    /// all nodes send to the replicated log at once.
+    pub(super) fn draw_tight_limits(&mut self, rng: &mut Rng) {
+        let requests = if self.has_replicated_log() {
+            self.nodes + 1
+        } else {
+            2
+        };
+        let bytes = requests * REQUEST_BYTES;
+        // Only small limits in bytes, with large counts, show a queue that counts nothing but items.
+        let shares = [(0.2, 0.2), (0.5, 0.5), (1.0, 1.0), (0.0, 1.0), (0.3, 1.0)];
+        let (counts, sizes) = shares[rng.below(shares.len() as u64) as usize];
+        let share = |limit| if is_in_bytes(limit) { sizes } else { counts };
+        self.draw_limits(share, |limit| match limit {
+            // A digest has several keys in the room of one request.
+            Limit::DigestBytes => REQUEST_BYTES / 4,
+            _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
+            _ => Demand { requests, bytes }.in_unit_of(limit),
+        });
+        // A receiver acknowledges a full segment at once, and anything less after a delay. So a window
+        // must hold several segments, as the default one does.
+        for (window, value) in self.small_limits.clone() {
+            let name = format!("{window:?}").replace("Window", "Segment");
+            let is_segment = |limit: &&Limit| **limit != window && format!("{limit:?}") == name;
+            if let Some(&segment) = Limit::ALL.iter().find(is_segment) {
+                self.small_limits.insert(window, value * 4);
+                let value = value.min(self.limit(segment));
+                self.small_limits.insert(segment, value);
+            }
+        }
+    }
+
+    /// Draws limits that the load just [fits into](Plan::is_within_limits).
+    pub(super) fn draw_sufficient_limits(&mut self) {
+        let demand = self.demand(self.response_time());
+        self.draw_limits(|_| 0.7, |limit| demand.needs(limit));
+    }
+
+    /// Makes each limit small with its `chance`: one to eight times its `floor`.
+    fn draw_limits(&mut self, chance: impl Fn(Limit) -> f64, floor: impl Fn(Limit) -> usize) {
+        for &limit in Limit::ALL {
+            // A new limit does not change the others.
+            let rng = &mut Rng::new(self.seed, &format!("{limit:?}"));
+            let value = (floor(limit) as f64 * 8f64.powf(rng.fraction())) as usize;
+            if rng.chance(chance(limit)) && value < limit.default_value() {
+                self.small_limits.insert(limit, value);
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! The streams of requests in a [steady run](Plan::is_steady).
+
+use std::fmt;
+use std::time::Duration;
+
+use hubcast::time::Instant;
+
+use super::Plan;
+use super::limits::{Demand, REQUEST_BYTES};
+
+/// The length of a key in [`Call::BulkKeys`], in bytes. A digest has such a key in full.
+pub const BULK_KEY_BYTES: usize = 30;
+
+/// The length of the value in [`Call::HugeRead`], in bytes.
+pub const HUGE_READ_BYTES: usize = 100_000;
+
+/// Requests at regular intervals, sent whether or not the earlier ones have their replies.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Stream {
+    /// When the first request is sent.
+    pub start: Instant,
+    /// The time between two requests. If it is zero, the node gets them all in one turn.
+    pub interval: Duration,
+    /// The number of requests.
+    pub count: u32,
+    /// The node that gets them. `None`: all nodes in turn.
+    pub node: Option<usize>,
+    /// What they ask for.
+    pub call: Call,
+}
+
+/// What a request asks for, in any workload.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Call {
+    /// Writes or appends a value of this many bytes to the one hot key.
+    Write(usize),
+    /// Reads the hot key.
+    Read,
+    /// Writes a value of this many bytes to a new key.
+    BulkValue(usize),
+    /// Commits an offset for this many new keys (`kafka`).
+    BulkKeys(usize),
+    /// A transaction that writes a value, and reads it more often than a line can hold.
+    HugeRead,
+    /// Has extreme integers in all its fields.
+    Edge,
+}
+
+impl Call {
+    /// The bytes of keys and values that the request stores.
+    pub fn bytes(self) -> usize {
+        match self {
+            Call::Write(bytes) | Call::BulkValue(bytes) => bytes,
+            Call::BulkKeys(keys) => keys * BULK_KEY_BYTES,
+            Call::HugeRead => HUGE_READ_BYTES,
+            Call::Read | Call::Edge => 0,
+        }
+    }
+
+    /// Whether the request only builds a large state, for a node to catch up on.
+    pub fn is_bulk(self) -> bool {
+        matches!(self, Call::BulkValue(_) | Call::BulkKeys(_))
+    }
+}
+
+impl Stream {
+    /// The time and the node of each request, in a cluster of this size.
+    pub fn requests(&self, nodes: usize) -> impl Iterator<Item = (Instant, usize)> {
+        (0..self.count).map(move |index| {
+            let node = self.node.unwrap_or(index as usize) % nodes;
+            (self.start + self.interval * index, node)
+        })
+    }
+}
+
+impl Plan {
+    /// The most requests, and the most bytes, that are sent within any period of this length.
+    pub(super) fn demand(&self, period: Duration) -> Demand {
+        let streamed = self.streams.iter().flat_map(|stream| {
+            let requests = stream.requests(self.nodes);
+            requests.map(|(time, _)| (time, stream.call.bytes()))
+        });
+        let single = self.requests.iter().map(|request| (request.time, 0));
+        let mut all: Vec<(Instant, usize)> = streamed.chain(single).collect();
+        all.sort_unstable();
+        let (mut most, mut first, mut bytes) = (Demand::default(), 0, 0);
+        for (last, &(time, size)) in all.iter().enumerate() {
+            bytes += size + REQUEST_BYTES;
+            while time - all[first].0 > period {
+                bytes -= all[first].1 + REQUEST_BYTES;
+                first += 1;
+            }
+            most.requests = most.requests.max(last + 1 - first);
+            most.bytes = most.bytes.max(bytes);
+        }
+        most
+    }
+
+    /// The bytes that the [bulk](Call::is_bulk) requests store.
+    pub fn bulk_bytes(&self) -> usize {
+        let bulk = self.streams.iter().filter(|stream| stream.call.is_bulk());
+        bulk.map(|stream| stream.call.bytes() * stream.count as usize)
+            .sum()
+    }
+}
+
+impl fmt::Display for Stream {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let node = self.node.map(|node| format!("n{node}"));
+        write!(
+            f,
+            "from {} s: {} x {:?} to {}, {:.1?} apart",
+            self.start,
+            self.count,
+            self.call,
+            node.as_deref().unwrap_or("all nodes"),
+            self.interval
+        )
+    }
+}

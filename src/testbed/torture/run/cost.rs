@@ -1,0 +1,163 @@
+//! The checks of cost in a steady run: what a node holds, and what it takes to catch up.
+//!
+//! The size of the state comes from the requests, and not from the nodes, whose own accounts are
+//! under test.
+
+use std::collections::BTreeMap;
+
+use hubcast::limits::Limit;
+use hubcast::node::AnyNode;
+use hubcast::workload::lin_kv::LinKv;
+use hubcast::workload::list_append::TxnListAppend;
+use hubcast::workload::log::Log;
+use hubcast::workload::txn::Txn;
+use hubcast::workload::{Name, Workload};
+
+use super::Run;
+use super::traffic::{KEY_FILLER, VALUE_FILLER};
+use crate::nodes::cluster::downcast;
+use crate::torture::plan::{Call, REQUEST_BYTES};
+use crate::torture::statistics::Counter;
+
+/// A node may hold this many states: a snapshot, a log of up to twice its size, and the messages
+/// that `kafka` keeps besides.
+const STATES: usize = 4;
+
+/// And it may hold this many times the largest limit in bytes: the slack before a compaction, the
+/// cached replies, and the waiting, pending and uncommitted commands.
+const BUFFERS: usize = 5;
+
+/// A journal is compacted when it has grown to this many times its last snapshot, with one more
+/// for the turn that crosses the threshold.
+const JOURNAL_FACTOR: usize = 5;
+
+/// The digests that a link may carry in each direction while a node catches up.
+const DIGESTS: usize = 5;
+
+/// The bytes of bulk values and keys that a link has carried since the fault ended.
+#[derive(Clone, Copy, Debug, Default)]
+struct Carried {
+    values: usize,
+    keys: usize,
+}
+
+/// What the links have carried, by source and destination.
+#[derive(Debug, Default)]
+pub struct CatchUp(BTreeMap<(usize, usize), Carried>);
+
+/// The bytes in a node's longest queue for a suspect neighbour.
+fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {
+    let links = downcast::<W>(node).links().map(|(_, link)| link);
+    let suspects = links.filter(|link| link.is_suspect());
+    suspects.map(|link| link.queue_weight()).max().unwrap_or(0)
+}
+
+impl Run<'_> {
+    /// An upper bound on the state that the requests so far have built, and their largest size.
+    fn measure_requests(&self) -> (usize, usize) {
+        let is_overwritten = matches!(self.plan.config.workload, Name::LinKv | Name::Txn);
+        let (mut state, mut largest) = (self.plan.requests.len() * REQUEST_BYTES, 0);
+        let mut hot = 0;
+        for exchange in &self.traffic.exchanges {
+            let bytes = exchange.call.bytes() + REQUEST_BYTES;
+            largest = largest.max(bytes);
+            match exchange.call {
+                Call::Read => {}
+                Call::Write(_) if is_overwritten => hot = hot.max(bytes),
+                _ => state += bytes,
+            }
+        }
+        (state + hot, largest)
+    }
+
+    /// Checks that a node's queues, log, journal and output are bounded by the state and the
+    /// limits, however many requests there have been.
+    pub(super) fn check_sizes(&mut self, index: usize) -> Result<(), String> {
+        let (state, request) = self.measure_requests();
+        // The item that crosses a limit is still accepted.
+        let bound = STATES * state + BUFFERS * (self.plan.largest_byte_limit() + request);
+        let node = &*self.cluster.nodes()[index];
+        // A queue holds all recent load until its link has noticed the fault.
+        let (plan, now) = (self.plan, self.cluster.now());
+        let mut faults = plan.faults.iter();
+        let is_noticed =
+            faults.any(|fault| fault.start + plan.settle_time() <= now && now <= fault.end);
+        let queue = match self.plan.config.workload {
+            _ if !is_noticed => 0,
+            Name::Kafka => longest_queue::<Log>(node),
+            Name::LinKv => longest_queue::<LinKv>(node),
+            Name::TxnListAppend => longest_queue::<TxnListAppend>(node),
+            Name::Txn => longest_queue::<Txn>(node),
+            _ => 0,
+        };
+        let log = node.short_form().map(|record| record.len()).sum();
+        let journal = self.cluster.journal_length(index);
+        // The driver can take the other workloads' replies after each request.
+        let is_service = matches!(self.plan.config.workload, Name::LinKv | Name::TxnListAppend);
+        let output = usize::from(is_service) * self.cluster.largest_output(index);
+        self.statistics[Counter::SizesChecked] += 1;
+        for (what, bytes, bound) in [
+            ("queue for a suspect neighbour", queue, bound),
+            ("log with its snapshot", log, bound),
+            ("journal", journal, bound * JOURNAL_FACTOR),
+            ("output of one turn", output, bound),
+        ] {
+            if bytes > bound {
+                return Err(format!(
+                    "n{index}'s {what} has {bytes} bytes; a state of {state} bytes allows {bound}"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Counts the bulk data in a message after the fault, and checks that no link carries more than
+    /// 1.5 times what the returning node was missing, plus some digests.
+    pub(super) fn check_catch_up(
+        &mut self,
+        src: usize,
+        dest: usize,
+        line: &[u8],
+    ) -> Result<(), String> {
+        let plan = self.plan;
+        let bulk = plan.streams.iter().find(|stream| stream.call.is_bulk());
+        let (Some(bulk), Some(fault)) = (bulk, plan.faults.first()) else {
+            return Ok(());
+        };
+        if self.cluster.now() < fault.end {
+            return Ok(());
+        }
+        let count = |filler| line.iter().filter(|&&byte| byte == filler).count();
+        let carried = self.catch_up.0.entry((src, dest)).or_default();
+        carried.values += count(VALUE_FILLER);
+        carried.keys += count(KEY_FILLER);
+        self.statistics[Counter::CatchUpBytes] += (count(VALUE_FILLER) + count(KEY_FILLER)) as u64;
+
+        // A snapshot, or the answer to a hash of registers, has the whole state however little is
+        // missing. Only the digest of `kafka` says what a node has.
+        let is_kafka = plan.config.workload == Name::Kafka;
+        let has_lost_state = fault
+            .kill()
+            .is_some_and(|kill| kill.is_journal_lost || !plan.has_journals());
+        let has_everything = is_kafka
+            && !has_lost_state
+            && bulk.start < fault.start
+            && self.limits.times_reached(Limit::DigestBytes) == 0;
+        let state = plan.bulk_bytes();
+        let missing = if has_everything { 0 } else { state };
+        // A `kafka` voter gets each message as a command, and again with its offset.
+        let copies = 1 + usize::from(is_kafka);
+        for (what, bytes, bound) in [
+            ("values", carried.values, missing * copies * 3 / 2),
+            ("keys", carried.keys, missing * 3 / 2 + state * DIGESTS),
+        ] {
+            if bytes > bound {
+                return Err(format!(
+                    "n{src} has sent n{dest} {bytes} bytes of {what} since the fault ended; \
+                     {missing} of {state} bytes were missing, which allows {bound}"
+                ));
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,243 @@
+//! The checks of progress in a steady run: who must be served, and how fast.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use hubcast::consensus::MAX_VOTERS;
+use hubcast::time::Instant;
+use hubcast::workload::Name;
+
+use super::traffic::Exchange;
+use crate::torture::plan::{CLIENT_TIMEOUT, Call, Fault, FaultEffect, Plan, is_majority};
+use crate::torture::statistics::{Counter, Statistics};
+use crate::world::network::Distribution;
+
+/// One request in this many may be slow, or fail during a fault. A node cannot tell a slow route
+/// from a broken one, and must try the better route again now and then.
+const TOLERANCE: usize = 10;
+
+/// How much a median latency may differ by chance, since leaders gather commands for a moment.
+const LATENCY_SLACK: Duration = Duration::from_millis(20);
+
+/// The requests of a steady run, when all of them have had time for their replies.
+pub struct Progress<'a> {
+    pub plan: &'a Plan,
+    pub exchanges: &'a [Exchange],
+    /// When a message first showed each term of the replicated log.
+    pub terms: &'a BTreeMap<u64, Instant>,
+}
+
+impl Progress<'_> {
+    /// Runs all checks that apply to the plan, and counts them.
+    pub fn check(&self, statistics: &mut Statistics) -> Result<(), String> {
+        let plan = self.plan;
+        self.check_errors_are_in_time()?;
+        if !plan.is_within_limits() {
+            return Ok(());
+        }
+        self.check_elections()?;
+        if !plan.can_reply_in_time() {
+            return Ok(());
+        }
+        let fault = plan.faults.first();
+        let before = plan.warm_up_end()..fault.map_or(plan.heal, |fault| fault.start);
+        for node in 0..plan.nodes {
+            statistics[Counter::HealthyRequests] += self.check_healthy(node, &before)?;
+        }
+        let Some(fault) = fault else {
+            return Ok(());
+        };
+        let during = fault.start + plan.settle_time()..fault.end;
+        let after = fault.end + plan.settle_time()..plan.heal;
+        for node in 0..plan.nodes {
+            if must_be_served(plan, &fault.effect, node) {
+                let when = "while it was connected to a voter with a majority";
+                statistics[Counter::RequestsInFaults] += self.check_served(node, &during, when)?;
+            }
+            // Only the links to the node that returns are busy, unless that is the hub.
+            let returning = plan.bandwidth.and(fault.effect.victim(plan.nodes));
+            if returning.is_some_and(|returning| ![0, node].contains(&returning)) {
+                let (period, when) = (fault.end..after.start, "while another node caught up");
+                statistics[Counter::RequestsInCatchUps] +=
+                    self.check_served(node, &period, when)?;
+            }
+            statistics[Counter::HealthyRequests] += self.check_healthy(node, &after)?;
+            statistics[Counter::LatenciesCompared] += self.check_latency(node, &before, &after)?;
+        }
+        Ok(())
+    }
+
+    /// A healthy cluster keeps its leader, even on a network too slow for any client. It may still
+    /// hand the lead back once.
+    fn check_elections(&self) -> Result<(), String> {
+        let plan = self.plan;
+        let fault_end = plan.faults.first().map(|fault| fault.end);
+        let settled = fault_end.unwrap_or(plan.warm_up_end()) + plan.settle_time();
+        match self.terms.values().filter(|&&time| time >= settled).count() {
+            0 | 1 => Ok(()),
+            count => Err(format!(
+                "a healthy cluster has held {count} elections since {settled} s"
+            )),
+        }
+    }
+
+    /// The writes that a node received early enough to reply within a period.
+    fn writes(&self, node: usize, period: &Range<Instant>) -> Vec<&Exchange> {
+        let time = self.plan.response_time();
+        let writes = self.exchanges.iter().filter(|exchange| {
+            matches!(exchange.call, Call::Write(_))
+                && exchange.node == node
+                && exchange.sent >= period.start
+                && exchange.sent + time < period.end
+        });
+        writes.collect()
+    }
+
+    /// A healthy cluster serves every request, and nearly all within the response time. Returns the
+    /// number of requests.
+    fn check_healthy(&self, node: usize, period: &Range<Instant>) -> Result<u64, String> {
+        let writes = self.writes(node, period);
+        if let Some(failed) = writes.iter().find(|write| write.latency().is_none()) {
+            let outcome = match failed.reply {
+                Some((_, Some(code))) => format!("error {code}"),
+                _ => "no reply".into(),
+            };
+            return Err(format!(
+                "in a healthy cluster, a write to n{node} at {} s got {outcome}",
+                failed.sent
+            ));
+        }
+        let limit = self.plan.response_time();
+        let slow = writes.iter().filter(|write| write.latency() > Some(limit));
+        let (slow, all) = (slow.count(), writes.len());
+        if slow > all.div_ceil(TOLERANCE) {
+            return Err(format!(
+                "in a healthy cluster, {slow} of {all} writes to n{node} from {} s on took over \
+                 {limit:?}",
+                period.start
+            ));
+        }
+        Ok(all as u64)
+    }
+
+    /// Nearly all requests succeed before their clients give up. Returns their number.
+    fn check_served(
+        &self,
+        node: usize,
+        period: &Range<Instant>,
+        when: &str,
+    ) -> Result<u64, String> {
+        let writes = self.writes(node, period);
+        let failed = writes.iter().filter(|write| write.latency().is_none());
+        let (failed, all) = (failed.count(), writes.len());
+        if failed > all.div_ceil(TOLERANCE) {
+            return Err(format!(
+                "{failed} of {all} writes to n{node} failed from {} s to {} s, {when}",
+                period.start, period.end
+            ));
+        }
+        Ok(all as u64)
+    }
+
+    /// The median latency after a fault is at most 1.5 times that before it. A detour through another
+    /// voter doubles it. Returns the number of comparisons: none if the network varies.
+    fn check_latency(
+        &self,
+        node: usize,
+        before: &Range<Instant>,
+        after: &Range<Instant>,
+    ) -> Result<u64, String> {
+        let plan = self.plan;
+        if plan.network.latency_dist != Distribution::Constant || plan.bandwidth.is_some() {
+            return Ok(0);
+        }
+        let median = |period| {
+            let writes = self.writes(node, period).into_iter();
+            let mut latencies: Vec<Duration> = writes.filter_map(Exchange::latency).collect();
+            latencies.sort_unstable();
+            latencies.get(latencies.len() / 2).copied()
+        };
+        let (Some(before), Some(after)) = (median(before), median(after)) else {
+            return Ok(0);
+        };
+        if after > before * 3 / 2 + LATENCY_SLACK + plan.batching_time() {
+            return Err(format!(
+                "writes to n{node} took {before:?} before the fault, and still {after:?} long \
+                 after it"
+            ));
+        }
+        Ok(1)
+    }
+
+    /// No error reaches a client after its timeout, because Maelstrom then stops reading the node.
+    /// Maelstrom may hold a request for one latency before the node sees it.
+    ///
+    /// A node must have measured the network to know that, and a paused one cannot help it.
+    fn check_errors_are_in_time(&self) -> Result<(), String> {
+        let plan = self.plan;
+        if !matches!(plan.config.workload, Name::Kafka | Name::TxnListAppend) || plan.nodes == 1 {
+            return Ok(());
+        }
+        let is_excused = |exchange: &Exchange, fault: &Fault| {
+            !matches!(fault.effect, FaultEffect::Partition(..))
+                && fault.effect.victim(plan.nodes) == Some(exchange.node)
+                && exchange.sent + CLIENT_TIMEOUT > fault.start
+                && exchange.sent < fault.end + plan.settle_time()
+        };
+        for exchange in self.exchanges {
+            if let Some((time, Some(code))) = exchange.reply
+                && time + plan.network.latency > CLIENT_TIMEOUT
+                && exchange.sent >= plan.warm_up_end()
+                && !plan.faults.iter().any(|fault| is_excused(exchange, fault))
+            {
+                return Err(format!(
+                    "n{} sent error {code} after {time:?} for a request from {} s, too late for \
+                     its client",
+                    exchange.node, exchange.sent
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether a node must serve its clients during a fault: it exchanges messages in both directions
+/// with a voter that does so with a majority. Without a replicated log, it need only be running.
+fn must_be_served(plan: &Plan, effect: &FaultEffect, node: usize) -> bool {
+    let is_connected = |a: usize, b: usize| match effect {
+        FaultEffect::Partition(_, cut) => !cut.contains(&(a, b)) && !cut.contains(&(b, a)),
+        FaultEffect::Pause(paused) => a != *paused && b != *paused,
+        FaultEffect::Kill(kill) => !kill.nodes.contains(&a) && !kill.nodes.contains(&b),
+    };
+    if !plan.has_replicated_log() {
+        return is_connected(node, node);
+    }
+    let voters = plan.nodes.min(MAX_VOTERS);
+    (0..voters).any(|voter| {
+        is_connected(node, voter) && is_majority(voters, |&other| is_connected(voter, other))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_served_through_a_voter_that_reaches_a_majority() {
+        let mut plan = Plan {
+            nodes: 7,
+            ..Plan::default()
+        };
+        plan.config.workload = Name::LinKv;
+        let served = |links: &[(usize, usize)]| -> Vec<usize> {
+            let all = (0..7).flat_map(|a| (0..7).map(move |b| (a, b)));
+            let cut = all.filter(|&(a, b)| a != b && !links.contains(&(a.min(b), a.max(b))));
+            let effect = FaultEffect::Partition("", cut.collect());
+            let nodes = (0..7).filter(|&node| must_be_served(&plan, &effect, node));
+            nodes.collect()
+        };
+        assert_eq!(served(&[(0, 1), (1, 2), (1, 5), (2, 6)]), [0, 1, 2, 5]);
+        assert_eq!(served(&[(0, 1), (1, 5), (1, 6), (2, 3)]), []);
+    }
+}
