@@ -38,7 +38,7 @@ fn is_harmless(limit: Limit) -> bool {
 /// Whether what exceeds a limit is left out and made up for later, so that it caps no throughput.
 fn is_best_effort(limit: Limit) -> bool {
     let name = format!("{limit:?}");
-    let prefixes = ["Delayed", "Digest", "Early", "Suspect"];
+    let prefixes = ["Delayed", "Digest", "Early", "Suspect", "Vote"];
     prefixes.iter().any(|prefix| name.starts_with(prefix))
 }
 
@@ -131,6 +131,8 @@ impl Plan {
         self.draw_limits(share, |limit| match limit {
             // A digest has several keys in the room of one request.
             Limit::DigestBytes => REQUEST_BYTES / 4,
+            // Few runs get as far as these, so a single item must reach them.
+            Limit::DelayedBytes | Limit::EarlyBytes | Limit::VoteBytes => 1,
             _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
             _ => Demand { requests, bytes }.in_unit_of(limit),
         });
