@@ -804,7 +804,8 @@ impl<I: Item> Link<I> {
         let count = self
             .outgoing
             .count_sendable(self.window_bytes(), &self.limits);
-        if count == 0 {
+        // In the grace period the link is busy or broken, and more items would help with neither.
+        if count == 0 || self.grace_until.is_some() {
             return None;
         }
         if let Some(notice) = self.announce(now, nxt, nxt + count) {

@@ -262,14 +262,18 @@ impl<I: Item> Outgoing<I> {
     }
 
     /// How many items from `una` on a probe carries. It repeats all items in flight or none, and
-    /// adds new ones as far as there is room.
+    /// adds new ones as far as there is room. A large first item is no repetition, so it goes, too.
     pub fn count_for_probe(&self, limits: &Limits) -> u64 {
         if limits.is_exceeded(Limit::ProbeBytes, self.flight_bytes) {
             return 0;
         }
+        self.count_cheap(limits)
+    }
+
+    /// How many items from `una` on have the size of a probe together. The first always counts.
+    pub fn count_cheap(&self, limits: &Limits) -> u64 {
         let mut bytes = 0;
         let fitting = self.queue.iter().take_while(|item| {
-            // A large first item is no repetition, so it goes, too.
             let is_first = bytes == 0;
             bytes += size(*item);
             is_first || !limits.is_exceeded(Limit::ProbeBytes, bytes)

@@ -14,6 +14,7 @@
 
 use std::fmt;
 
+use super::outgoing::Flight;
 use super::*;
 
 /// Why a link sends items again.
@@ -194,6 +195,19 @@ impl<I: Item> Link<I> {
         let fastest_report = loss_delay.min(self.round_trip.smoothed()) * 7 / 8;
         let reordering_window = self.round_trip.reordering_window();
         let echo = segment.echo.map(Instant::from_micros);
+        let is_overtaken = |flight: &Flight| echo > Some(flight.sent_at + reordering_window);
+        // The ack says nothing about the flights after the first, but a few small ones are cheaper
+        // to repeat than to ask about one by one.
+        let first = self
+            .outgoing
+            .flights
+            .front()
+            .filter(|first| is_overtaken(first));
+        let overdue_end = first.map_or(0, |first| {
+            first
+                .end
+                .max(self.outgoing.una + self.outgoing.count_cheap(&self.limits))
+        });
         let mut start = self.outgoing.una;
         let mut is_overdue = true;
         for flight in &mut self.outgoing.flights {
@@ -202,11 +216,9 @@ impl<I: Item> Link<I> {
             let mut is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
             is_overdue &= age > loss_delay;
             if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
-                let is_overtaken = echo > Some(flight.sent_at + reordering_window);
                 // A gap shows that the first transmission was overtaken, but not a later one.
-                is_missing &= is_overtaken || !flight.is_resent;
-                // The ack says nothing about the flights after the first.
-                is_overdue &= is_overtaken && start == self.outgoing.una;
+                is_missing &= is_overtaken(flight) || !flight.is_resent;
+                is_overdue &= is_overtaken(flight) && flight.end <= overdue_end;
             }
             if is_overdue || is_missing {
                 flight.is_lost = true;

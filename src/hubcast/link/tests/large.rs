@@ -42,6 +42,21 @@ scripts! {
         1220   < ack 100 echo 1210               > delta 100 [1000000,1000000] = trip 10
     "
 
+    fn small_flights_behind_a_large_one_are_retransmitted_together(fast) "
+        0      send 1000000                      > delta 100 [1000000]
+               send 101                          > delta 101
+               send 102                          > delta 102
+        1210                                     > ack 0 probe
+        1220   < ack 101 echo 1210               > delta 101-102 = trip 10
+    "
+
+    fn new_items_wait_during_the_grace_period(fast) "
+        0      send 1000000                      > delta 100 [1000000]
+        1210                                     > ack 0 probe
+               send 101
+        1220   < ack 101                         > delta 101
+    "
+
     fn an_old_gap_does_not_show_the_loss_of_a_large_retransmission(fast) "
         0      send 1000000                      > delta 100 [1000000]
                send 5                            > delta 101 [5]
