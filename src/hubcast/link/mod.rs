@@ -722,16 +722,16 @@ impl<I: Item> Link<I> {
     /// `may_send_digest`; otherwise the digest remains due.
     pub fn poll_transmit(&mut self, now: Instant, may_send_digest: bool) -> Option<Segment<I>> {
         let Some(segment) = self.next_segment(now, may_send_digest) else {
-            self.end_turn();
+            self.assert_invariants();
             return None;
         };
         self.stats.count_sent(&segment);
         Some(segment)
     }
 
-    /// Ends a turn, and checks the invariants.
-    fn end_turn(&mut self) {
-        self.outgoing.end_turn();
+    /// Checks what must hold at the end of a turn, in debug builds.
+    fn assert_invariants(&self) {
+        self.outgoing.assert_invariants();
         debug_assert!(!self.needs_digest() || self.unacked() == 0);
         debug_assert!(!self.owes_digest || self.is_digest_due);
         // A digest that has to wait starts the timer when it is sent.

@@ -14,7 +14,7 @@ use std::collections::VecDeque;
 use super::MAX_ITEMS;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
-use crate::workload::{Item, Route};
+use crate::workload::Item;
 
 /// The approximate length of an item in bytes: its [weight](Item::weight), plus a guess at the
 /// fixed part. Items without weight are mostly integers.
@@ -52,10 +52,8 @@ pub struct Outgoing<I> {
     queue_bytes: usize,
     /// The size of the items in flight.
     flight_bytes: usize,
-    /// The items for single nodes that were queued in this turn.
-    burst: Amount,
-    /// The largest backlog or burst since the queue was empty. It does not count towards the
-    /// queue's limits, or a state that exceeds them could never be sent.
+    /// The largest backlog since the queue was empty. It does not count towards the queue's limits,
+    /// or a state that exceeds them could never be sent.
     exempt: Amount,
 }
 
@@ -85,7 +83,6 @@ impl<I> Default for Outgoing<I> {
             moved_end: 0,
             queue_bytes: 0,
             flight_bytes: 0,
-            burst: Amount::default(),
             exempt: Amount::default(),
         }
     }
@@ -127,14 +124,7 @@ impl<I: Item> Outgoing<I> {
 
     /// Appends an item to the queue, ahead of the backlog.
     pub fn push(&mut self, item: I) {
-        let bytes = size(&item);
-        if matches!(item.route(), Route::To(_)) {
-            // These may be the parts of a snapshot, which no digest would bring back.
-            self.burst.items += 1;
-            self.burst.bytes += bytes;
-            self.exempt_at_least(self.burst);
-        }
-        self.queue_bytes += bytes;
+        self.queue_bytes += size(&item);
         self.queue.push_back(item);
         if !self.backlog.is_empty() {
             self.moved_end = self.backlog_end();
@@ -149,15 +139,8 @@ impl<I: Item> Outgoing<I> {
         } else {
             self.backlog.extend(items);
         }
-        self.exempt_at_least(Amount {
-            items: self.backlog.len(),
-            bytes: self.backlog.iter().map(size).sum(),
-        });
-    }
-
-    fn exempt_at_least(&mut self, amount: Amount) {
-        self.exempt.items = self.exempt.items.max(amount.items);
-        self.exempt.bytes = self.exempt.bytes.max(amount.bytes);
+        self.exempt.items = self.exempt.items.max(self.backlog.len());
+        self.exempt.bytes = self.exempt.bytes.max(self.backlog.iter().map(size).sum());
     }
 
     /// Moves items from the backlog to the queue until that fills a window of `window` bytes, and
@@ -176,9 +159,8 @@ impl<I: Item> Outgoing<I> {
         }
     }
 
-    /// Ends a turn, and checks the invariants.
-    pub fn end_turn(&mut self) {
-        self.burst = Amount::default();
+    /// Checks the invariants, in debug builds.
+    pub fn assert_invariants(&self) {
         debug_assert!(self.flights.iter().map(|flight| flight.end).is_sorted());
         debug_assert!(self.una <= self.released && self.released.max(self.nxt()) <= self.end());
         debug_assert!(self.backlog.is_empty() || !self.queue.is_empty());

@@ -196,14 +196,9 @@ impl Item for Part {
 }
 
 #[test]
-fn the_parts_of_one_snapshot_are_queued_however_large_it_is() {
+fn the_queue_holds_a_window_and_as_many_bytes_again() {
     let mut link = Link::new(2, ACK_DELAY);
-    assert!((0..100).all(|_| link.push(Part)));
-    let later = (0..100).take_while(|_| {
-        assert_eq!(link.poll_transmit(Instant::ZERO, false), None);
-        link.push(Part)
-    });
-    assert_eq!(later.count(), 32);
+    assert_eq!((0..100).take_while(|_| link.push(Part)).count(), 32);
 }
 
 #[test]
