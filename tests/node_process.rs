@@ -217,9 +217,9 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
         return None;
     }
     let before = peak_memory(&child);
-    // A delta has at most 1024 values. All values fit a link's window, so the hub sends them though
-    // no leaf acknowledges any. The first delta took some along, which saves at most one other.
-    for _ in 1..499 * (VALUES as usize).div_ceil(1024) {
+    // No leaf acknowledges anything, so the hub stops when a link's first window is full. That takes
+    // at least six deltas of 1024 values.
+    for _ in 1..499 * 6 {
         line.clear();
         stdout.read_line(&mut line).unwrap();
         assert!(line.contains("delta"), "{line}");

@@ -37,7 +37,7 @@ type PacketId = (usize, u64, u64);
 #[derive(Debug)]
 pub enum Arrival<M: StateMachine> {
     /// A packet for this node. The parts of a long message have been joined.
-    Packet(Packet<M>),
+    Packet(Box<Packet<M>>),
     /// A transfer from or to this node has made progress.
     Progress(usize),
     /// The long message to this node has been delivered.
@@ -268,7 +268,7 @@ impl<M: StateMachine> Transport<M> {
                 {
                     self.incoming.remove(&from);
                 }
-                Some(Arrival::Packet(packet.clone()))
+                Some(Arrival::Packet(Box::new(packet.clone())))
             }
         }
     }
@@ -319,12 +319,12 @@ impl<M: StateMachine> Transport<M> {
             return Some(Arrival::Progress(packet.from));
         };
         self.busy_until = now;
-        Some(Arrival::Packet(Packet::<M> {
+        Some(Arrival::Packet(Box::new(Packet::<M> {
             peer: packet.peer,
             from: packet.from,
             epoch: packet.epoch,
             ..self.address(packet.to, Letter::<M>::Log(message))
-        }))
+        })))
     }
 
     fn receive_receipt(

@@ -101,7 +101,7 @@ enum Input<C, S> {
     /// A command of a client.
     Command(C),
     /// A packet for this node.
-    Packet(Packet<C, S>),
+    Packet(Box<Packet<C, S>>),
     /// The restart of this node.
     Restart(usize),
     /// The state after the commands below this index.
@@ -164,7 +164,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Takes a packet for this node from another one.
     pub fn handle_packet(&mut self, now: Instant, packet: &Packet<C, S>) {
-        self.inbox.push(Input::Packet(packet.clone()));
+        self.inbox.push(Input::Packet(Box::new(packet.clone())));
         self.end_turn_at(match self.is_leading() {
             true => now + GATHERING_TIME,
             false => now,
@@ -294,7 +294,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         for input in std::mem::take(&mut self.inbox) {
             match (input, &mut self.stage) {
                 (Input::Command(command), _) => self.add_command(now, command, self.reserve()),
-                (Input::Packet(packet), _) => self.open_packet(now, packet),
+                (Input::Packet(packet), _) => self.open_packet(now, *packet),
                 // Without a journal that voter has lost its memory, and learns it from this.
                 (Input::Restart(node), _) => self.post(node, Letter::hello(false)),
                 (Input::Snapshot(index, state), Stage::Active(replica)) => {

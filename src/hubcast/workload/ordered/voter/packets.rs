@@ -62,13 +62,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 (None, Stage::Active(replica)) if is_first_contact => replica.repeat_messages(),
                 (None, _) => {}
             },
-            Letter::Propose(command) => {
+            Letter::Propose(command)
                 if !self
                     .limits
-                    .is_reached(Limit::PendingBytes, self.pending_bytes())
-                {
-                    self.add_command(now, command, 0);
-                }
+                    .is_reached(Limit::PendingBytes, self.pending_bytes()) =>
+            {
+                self.add_command(now, command, 0);
             }
             Letter::Log(message) => match (&mut self.proof, &mut self.stage) {
                 (
@@ -90,7 +89,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 (_, Stage::Active(replica)) => replica.handle_message(from, message),
                 (_, Stage::New) => {}
             },
-            // The node and its transport handle the others.
+            // A command that finds no room is retried, and the transport handles the other letters.
             _ => {}
         }
         self.finish_joining(now);
