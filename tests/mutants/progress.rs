@@ -145,8 +145,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "a busy leader never hands the lead back",
         file: "src/hubcast/workload/ordered/voter/mod.rs",
-        right: "self.hand_back.update(now, replica);",
-        wrong: "",
+        right: "self.hand_back.update(now, timeout, replica);",
+        wrong: "let _ = timeout;",
     },
     Patch {
         mistake: "a new leader sends its whole log to voters that have not voted",
@@ -165,5 +165,33 @@ pub const PROGRESS: &[Patch] = &[
         file: PREVOTE,
         right: "Duration::from_millis(3500)",
         wrong: "Duration::from_secs(3500)",
+    },
+    Patch {
+        mistake: "timeouts repeat commands that have been delivered",
+        file: "src/hubcast/workload/ordered/voter/timer.rs",
+        right: "self.echo_until = now + ECHO_TIME;",
+        wrong: "self.echo_until = now - ECHO_TIME;",
+    },
+    Patch {
+        mistake: "all registers share one hash",
+        file: "src/hubcast/workload/txn.rs",
+        right: "as usize % BUCKETS",
+        wrong: "as usize % 1",
+    },
+];
+
+/// Bugs that only rare runs of the torture test show. Its recorded seeds must catch them.
+pub const LIVELOCKS: &[Patch] = &[
+    Patch {
+        mistake: "commands for a leader without a log delay its replacement",
+        file: TRANSPORT,
+        right: "if transfers::has_commands::<M>(&packet.letter) {",
+        wrong: "if transfers::has_commands::<M>(&packet.letter) && false {",
+    },
+    Patch {
+        mistake: "digests on backup links make the parent look dead",
+        file: "src/hubcast/link/retransmission.rs",
+        right: "self.congested_until.max(now + self.grace_period())",
+        wrong: "now + self.grace_period()",
     },
 ];

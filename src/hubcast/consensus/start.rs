@@ -150,6 +150,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             durable: Durable::new(voters),
             peers: (0..voters).map(|_| peer()).collect(),
             pending: Vec::new(),
+            are_commands_delivered: false,
             is_patient: true,
             min_term: 0,
             may_follow_any_term: false,

@@ -546,6 +546,10 @@ impl<I: Item> Gossip<I> {
     pub(crate) fn record_digest(&mut self, bytes: usize) {
         if let Some(index) = self.neighbours.next_to_poll() {
             self.neighbours[index].link.record_digest(bytes);
+            if !self.neighbours.is_in_tree(index) && self.neighbours.parent().is_some() {
+                // Otherwise these digests could make the parent look dead, which causes more of them.
+                self.neighbours[0].link.expect_congestion(self.now, bytes);
+            }
         }
     }
 

@@ -317,6 +317,8 @@ pub struct Link<I> {
     timeouts: u32,
     /// Until when timeouts do not count, because large messages may delay the answer.
     grace_until: Option<Instant>,
+    /// Until when large messages on other links may delay the answer.
+    congested_until: Instant,
     /// Whether the next segment asks for an immediate answer.
     is_probe_due: bool,
     /// Whether this node checks if the neighbour is reachable, and has no answer yet.
@@ -383,6 +385,7 @@ impl<I: Item> Link<I> {
             retry_at: None,
             timeouts: 0,
             grace_until: None,
+            congested_until: Instant::ZERO,
             is_probe_due: false,
             is_pinging: false,
             probed_at: None,

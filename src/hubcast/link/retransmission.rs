@@ -78,13 +78,23 @@ impl<I: Item> Link<I> {
     pub(super) fn handle_silence(&mut self, now: Instant) {
         if !self.is_suspect() {
             self.probe_cause = ResendCause::Timeout;
-            self.grace_until.get_or_insert(now + self.grace_period());
+            let until = self.congested_until.max(now + self.grace_period());
+            self.grace_until.get_or_insert(until);
             self.grace_until = self.grace_until.max(self.announced_until);
         }
         if self.grace_until.is_none_or(|until| until <= now) {
             self.timeouts = self.timeouts.saturating_add(1);
         }
         self.is_probe_due = true;
+    }
+
+    /// Allows for an exchange of digests of this many bytes on another link, which may share this
+    /// one's bandwidth.
+    pub(crate) fn expect_congestion(&mut self, now: Instant, bytes: usize) {
+        let bytes = bytes.saturating_sub(Limit::ProbeBytes.default_value());
+        if bytes > 0 {
+            self.congested_until = now + self.window.transfer_time(bytes).min(BACKOFF_CAP);
+        }
     }
 
     /// How much later than the timeout an answer may arrive, because of the size of what precedes
@@ -174,6 +184,12 @@ impl<I: Item> Link<I> {
             let echoed = flight.filter(|flight| Some(flight.sent_at.as_micros()) == segment.echo);
             let load = echoed.map_or(0, |flight| flight.load);
             self.window.sample(trip, load);
+            let is_ahead = |flight: &Flight| {
+                flight.end > segment.ack && Some(flight.sent_at.as_micros()) == segment.echo
+            };
+            if self.outgoing.flights.iter().any(is_ahead) {
+                self.window.handle_reordering();
+            }
         }
         let has_new_ack = self.outgoing.handle_ack(segment.ack);
         self.outgoing.refill(self.window_bytes(), &self.limits);

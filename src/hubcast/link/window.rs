@@ -12,6 +12,10 @@ use crate::limits::{Limit, Limits};
 /// The initial and smallest window, in bytes.
 const MIN_BYTES: usize = 64 << 10;
 
+/// The smallest window while flights overtake each other, in bytes. It has room for
+/// [`Limit::WindowItems`] integers.
+const REORDERING_BYTES: usize = 3 * MIN_BYTES;
+
 /// The target delay is two of the shortest round trips plus this time. It is well below the ack
 /// delay, so that a full window causes no timeouts in the other direction.
 const QUEUE_DELAY: Duration = Duration::from_millis(500);
@@ -58,6 +62,12 @@ impl Window {
             // A smaller load cannot have caused the delay.
             self.bytes = self.bytes.min(fitting).max(MIN_BYTES);
         }
+    }
+
+    /// Widens the window because a flight has arrived before an earlier one. A queue does not do
+    /// that, so the delays say little about the bandwidth.
+    pub fn handle_reordering(&mut self) {
+        self.bytes = self.bytes.max(REORDERING_BYTES);
     }
 
     /// Returns to the initial size.

@@ -145,23 +145,36 @@ impl Item for Committed {
     }
 }
 
-/// The digest of the registers: a hash of all keys with the timestamps of their values, as 32 digits.
+/// The number of groups of keys that a digest hashes separately.
+const BUCKETS: usize = 32;
+
+/// The digest of the registers: for each of 32 groups of keys, a hash of those keys with the
+/// timestamps of their values.
 ///
-/// It only shows whether two nodes have the same registers, as they do after most restarts. If not,
-/// the neighbour sends all of its transactions.
+/// The neighbour sends its transactions for the groups that differ. So a few recent writes do not
+/// cost the whole state, although more than about a hundred do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Hash(u128);
+pub struct Hash([u128; BUCKETS]);
+
+/// The group of a key.
+fn bucket(key: &Verbatim) -> usize {
+    // The lowest bits of FNV depend only on the lowest bits of each byte.
+    (fnv(key.text().bytes()) % 251) as usize % BUCKETS
+}
 
 impl Digest for Hash {
-    const WHAT: &'static str = "a hash of all registers, as 32 hexadecimal digits";
+    const WHAT: &'static str = "32 hashes of the registers, each in hexadecimal digits";
 
     fn write(&self, out: &mut Vec<u8>) {
-        Json::String(format!("{:032x}", self.0).into()).encode(out);
+        json::list(out, self.0, |hash, out| {
+            json::encode_str(&format!("{hash:x}"), out)
+        });
     }
 
     fn read(json: &Json<'_>) -> Option<Hash> {
-        let digits = json.as_str().filter(|digits| digits.len() == 32)?;
-        u128::from_str_radix(digits, 16).ok().map(Hash)
+        let read = |hash: &Json<'_>| u128::from_str_radix(hash.as_str()?, 16).ok();
+        let hashes: Vec<u128> = json.as_array()?.iter().map(read).collect::<Option<_>>()?;
+        hashes.try_into().ok().map(Hash)
     }
 }
 
@@ -201,6 +214,21 @@ impl Txn {
     /// The current value of a key; `None` if no transaction has written it.
     pub fn get(&self, key: &Verbatim) -> Option<&Verbatim> {
         self.writers.get(key)?.get(key)
+    }
+
+    /// The transactions that wrote the current values of the chosen keys, in order and once each.
+    fn transactions(
+        &self,
+        is_chosen: impl Fn(&Verbatim) -> bool,
+    ) -> impl Iterator<Item = Committed> {
+        let chosen = self.writers.iter().filter(|(key, _)| is_chosen(key));
+        let mut transactions: Vec<&Transaction> = chosen.map(|(_, writer)| writer).collect();
+        transactions.sort_unstable_by_key(|transaction| transaction.stamp);
+        transactions.dedup_by_key(|transaction| transaction.stamp);
+        transactions.into_iter().map(|transaction| Committed {
+            stamp: transaction.stamp,
+            writes: transaction.writes.iter().cloned().collect(),
+        })
     }
 
     /// Runs the transaction in `request` and replies to the client.
@@ -300,29 +328,24 @@ impl Workload for Txn {
     }
 
     fn digest(&self) -> Hash {
-        let registers = self.writers.iter();
-        Hash(fnv(registers.flat_map(|(key, writer)| {
+        let mut hashes = [0; BUCKETS];
+        for (key, writer) in &self.writers {
+            let hash: &mut u128 = &mut hashes[bucket(key)];
             let stamp = writer.stamp.into_iter().flat_map(u64::to_le_bytes);
-            key.text().bytes().chain([0]).chain(stamp)
-        })))
+            let register = key.text().bytes().chain([0]).chain(stamp);
+            *hash = fnv(hash.to_le_bytes().into_iter().chain(register));
+        }
+        Hash(hashes)
     }
 
     fn missing(&self, have: &Hash) -> Vec<Committed> {
-        if self.digest() == *have {
-            return Vec::new();
-        }
-        self.pieces().collect()
+        let own = self.digest();
+        self.transactions(|key| own.0[bucket(key)] != have.0[bucket(key)])
+            .collect()
     }
 
-    /// The transactions in their order, each of them once.
     fn pieces(&self) -> impl Iterator<Item = Committed> {
-        let mut transactions: Vec<&Transaction> = self.writers.values().collect();
-        transactions.sort_unstable_by_key(|transaction| transaction.stamp);
-        transactions.dedup_by_key(|transaction| transaction.stamp);
-        transactions.into_iter().map(|transaction| Committed {
-            stamp: transaction.stamp,
-            writes: transaction.writes.iter().cloned().collect(),
-        })
+        self.transactions(|_| true)
     }
 
     fn restore(&mut self, piece: &Committed) {

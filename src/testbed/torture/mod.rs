@@ -84,11 +84,21 @@ mod tests {
         }
     }
 
+    /// In the first, commands for a leader without a log kept an election from starting. In the
+    /// second, the digests on backup links made the hub look dead again and again.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn large_messages_cause_no_livelock() {
+        for seed in [68_001_093, 68_001_755] {
+            assert_eq!(run(&Plan::draw(seed)).map(|_| ()), Ok(()), "seed {seed}");
+        }
+    }
+
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn hundreds_of_runs_pass_and_reach_every_fault_and_limit() {
         let mut total = Statistics::default();
-        for seed in 0..400 {
+        for seed in 0..450 {
             let plan = Plan::draw(seed);
             match run(&plan) {
                 Ok(statistics) => total.add(&statistics),

@@ -7,8 +7,9 @@ use crate::config::Config;
 use crate::json::Json;
 use crate::limits::{Limit, Limits};
 use crate::node::Node;
-use crate::workload::Name;
 use crate::workload::lin_kv::LinKv;
+use crate::workload::txn::Txn;
+use crate::workload::{Name, Workload};
 
 const VOTERS: [usize; 5] = [0, 1, 2, 3, 4];
 
@@ -411,4 +412,30 @@ fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
         "{:?}",
         network.bytes
     );
+}
+
+#[test]
+fn delivered_commands_are_not_repeated_while_they_come_back_as_entries() {
+    let mut network = warm(Network::new(Name::LinKv, 3, ms(5)));
+    network.bandwidth = Some(100_000);
+    network.bytes.fill(0);
+    network.write_all(1, 0..20, 20_000);
+    network.run(ms(20_000));
+    assert_eq!(network.nodes[1].items(), 20);
+    assert!(network.bytes[0] < 500_000, "{:?}", network.bytes);
+}
+
+#[test]
+fn registers_that_differ_in_one_key_are_not_all_sent_again() {
+    let mut network = Network::new(Name::Txn, 1, ms(0));
+    let registers = |network: &Network| {
+        let node: &Node<Txn> = network.nodes[0].as_any().downcast_ref().expect("txn");
+        node.workload().clone()
+    };
+    network.write_all(0, 0..640, 1);
+    let before = registers(&network).digest();
+    assert_eq!(registers(&network).missing(&before), []);
+    network.write(0, 7, 2);
+    let missing = registers(&network).missing(&before).len();
+    assert!((1..40).contains(&missing), "{missing}");
 }

@@ -2,7 +2,7 @@
 //!
 //! Until the hub has measured a round trip, it has to guess how long it may batch. Where the network
 //! takes nearly all of the target, the guess is too long, so the values of the first round trip have
-//! [a limit of their own](crate::run::options::Promise::allowed_at_first).
+//! a limit of their own, `Promise::allowed_at_first`.
 
 use std::time::Duration;
 

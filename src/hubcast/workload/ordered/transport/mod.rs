@@ -38,7 +38,7 @@ type PacketId = (usize, u64, u64);
 pub enum Arrival<M: StateMachine> {
     /// A packet for this node. The parts of a long message have been joined.
     Packet(Box<Packet<M>>),
-    /// A transfer from or to this node has made progress.
+    /// A transfer to this node, or one of the log from it, has made progress.
     Progress(usize),
     /// The long message to this node has been delivered.
     Delivered(usize),
@@ -52,7 +52,7 @@ pub struct Pong {
     pub from: usize,
     /// When the ping was sent.
     pub sent_at: Instant,
-    /// Whether that node is in the middle of a transfer.
+    /// Whether that node is in the middle of a transfer of the log.
     pub is_busy: bool,
     /// Whether the ping has found a detour, so that packets which were dropped may now arrive.
     pub has_new_route: bool,
@@ -315,6 +315,10 @@ impl<M: StateMachine> Transport<M> {
         let receipt = incoming.receipt(round);
         self.post(now, packet.from, receipt, false);
         let Some(message) = message else {
+            // Even a voter that cannot lead receives commands, so they must not delay an election.
+            if transfers::has_commands::<M>(&packet.letter) {
+                return None;
+            }
             self.busy_until = now + BUSY_TIME;
             return Some(Arrival::Progress(packet.from));
         };
@@ -354,7 +358,9 @@ impl<M: StateMachine> Transport<M> {
 
     /// Notes that the transfer to a node has begun or has been answered.
     fn note_progress(&mut self, now: Instant, to: usize) {
-        self.busy_until = now + BUSY_TIME;
+        if self.outgoing.get(&to).is_some_and(Outgoing::has_log) {
+            self.busy_until = now + BUSY_TIME;
+        }
         self.routes.pin(now, to);
     }
 

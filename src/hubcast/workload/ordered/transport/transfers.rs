@@ -24,7 +24,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::consensus::Message;
+use crate::consensus::{Body, Message};
 use crate::interval_set::IntervalSet;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
@@ -47,6 +47,15 @@ const QUICK_ROUND: Duration = Duration::from_millis(100);
 
 type PartOf<M> = Part<CommandOf<M>, M>;
 type MessageOf<M> = Message<CommandOf<M>, M>;
+
+/// Whether a part or an end belongs to a transfer of commands, rather than of the log.
+pub fn has_commands<M: StateMachine>(letter: &Letter<M>) -> bool {
+    match letter {
+        Letter::<M>::Part { part, .. } => matches!(part, Part::Commands(_)),
+        Letter::<M>::End { message, .. } => matches!(message.body, Body::Ack { .. }),
+        _ => false,
+    }
+}
 
 /// The sender's side of a transfer.
 #[derive(Clone, Debug)]
@@ -92,6 +101,11 @@ impl<M: StateMachine> Outgoing<M> {
             repeat_at: Instant::ZERO,
             pause: MIN_PAUSE,
         }
+    }
+
+    /// Whether the message carries the log, rather than commands for the leader.
+    pub fn has_log(&self) -> bool {
+        !matches!(self.message.body, Body::Ack { .. })
     }
 
     /// Whether a receiver that has these parts has the whole message.

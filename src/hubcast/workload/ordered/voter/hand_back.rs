@@ -13,8 +13,9 @@ use crate::workload::Item;
 /// unreliable first voter must not cause them often.
 const MIN_TENURE: Duration = Duration::from_secs(3);
 
-/// How far the first voter may lag behind: its entries come with the leader's timer.
-const MAX_LAG: Duration = Duration::from_secs(2);
+/// How many of the leader's timeouts the first voter may lag behind. Its entries come with that
+/// timer, and its ack takes a round trip.
+const MAX_LAG: u32 = 6;
 
 /// Whether the first voter is keeping up with this leader.
 #[derive(Clone, Debug, Default)]
@@ -27,11 +28,16 @@ pub struct HandBack {
 
 impl HandBack {
     /// Hands the lead back if the first voter has acknowledged entries that were new a moment ago.
-    pub fn update<C: Item + Eq, S: Item>(&mut self, now: Instant, replica: &mut Replica<C, S>) {
+    pub fn update<C: Item + Eq, S: Item>(
+        &mut self,
+        now: Instant,
+        timeout: Duration,
+        replica: &mut Replica<C, S>,
+    ) {
         if !replica.is_leading() || replica.leader() == 0 {
             *self = HandBack::default();
         } else if now >= *self.leading_since.get_or_insert(now) + MIN_TENURE {
-            self.mark.take_if(|(_, at)| now > *at + MAX_LAG);
+            self.mark.take_if(|(_, at)| now > *at + timeout * MAX_LAG);
             let (end, _) = *self
                 .mark
                 .get_or_insert((replica.durable().log.end() + 1, now));

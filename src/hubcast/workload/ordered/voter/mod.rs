@@ -236,6 +236,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             .is_some_and(|leader| leader == voter || leader == self.node.index)
         {
             self.prevote.handle_transfer(now);
+            self.timer.handle_transfer(now);
             self.timer.restart(self.is_leading());
             self.update_timer(now);
         }
@@ -265,6 +266,10 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     pub fn end_delivery(&mut self, now: Instant, voter: usize) {
         if let Stage::Active(replica) = &mut self.stage {
             replica.set_receiving(voter, false);
+            if voter == replica.leader() {
+                self.timer.handle_delivery(now);
+                self.prevote.handle_delivery(now);
+            }
             self.end_turn_at(now);
         }
     }
@@ -311,6 +316,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             if let Stage::Active(replica) = &mut self.stage
                 && !needs_proof
             {
+                replica.set_commands_delivered(self.timer.awaits_echo(now));
                 self.prevote.update(now, replica);
                 self.needs_pings = self.timer.has_doubts(replica);
                 self.timer.handle_timeout(replica, self.prevote.is_won(now));
@@ -322,8 +328,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
         if let Stage::Active(replica) = &mut self.stage {
             if !needs_proof {
+                let timeout = self.timer.answer_time();
                 self.timer.repeat_stuck_commands(now, replica);
-                self.hand_back.update(now, replica);
+                self.hand_back.update(now, timeout, replica);
                 replica.end_turn();
             }
             let mut messages: Vec<_> = std::iter::from_fn(|| replica.poll_transmit()).collect();

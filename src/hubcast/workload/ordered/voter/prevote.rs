@@ -96,6 +96,11 @@ impl PreVote {
         self.held_until = now + TRANSFER_PATIENCE;
     }
 
+    /// Notes that a long message has reached the leader, which now has to show what it can do.
+    pub fn handle_delivery(&mut self, now: Instant) {
+        self.held_until = now + PONG_LIFETIME;
+    }
+
     /// Counts the answer to a ping.
     pub fn handle_pong<C: Item + Eq, S: Item>(
         &mut self,

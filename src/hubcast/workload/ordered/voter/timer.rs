@@ -32,6 +32,13 @@ const MAX_TIMEOUT: Duration = Duration::from_secs(3);
 /// time.
 const MAX_PATIENCE: Duration = Duration::from_millis(1600);
 
+/// How long delivered commands are not repeated after the last sign of a transfer. The leader has
+/// them, and they take as long again to come back as entries.
+const ECHO_TIME: Duration = Duration::from_secs(4);
+
+/// How long that may go on: 2 MB at 100 kB/s.
+const MAX_ECHO_TIME: Duration = Duration::from_secs(20);
+
 /// The timer, and what its length depends on.
 #[derive(Clone, Debug)]
 pub struct Timer<C> {
@@ -53,6 +60,8 @@ pub struct Timer<C> {
     measured: Option<(C, Instant, u64)>,
     /// The oldest pending command, and since when it has been the oldest or was last repeated.
     oldest: Option<(C, Instant)>,
+    /// Until when commands are not repeated, because a transfer has delivered them.
+    echo_until: Instant,
 }
 
 /// The term and the commit index of a replica.
@@ -71,6 +80,7 @@ impl<C: Item + Eq> Timer<C> {
             patience: 1,
             measured: None,
             oldest: None,
+            echo_until: Instant::ZERO,
         }
     }
 
@@ -161,20 +171,50 @@ impl<C: Item + Eq> Timer<C> {
         }
     }
 
+    /// The first timeout: a little more than a round trip between voters.
+    pub fn answer_time(&self) -> Duration {
+        self.answer_time
+    }
+
+    /// Notes that a long message has reached the leader.
+    pub fn handle_delivery(&mut self, now: Instant) {
+        self.echo_until = now + ECHO_TIME;
+    }
+
+    /// Notes that a long message from the leader is arriving.
+    pub fn handle_transfer(&mut self, now: Instant) {
+        if self.awaits_echo(now) {
+            self.handle_delivery(now);
+        }
+    }
+
+    /// Whether the leader has this voter's commands, and may still be sending them back as entries.
+    pub fn awaits_echo(&self, now: Instant) -> bool {
+        now < self.echo_until
+    }
+
     /// Repeats the pending commands if the oldest has waited for two round trips.
     ///
     /// Other voters' traffic keeps restarting the timer, and acks repeat only short commands. So
     /// nothing else would replace a long command that the network or the leader has dropped.
     pub fn repeat_stuck_commands<S: Item>(&mut self, now: Instant, replica: &mut Replica<C, S>) {
         let oldest = replica.pending_commands().next();
+        let patience = if self.awaits_echo(now) {
+            MAX_ECHO_TIME
+        } else {
+            self.answer_time * 2
+        };
         match &mut self.oldest {
             Some((command, since)) if Some(&*command) == oldest => {
-                if now >= *since + self.answer_time * 2 && !replica.is_leading() {
+                if now >= *since + patience && !replica.is_leading() {
                     *since = now;
                     replica.repeat_commands();
                 }
             }
             _ => self.oldest = oldest.map(|command| (command.clone(), now)),
+        }
+        if self.oldest.is_none() {
+            self.echo_until = Instant::ZERO;
         }
     }
 
