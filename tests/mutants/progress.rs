@@ -194,4 +194,10 @@ pub const LIVELOCKS: &[Patch] = &[
         right: "self.congested_until.max(now + self.grace_period())",
         wrong: "now + self.grace_period()",
     },
+    Patch {
+        mistake: "a receipt without any part pins the route",
+        file: TRANSPORT,
+        right: "if transfer.handle_receipt(have) {",
+        wrong: "if transfer.handle_receipt(have) || true {",
+    },
 ];

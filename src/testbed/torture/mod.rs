@@ -85,11 +85,12 @@ mod tests {
     }
 
     /// In the first, commands for a leader without a log kept an election from starting. In the
-    /// second, the digests on backup links made the hub look dead again and again.
+    /// second, the digests on backup links made the hub look dead again and again. In the third, a
+    /// transfer kept to a route that dropped all its parts.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn large_messages_cause_no_livelock() {
-        for seed in [68_001_093, 68_001_755] {
+        for seed in [68_001_093, 68_001_755, 68_003_542] {
             assert_eq!(run(&Plan::draw(seed)).map(|_| ()), Ok(()), "seed {seed}");
         }
     }

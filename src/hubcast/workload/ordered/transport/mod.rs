@@ -341,7 +341,7 @@ impl<M: StateMachine> Transport<M> {
     ) -> Option<Arrival<M>> {
         let transfer = self
             .outgoing
-            .get(&from)
+            .get_mut(&from)
             .filter(|transfer| transfer.id == id)?;
         if round > 0 && transfer.is_delivered(have) {
             self.outgoing.remove(&from);
@@ -349,14 +349,16 @@ impl<M: StateMachine> Transport<M> {
             return Some(Arrival::Delivered(from));
         }
         let is_round_over = transfer.is_current(round);
-        self.note_progress(now, from);
+        if transfer.handle_receipt(have) {
+            self.note_progress(now, from);
+        }
         if is_round_over {
             self.begin_round(now, from, have);
         }
         Some(Arrival::Progress(from))
     }
 
-    /// Notes that the transfer to a node has begun or has been answered.
+    /// Notes that the transfer to a node has begun, or that more of it has arrived.
     fn note_progress(&mut self, now: Instant, to: usize) {
         if self.outgoing.get(&to).is_some_and(Outgoing::has_log) {
             self.busy_until = now + BUSY_TIME;

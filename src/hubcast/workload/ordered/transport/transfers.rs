@@ -68,6 +68,8 @@ pub struct Outgoing<M: StateMachine> {
     message: MessageOf<M>,
     /// Each part, with the round in which it was last sent.
     parts: Vec<(PartOf<M>, Option<u64>)>,
+    /// How many parts the last receipt has listed.
+    received: i64,
     round: u64,
     /// When the round began.
     round_at: Instant,
@@ -90,6 +92,7 @@ impl<M: StateMachine> Outgoing<M> {
             peer,
             message,
             parts: parts.into_iter().map(|part| (part, None)).collect(),
+            received: 0,
             round: 0,
             round_at: Instant::ZERO,
             quickest: Duration::MAX,
@@ -111,6 +114,16 @@ impl<M: StateMachine> Outgoing<M> {
     /// Whether a receiver that has these parts has the whole message.
     pub fn is_delivered(&self, have: &Ranges) -> bool {
         have.0 == [(0, self.parts.len() as i64 - 1)]
+    }
+
+    /// Notes which parts the receiver has. Returns whether they are more than before.
+    pub fn handle_receipt(&mut self, have: &Ranges) -> bool {
+        let lengths = have
+            .0
+            .iter()
+            .map(|(first, last)| last.saturating_sub(*first).saturating_add(1));
+        let received = lengths.fold(0, i64::saturating_add);
+        std::mem::replace(&mut self.received, received) < received
     }
 
     /// Whether a receipt for this round starts the next one.
