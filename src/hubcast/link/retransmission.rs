@@ -184,10 +184,14 @@ impl<I: Item> Link<I> {
             let echoed = flight.filter(|flight| Some(flight.sent_at.as_micros()) == segment.echo);
             let load = echoed.map_or(0, |flight| flight.load);
             self.window.sample(trip, load);
-            let is_ahead = |flight: &Flight| {
-                flight.end > segment.ack && Some(flight.sent_at.as_micros()) == segment.echo
-            };
-            if self.outgoing.flights.iter().any(is_ahead) {
+            // Flights of one burst share their time, so only an earlier time proves reordering.
+            let unacked = self
+                .outgoing
+                .flights
+                .iter()
+                .filter(|flight| flight.end > segment.ack);
+            let mut times = unacked.map(|flight| Some(flight.sent_at.as_micros()));
+            if times.any(|time| time < segment.echo) && times.any(|time| time == segment.echo) {
                 self.window.handle_reordering();
             }
         }
