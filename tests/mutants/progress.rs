@@ -53,12 +53,6 @@ pub const PROGRESS: &[Patch] = &[
         wrong: "self.peers[voter].is_receiving = is_receiving && false;",
     },
     Patch {
-        mistake: "every message repeats the large entries in flight",
-        file: "src/hubcast/consensus/turn.rs",
-        right: "bytes += self.scale.0(&pending.command);",
-        wrong: "bytes += 0;",
-    },
-    Patch {
         mistake: "a voter begins terms without reaching a majority",
         file: PREVOTE,
         right: "is_majority(self.voters, answered.chain([self.own]))",

@@ -469,3 +469,28 @@ fn invalid_messages_change_nothing() {
     );
     assert_eq!(replica.durable(), &before);
 }
+
+#[test]
+fn follower_repeats_small_commands_in_flight_but_not_large_ones() {
+    // Each command stands for that many bytes.
+    for (first, second_message) in [(100, vec![100, 7]), (100_000, vec![7])] {
+        let limits = crate::limits::Limits::default();
+        let mut follower = TestReplica::new(3, 1, 0).with_limits(limits, |bytes| *bytes as usize);
+        let mut propose = |command| {
+            follower.propose(command);
+            follower.send_again(0);
+            match end_turn(&mut follower).pop() {
+                Some((
+                    0,
+                    Message {
+                        body: Body::Ack { commands, .. },
+                        ..
+                    },
+                )) => commands,
+                other => panic!("{other:?}"),
+            }
+        };
+        assert_eq!(propose(first), [first]);
+        assert_eq!(propose(7), second_message);
+    }
+}
