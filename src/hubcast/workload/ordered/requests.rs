@@ -327,4 +327,18 @@ mod tests {
         let expected = format!("{{\"src\":\"n0\",\"dest\":\"c3\",\"body\":{{{error}}}}}\n");
         assert_eq!(String::from_utf8(out), Ok(expected));
     }
+
+    #[test]
+    fn slow_result_of_a_repeated_command_lengthens_the_timeout() {
+        let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).expect("JSON");
+        let request = Message::read(&json).expect("a message");
+        let mut requests = Requests::default();
+        requests.insert(Instant::ZERO, 1, &request, 10, Some('a'));
+        assert_eq!(requests.take_overdue(Instant::ZERO + FIRST_TIMEOUT), ['a']);
+        requests.take(Instant::from_millis(2000), 1);
+
+        // An equally slow result now arrives before the next command is repeated.
+        requests.insert(Instant::from_millis(2000), 2, &request, 10, Some('b'));
+        assert_eq!(requests.poll_timeout(), Some(Instant::from_millis(4500)));
+    }
 }

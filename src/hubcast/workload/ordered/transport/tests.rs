@@ -1,7 +1,7 @@
 //! Tests of two transports. Those of whole nodes on broken networks are in `node`.
 
 use super::*;
-use crate::consensus::{Body, Message};
+use crate::consensus::{Body, Entry, LogPart, Message};
 use crate::limits::Limit;
 use crate::workload::lin_kv::Registers;
 use crate::workload::ordered::test_cluster::long_commands;
@@ -106,6 +106,29 @@ fn timer_repeats_the_end_but_no_part() {
         times,
         [300, 900, 2100, 4500, 7500].map(Instant::from_millis)
     );
+}
+
+/// Meanwhile reads do not compact the log, which would make the transfer obsolete.
+#[test]
+fn sender_is_busy_until_a_transfer_of_the_log_stalls() {
+    let Letter::<M>::Log(mut message) = long_letter(0) else {
+        unreachable!("a letter of the log");
+    };
+    message.body = Body::Append(LogPart {
+        snapshot: None,
+        start: 0,
+        entries: long_commands(6, 800)
+            .into_iter()
+            .map(Entry::Command)
+            .collect(),
+        configuration: None,
+    });
+    let mut sender = transport(0);
+    sender.post(NOW, 2, long_letter(6), false);
+    assert!(!sender.is_sending(NOW), "commands do not count");
+    sender.post(NOW, 1, Letter::<M>::Log(message), false);
+    assert!(sender.is_sending(NOW + BUSY_TIME / 2));
+    assert!(!sender.is_sending(NOW + BUSY_TIME));
 }
 
 #[test]
