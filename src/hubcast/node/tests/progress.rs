@@ -211,6 +211,21 @@ fn hub_that_catches_up_by_snapshot_gets_every_message() {
     assert_eq!(messages.and_then(Json::as_array).map(<[_]>::len), Some(51));
 }
 
+/// The leader sends the log to its quorum first, and the hub is not part of that.
+#[test]
+fn hub_that_does_not_lead_gets_new_messages_ahead_of_the_log() {
+    let mut network = warm(Network::new(Name::Kafka, 3, ms(50)));
+    network.isolate(0);
+    network.time_writes(&[1], 30, ms(100));
+    network.run(ms(3000));
+    network.cuts.clear();
+    for _ in 0..3 {
+        network.write(1, 0, 1);
+        network.run(ms(200));
+    }
+    assert_eq!(network.nodes[0].items(), 34);
+}
+
 /// A `lin-kv` cluster whose other voters have stored 1 MB while one was cut off. Transfers send a
 /// fifth of that per round.
 fn with_voter_behind(voter: usize) -> Network {
@@ -422,7 +437,7 @@ fn delivered_commands_are_not_repeated_while_they_come_back_as_entries() {
     network.write_all(1, 0..20, 20_000);
     network.run(ms(20_000));
     assert_eq!(network.nodes[1].items(), 20);
-    assert!(network.bytes[0] < 500_000, "{:?}", network.bytes);
+    assert!(network.bytes[0] < 430_000, "{:?}", network.bytes);
 }
 
 #[test]
