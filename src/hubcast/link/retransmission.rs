@@ -236,8 +236,11 @@ impl<I: Item> Link<I> {
             let mut is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
             is_overdue &= age > loss_delay;
             if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
-                // A gap shows that the first transmission was overtaken, but not a later one.
-                is_missing &= is_overtaken(flight) || !flight.is_resent;
+                // A gap shows that the first transmission was overtaken, but not a later one. With a
+                // full window nothing follows that could overtake it, so its age has to decide.
+                let delay = self.ack_delay + self.window.transfer_time(flight.load);
+                let is_stale = age > fastest_report + delay;
+                is_missing &= is_overtaken(flight) || !flight.is_resent || is_stale;
                 is_overdue &= is_overtaken(flight) && flight.end <= overdue_end;
             }
             if is_overdue || is_missing {

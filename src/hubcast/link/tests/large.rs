@@ -64,6 +64,13 @@ scripts! {
         900    < ack 100 missing 100
     "
 
+    fn a_lasting_gap_shows_the_loss_of_a_large_retransmission(fast) "
+        0      send 1000000                      > delta 100 [1000000]
+               send 5                            > delta 101 [5]
+        200    < ack 100 missing 100             > delta 100 [1000000]
+        1400   < ack 100 missing 100             > delta 100 [1000000]
+    "
+
     fn a_large_flight_makes_a_link_suspect_only_after_a_grace_period(measured) "
         0      send 100-8291
                > delta 100-3171 > delta 3172-6243 probe
