@@ -343,6 +343,8 @@ pub struct Link<I> {
     round_trip: RoundTrip,
     /// When the last round-trip sample was taken.
     measured_at: Option<Instant>,
+    /// When the last timeout was counted. The echo of an earlier timestamp spans that silence.
+    timed_out_at: Option<Instant>,
 
     // The incoming stream.
     incoming: Incoming,
@@ -398,6 +400,7 @@ impl<I: Item> Link<I> {
             redundant_deltas: 0,
             round_trip: RoundTrip::default(),
             measured_at: None,
+            timed_out_at: None,
             incoming: Incoming::default(),
             announced_until: None,
             arrived_at: None,

@@ -84,6 +84,7 @@ impl<I: Item> Link<I> {
         }
         if self.grace_until.is_none_or(|until| until <= now) {
             self.timeouts = self.timeouts.saturating_add(1);
+            self.timed_out_at = Some(now);
         }
         self.is_probe_due = true;
     }
@@ -163,7 +164,8 @@ impl<I: Item> Link<I> {
         }
         self.measured_at = Some(now);
         let was_measured = self.round_trip.is_measured();
-        self.round_trip.sample(now - start, self.is_suspect());
+        let was_suspect = self.is_suspect() || Some(start) <= self.timed_out_at;
+        self.round_trip.sample(now - start, was_suspect);
         if !self.round_trip.is_measured() {
             // The sample was implausible. Another one shows whether the network is that slow.
             self.is_ack_due = true;

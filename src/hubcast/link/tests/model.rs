@@ -327,7 +327,7 @@ impl End {
         link.timeouts = link.timeouts.min(UNREACHABLE_TIMEOUTS);
         link.items_since_ack = 0;
         link.arrived_at = None;
-        link.measured_at = None;
+        (link.measured_at, link.timed_out_at) = (None, None);
         link.probed_at = Some(NOW);
         link.window = Window::default();
         link.grace_until = None;

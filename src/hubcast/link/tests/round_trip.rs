@@ -28,6 +28,13 @@ scripts! {
         4600   < ack 1 echo 2300                 = trip 2300; round trip 2300
     "
 
+    fn a_first_sample_that_spans_a_timeout_needs_a_second_one(new_link) "
+        0      send 0                            > delta 0
+        2250                                     > delta 0 probe
+        2300   < ack 1                           = healthy
+        2301   < ack 1 echo 0                    > ack 0 probe = trip 2301; not measured
+    "
+
     fn the_held_time_is_subtracted_from_the_sample(new_link) "
         0      send 0                            > delta 0
         900    < ack 1 echo 0 held 700           = trip 200; round trip 200
