@@ -55,8 +55,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "a voter begins terms without reaching a majority",
         file: PREVOTE,
-        right: "is_majority(self.voters, answered.chain([self.own]))",
-        wrong: "is_majority(self.voters, answered.chain(0..self.voters))",
+        right: "is_majority(self.voters, answered.chain(own))",
+        wrong: "is_majority(self.voters, answered.chain(own).chain(0..self.voters))",
     },
     Patch {
         mistake: "elections ignore the round trip",
@@ -176,6 +176,12 @@ pub const PROGRESS: &[Patch] = &[
 
 /// Bugs that only rare runs of the torture test show. Its recorded seeds must catch them.
 pub const LIVELOCKS: &[Patch] = &[
+    Patch {
+        mistake: "a voter without its memory counts its own pre-vote",
+        file: PREVOTE,
+        right: "replica.is_admitted().then_some(self.own)",
+        wrong: "(replica.is_admitted() || true).then_some(self.own)",
+    },
     Patch {
         mistake: "commands for a leader without a log delay its replacement",
         file: TRANSPORT,

@@ -95,6 +95,14 @@ mod tests {
         }
     }
 
+    /// The first of two voters is a majority alone, but only while it has its memory. Here it has lost
+    /// that, and a round trip takes longer than its timeouts.
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
+    fn hopeless_candidate_causes_no_livelock() {
+        assert_eq!(run(&Plan::draw(68_020_847)).map(|_| ()), Ok(()));
+    }
+
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn hundreds_of_runs_pass_and_reach_every_fault_and_limit() {

@@ -319,7 +319,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 replica.set_commands_delivered(self.timer.awaits_echo(now));
                 self.prevote.update(now, replica);
                 self.needs_pings = self.timer.has_doubts(replica);
-                self.timer.handle_timeout(replica, self.prevote.is_won(now));
+                let may_begin_term = self.prevote.is_won(now, replica);
+                self.timer.handle_timeout(replica, may_begin_term);
             }
         }
         let mut records = Vec::new();

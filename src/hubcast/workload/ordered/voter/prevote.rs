@@ -5,7 +5,7 @@
 //! than the voter believes. So the voter pings the others (compare Ongaro, 2014, section 9.6), and
 //! waits until all of these hold:
 //!
-//! - A majority has recently answered.
+//! - Enough voters to elect a leader have recently answered.
 //! - Nothing has been achieved for [`ROUND_TRIPS`] of the round trip that those answers took.
 //! - The leader is not in the middle of a long transfer, which a new term would have to start over.
 //! - The leader has stopped answering, or has achieved nothing for [`LEADER_PATIENCE`].
@@ -129,13 +129,15 @@ impl PreVote {
     }
 
     /// Whether the voter may begin a new term at `now`.
-    pub fn is_won(&self, now: Instant) -> bool {
+    pub fn is_won<C: Item + Eq, S: Item>(&self, now: Instant, replica: &Replica<C, S>) -> bool {
         let answered = self
             .round_trips
             .iter()
             .filter(|(_, (answered_at, _))| now < *answered_at + ANSWER_LIFETIME)
             .filter(|(_, (_, round_trip))| self.since + *round_trip * ROUND_TRIPS <= now)
             .map(|(voter, _)| *voter);
-        self.held_until <= now && is_majority(self.voters, answered.chain([self.own]))
+        let has_all = answered.clone().count() + 1 == self.voters;
+        let own = replica.is_admitted().then_some(self.own);
+        self.held_until <= now && (has_all || is_majority(self.voters, answered.chain(own)))
     }
 }
