@@ -154,7 +154,9 @@ fn a_hub_keeps_its_guards_while_its_parent_does_not_answer() {
     cluster.run(Duration::from_millis(1101));
     cluster.kill(0);
     // The hub dies after it has suspected the root, and before it has found a backup hub.
-    cluster.run(Duration::from_millis(5000));
+    let packets = cluster.run(Duration::from_millis(5000));
+    let mut to_guard = packets.iter().filter(|p| (p.src, p.dest) == (2, 5));
+    assert!(to_guard.all(|p| p.segment.watch));
     cluster.kill(2);
     cluster.run(secs(150));
     assert!(cluster.is_settled());
