@@ -63,7 +63,7 @@ fn take_messages(node: &mut Node<Broadcast>) -> String {
 #[test]
 fn a_start_stores_its_epoch_and_a_turn_all_new_items_in_one_record() {
     let mut node = start_node(config(true), &MemoryDisk::with([]));
-    let start = r#"{"journal":5,"node":"n0","workload":"broadcast"} {"epoch":1}"#;
+    let start = r#"{"journal":6,"node":"n0","workload":"broadcast"} {"epoch":1}"#;
     assert_eq!(take_records(&mut node), start);
     send(
         &mut node,

@@ -275,7 +275,7 @@ fn a_journal_of_format_1_is_read_and_replaced_by_one_of_the_present_format() {
         "{warning}"
     );
     let journal = text(&folder.read_journal());
-    assert!(journal.contains("{\"journal\":5,"), "{journal}");
+    assert!(journal.contains("{\"journal\":6,"), "{journal}");
     let damaged = format_1.replace("17", "18");
     folder.write_journal(damaged.as_bytes());
     let reason = folder.refuse_journal("n1");

@@ -2,7 +2,8 @@
 //!
 //! The journal is `DIR/<node>.journal`. The lock is held on a separate file, `DIR/<node>.lock`,
 //! because a lock on the journal would be lost when the journal is replaced. The OS releases the
-//! lock when the process exits, even after a crash.
+//! lock when the process exits, even after a crash. A journal from another cluster is kept as
+//! `DIR/<node>.journal.<cluster ID>`.
 //!
 //! Files can be deleted, moved or replaced under a running node, which would keep writing to an
 //! unlinked file that a restart cannot find. Each sync therefore ends by checking that both paths
@@ -256,6 +257,29 @@ impl Disk for Files {
             self.file = BufReader::new(replacement);
         }
         fs::rename(&self.replacement_path, &self.path).map_err(describe("replace", &self.path))
+    }
+
+    fn keep_copy(&mut self, label: &str) -> io::Result<String> {
+        // A rename would leave a moment without any journal, and not every file system has links.
+        let mut journal = File::open(&self.path).map_err(describe("open", &self.path))?;
+        let mut name = self.path.clone().into_os_string();
+        name.push(format!(".{label}"));
+        let (mut path, mut attempt) = (PathBuf::from(&name), 1);
+        let mut copy = loop {
+            match File::create_new(&path) {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => attempt += 1,
+                created => break created.map_err(describe("create", &path))?,
+            }
+            path = PathBuf::from(&name);
+            path.as_mut_os_string().push(format!(".{attempt}"));
+        };
+        let copied = io::copy(&mut journal, &mut copy);
+        if let Err(error) = copied.and_then(|_| sync_with_fallback(&copy, File::sync_all)) {
+            let _ = fs::remove_file(&path);
+            return Err(describe("write", &path)(error));
+        }
+        self.sync_folder()?;
+        Ok(path.display().to_string())
     }
 
     fn sync_folder(&mut self) -> io::Result<()> {

@@ -193,15 +193,31 @@ impl Process {
                 self.handle_line(now, line)?;
                 self.take_output()?;
             }
-            self.node.end_turn(now);
-            self.take_output()?;
-            self.write_output()?;
+            self.end_turn(now)?;
+            if self.node.has_stale_journal() {
+                self.set_journal_aside(now)?;
+            }
             // The log comes last, because clients wait for the replies.
             self.log.flush(Duration::ZERO);
             if arrival == Arrival::End {
                 return self.store_records();
             }
         }
+    }
+
+    fn end_turn(&mut self, now: Instant) -> io::Result<()> {
+        self.node.end_turn(now);
+        self.take_output()?;
+        self.write_output()
+    }
+
+    /// Completes a journal from another cluster, keeps it under another name, and begins a new one.
+    fn set_journal_aside(&mut self, now: Instant) -> io::Result<()> {
+        self.store_records()?;
+        if let Some(journal) = &mut self.journal {
+            self.node.set_journal_aside(now, journal)?;
+        }
+        self.end_turn(now)
     }
 
     fn handle_line(&mut self, now: Instant, line: Line<'_>) -> io::Result<()> {
@@ -263,6 +279,9 @@ impl Process {
         }
         while let Some(event) = self.node.poll_event() {
             self.log.push(&event.to_string());
+        }
+        if let Some(error) = self.node.poll_cluster_error() {
+            self.log.push(&error.to_string());
         }
         Ok(())
     }

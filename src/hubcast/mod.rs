@@ -2,6 +2,7 @@
 //!
 //! `main.rs` and `disk.rs` form the node's binary, which uses the library like any other program.
 
+pub mod cluster;
 pub mod config;
 pub mod consensus;
 mod deprecated;

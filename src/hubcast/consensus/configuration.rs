@@ -117,6 +117,11 @@ pub(super) fn count_jointly(
 }
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
+    /// The numbers of voters of the configurations that the log needs.
+    pub(crate) fn lists(&self) -> impl Iterator<Item = usize> {
+        self.durable.configuration.needed(self.durable.commit)
+    }
+
     /// The configuration of the log, unless that needs only the present voters. Messages carry it.
     pub(super) fn unusual_configuration(&self) -> Option<Configuration> {
         let configuration = &self.durable.configuration;

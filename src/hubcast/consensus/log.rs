@@ -4,12 +4,18 @@ use std::collections::VecDeque;
 
 use super::Configuration;
 
+/// The index that stands for the cluster itself in an admission. No voter has it.
+const CLUSTER: usize = usize::MAX;
+
 /// One entry of the log.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Entry<C> {
     /// A command for the state machine.
     Command(C),
     /// A voter that has lost its memory counts again. The entry is committed without its help.
+    ///
+    /// With `usize::MAX` as the index, it is the [founding entry](super#founding), which admits an
+    /// incarnation of the whole cluster: its ID.
     Admission {
         /// The index of the voter.
         voter: usize,
@@ -80,10 +86,29 @@ impl<C, S> LogPart<C, S> {
 }
 
 impl<C> Entry<C> {
-    /// The admitted voter and its incarnation, if the entry is an admission.
+    /// The founding entry that proposes this cluster ID.
+    pub(crate) fn founding(id: u64) -> Entry<C> {
+        Entry::Admission {
+            voter: CLUSTER,
+            incarnation: id,
+        }
+    }
+
+    /// The cluster ID that a founding entry proposes.
+    pub(crate) fn cluster(&self) -> Option<u64> {
+        match *self {
+            Entry::Admission {
+                voter: CLUSTER,
+                incarnation,
+            } => Some(incarnation),
+            _ => None,
+        }
+    }
+
+    /// The admitted voter and its incarnation, if the entry admits a voter.
     pub(super) fn admission(&self) -> Option<(usize, u64)> {
         match *self {
-            Entry::Command(_) => None,
+            Entry::Command(_) | Entry::Admission { voter: CLUSTER, .. } => None,
             Entry::Admission { voter, incarnation } => Some((voter, incarnation)),
         }
     }

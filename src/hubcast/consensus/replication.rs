@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use super::configuration::{Configuration, count_jointly};
 use super::durable::Record;
 use super::log::{Entry, LogPart};
-use super::{Committed, Replica, Tally};
+use super::{Committed, Founding, Replica, Tally};
 use crate::limits::Limit;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
@@ -151,7 +151,14 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 entries.push(entry);
             }
         }
-        if !entries.is_empty() {
+        if self.awaits_founding() {
+            // The commands wait with this leader's own.
+            for entry in entries {
+                if let Entry::Command(command) = entry {
+                    self.propose(command);
+                }
+            }
+        } else if !entries.is_empty() {
             self.record(Record::Entries(entries));
         }
     }
@@ -169,7 +176,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// So the first message of a term already has the admissions of all that have voted for it. A
     /// voter that stores them ignores older messages of these voters.
     pub(super) fn append_own(&mut self) {
-        if !self.is_log_full() {
+        if !self.is_log_full() && !self.awaits_founding() {
             let pending = self.pending.iter_mut().filter(|pending| !pending.is_sent);
             let commands = pending.map(|pending| {
                 pending.is_sent = true;
@@ -268,6 +275,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 self.pending.retain(|pending| pending.command != command);
                 self.committed
                     .push_back(Committed::Command { index, command });
+            } else if let Some(id) = entry.cluster() {
+                self.founding = Founding::Founded(id);
             }
         }
         self.record(Record::Commit(commit));

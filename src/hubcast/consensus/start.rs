@@ -7,7 +7,7 @@ use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
 use super::turn::Scale;
-use super::{Committed, Configuration, MAX_VOTERS, Replica};
+use super::{Committed, Configuration, Founding, MAX_VOTERS, Replica};
 use crate::limits::Limits;
 
 /// The largest step from one incarnation to the next one that does not come from the clock.
@@ -148,6 +148,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             limits: Limits::default(),
             scale: Scale(|_| 0),
             durable: Durable::new(voters),
+            founding: Founding::Never,
             peers: (0..voters).map(|_| peer()).collect(),
             pending: Vec::new(),
             are_commands_delivered: false,

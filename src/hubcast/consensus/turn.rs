@@ -37,6 +37,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         if from == self.own || from >= voters || !message.body.is_valid(voters) {
             return;
         }
+        if self.is_dead(message.body.entries().iter()) {
+            // The answer brings the sender the cluster's ID.
+            return self.send_again(from);
+        }
         if message.peer > self.incarnation() {
             // The clock was set back, so this incarnation is below an earlier one.
             self.lose_memory(self.incarnation_above(message.peer));
@@ -161,6 +165,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             self.try_to_lead();
         }
         if self.is_leading() {
+            self.append_founding();
+            if self.awaits_founding() {
+                // If this commits the ID, the commands that waited for it leave in the same turn.
+                self.append_own();
+                self.advance_commit();
+            }
             self.append_own();
             self.advance_commit();
             self.find_due_voters();

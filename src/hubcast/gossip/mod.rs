@@ -328,6 +328,11 @@ impl<I: Item> Gossip<I> {
         self.neighbours.position(name).is_some()
     }
 
+    /// The position of the node with this name in the list of all nodes.
+    pub(crate) fn position_of(&self, name: &str) -> Option<usize> {
+        self.neighbours.position(name)
+    }
+
     /// Handles a segment from node `src`, except for its items. The caller merges the items, and
     /// passes the new ones to [`spread`](Gossip::spread) with the returned [`Delivery`].
     ///

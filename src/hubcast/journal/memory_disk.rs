@@ -11,6 +11,8 @@ use super::Disk;
 pub struct MemoryDisk {
     pub file: Rc<RefCell<Vec<u8>>>,
     pub second_file: Option<Vec<u8>>,
+    /// The journals that were set aside.
+    pub copies: Rc<RefCell<Vec<Vec<u8>>>>,
     /// The maximum length of the second file in bytes.
     pub room: usize,
     /// How many bytes of `file` have been read.
@@ -68,6 +70,11 @@ impl Disk for MemoryDisk {
     fn rename(&mut self) -> io::Result<()> {
         *self.file.borrow_mut() = self.second_file.take().ok_or(io::ErrorKind::NotFound)?;
         Ok(())
+    }
+
+    fn keep_copy(&mut self, label: &str) -> io::Result<String> {
+        self.copies.borrow_mut().push(self.file.borrow().clone());
+        Ok(format!("journal.{label}"))
     }
 
     fn sync_folder(&mut self) -> io::Result<()> {

@@ -4,7 +4,7 @@
 //! all the lines that have arrived. This journal holds two turns:
 //!
 //! ```text
-//! 5bee9fbd {"journal":5,"node":"n3","workload":"broadcast"}    the header: format, node, workload
+//! 018fa0dd {"journal":6,"node":"n3","workload":"broadcast"}    the header: format, node, workload
 //! df2ff689 {"epoch":17}           the node starts, as incarnation 17
 //! b4ec62f9 {"synced":80}          a sync marker: the 80 bytes before it were synced
 //! 14c29a32 {"items":[3,5,8]}      the new items of one turn
@@ -17,7 +17,7 @@
 //! the node writes the snapshot to a second file and renames it over the journal:
 //!
 //! ```text
-//! 5bee9fbd {"journal":5,"node":"n3","workload":"broadcast"}
+//! 018fa0dd {"journal":6,"node":"n3","workload":"broadcast"}
 //! a1c3f677 {"holds":[]}           this journal begins with a snapshot
 //! df2ff689 {"epoch":17}
 //! 1e13ca5b {"holds":[[3,5],8]}    the items 3 to 5, and 8
@@ -96,10 +96,12 @@
 //!   With `kafka`, `lin-kv` and `txn-list-append`, a majority of the voters must still have their
 //!   journals.
 //! - With these three workloads, never restore an old copy of one journal alongside newer ones.
-//!   That node would be missing entries it has acknowledged.
+//!   That node would be missing entries it has acknowledged. A journal from an earlier cluster is
+//!   recognised by its record `{"cluster":"5be0c19a77d3"}`, and [set aside](crate::cluster).
 //! - The other workloads merge. A node with an old copy, or none, recovers everything that another
-//!   node has stored. Anything held only in its own journal is lost, and IDs can
-//!   [repeat](crate::workload::unique_ids). Nodes may be added, removed and reordered.
+//!   node has stored, and an old journal brings its values back. Anything held only in a lost
+//!   journal is gone, and IDs can [repeat](crate::workload::unique_ids). Nodes may be added, removed
+//!   and reordered.
 //!
 //! **Removing a journal** stops its node. After each sync, the process checks that the journal and
 //! lock paths still refer to its open files.
@@ -126,6 +128,7 @@
 //! | 3 | 2 | c07f742 | replicated-log records. Lines may exceed 16 MiB, and a leader's snapshot may end with entries that are repeated after it |
 //! | 4 | 4 | b44a712 | long turns, states and logs are split into parts |
 //! | 5 | 5 | 83ae02b | the header names the workload and the voters |
+//! | 6 | 6 | FORMAT6 | the cluster's ID, and the log's founding entry |
 //!
 //! This module does no I/O. A [`Journal`] decides on the operations and their order, and a [`Disk`]
 //! carries them out. The binary's disk uses real files. The testbed's is in memory and can crash
@@ -151,6 +154,7 @@ pub use crc32::crc32;
 use reader::Reader;
 pub use reader::{CorruptRecord, RecoveredState};
 use records::sync_marker;
+pub(crate) use records::write_cluster;
 pub use records::{Header, snapshot, write_epoch, write_items};
 
 /// The length below which a journal is not compacted.
@@ -202,6 +206,12 @@ pub trait Disk: fmt::Debug {
 
     /// Returns when the names of the files are stored.
     fn sync_folder(&mut self) -> io::Result<()>;
+
+    /// Stores a copy of the first file under a new name that contains `label`, and returns that
+    /// name. It never replaces a file.
+    fn keep_copy(&mut self, _label: &str) -> io::Result<String> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
 }
 
 /// An open journal.
@@ -214,7 +224,8 @@ pub struct Journal<D: ?Sized = dyn Disk> {
     max_length: u64,
     /// The lowest value of `max_length`. Unit: bytes.
     min_compaction_length: u64,
-    /// Whether an earlier process has written the file. Its records may not be on the disk.
+    /// Whether the file must be replaced before anything is appended. Either an earlier process has
+    /// written it, so its records may not be on the disk, or it has been set aside.
     is_uncertain: bool,
 }
 
@@ -341,6 +352,18 @@ impl<D: Disk + ?Sized> Journal<D> {
                 Ok(Some(error))
             }
         }
+    }
+
+    /// Keeps the journal under a new name that contains `label`, and returns that name. The next
+    /// call of [`store`](Journal::store) begins a new journal from its snapshot.
+    ///
+    /// # Errors
+    ///
+    /// Returns the errors of the disk. The journal is unchanged then.
+    pub fn set_aside(&mut self, label: &str) -> io::Result<String> {
+        let name = self.disk.keep_copy(label)?;
+        self.is_uncertain = true;
+        Ok(name)
     }
 
     /// Stores a snapshot in a second file, and returns the length of that file.

@@ -8,8 +8,10 @@ use std::io::{self, ErrorKind};
 
 use super::records::{
     CHECKSUM_LENGTH, EARLIER_VERSION, Header, MARKER_START, MAX_MARKER_LENGTH, VERSION,
-    VERSION_WITHOUT_MARKERS, VERSION_WITHOUT_WORKLOAD, checksum, sync_marker,
+    VERSION_WITHOUT_CLUSTER, VERSION_WITHOUT_MARKERS, VERSION_WITHOUT_WORKLOAD, checksum,
+    sync_marker,
 };
+use crate::cluster::ClusterId;
 use crate::consensus::min_voters;
 use crate::json::Json;
 use crate::workload::{Item, Name, Workload};
@@ -237,18 +239,22 @@ impl<'a, W: Workload> Reader<'a, W> {
     /// Any other line may belong to a file that is not a journal, and must not be cut off.
     fn is_torn_header(&self, line: &[u8]) -> bool {
         let workloads = Name::ALL.iter().map(|(_, workload)| Some(*workload));
-        workloads.chain([None]).any(|workload| {
-            let mut header = Vec::new();
-            let is_own = workload == self.header.workload;
-            let own = Header {
-                workload,
-                voters: if is_own { self.header.voters } else { &[] },
-                ..self.header
-            };
-            own.write(&mut header);
-            let mut pairs = line.iter().zip(&header);
-            pairs.all(|(&byte, &expected)| byte == 0 || byte == expected)
-        })
+        let versions =
+            workloads.flat_map(|name| [(VERSION, name), (VERSION_WITHOUT_CLUSTER, name)]);
+        versions
+            .chain([(VERSION_WITHOUT_WORKLOAD, None)])
+            .any(|(version, workload)| {
+                let mut header = Vec::new();
+                let is_own = workload == self.header.workload;
+                let own = Header {
+                    workload,
+                    voters: if is_own { self.header.voters } else { &[] },
+                    ..self.header
+                };
+                own.write_version(version, &mut header);
+                let mut pairs = line.iter().zip(&header);
+                pairs.all(|(&byte, &expected)| byte == 0 || byte == expected)
+            })
     }
 
     /// Reads the header, and checks that this is the journal of this node.
@@ -258,12 +264,12 @@ impl<'a, W: Workload> Reader<'a, W> {
             return Err(NO_HEADER.into());
         };
         self.section = match *version {
-            VERSION | VERSION_WITHOUT_WORKLOAD | EARLIER_VERSION => Section::Turns,
+            EARLIER_VERSION | VERSION_WITHOUT_WORKLOAD..=VERSION => Section::Turns,
             VERSION_WITHOUT_MARKERS => Section::WithoutMarkers,
             _ => {
                 return Err(format!(
                     "its format is version {version}, but this node reads only \
-                     {VERSION_WITHOUT_MARKERS}, {EARLIER_VERSION}, {VERSION_WITHOUT_WORKLOAD} and \
+                     {VERSION_WITHOUT_MARKERS}, {EARLIER_VERSION} and {VERSION_WITHOUT_WORKLOAD} to \
                      {VERSION}"
                 ));
             }
@@ -291,7 +297,7 @@ impl<'a, W: Workload> Reader<'a, W> {
             _ => return Err(NO_HEADER.into()),
         }
         match (json.get("workload"), workload.map(Name::name)) {
-            (None, _) if *version != VERSION => Ok(()),
+            (None, _) if *version <= VERSION_WITHOUT_WORKLOAD => Ok(()),
             (Some(Json::String(_)), None) => Ok(()),
             (Some(Json::String(name)), Some(own)) if name == own => match json.get("voters") {
                 None => Ok(()),
@@ -323,6 +329,14 @@ impl<'a, W: Workload> Reader<'a, W> {
         let state = &mut self.state;
         match (&**name, value) {
             ("epoch", Json::Int(epoch @ 1..)) => state.epoch = *epoch as u64,
+            ("cluster", id) => match (ClusterId::read(id), state.workload.member_mut()) {
+                (Some(id), Some(member)) => member.adopt(id),
+                (None, _) => return Err(format!("{name} has an invalid value").into()),
+                (_, None) => {
+                    let text = "it has a cluster ID: is this another workload's journal?";
+                    return Err(LineError::Foreign(text.into()));
+                }
+            },
             ("synced", Json::Int(position)) if *position as u64 == state.length => {
                 self.section = Section::Turns;
             }

@@ -3,11 +3,15 @@
 use std::borrow::Borrow;
 
 use super::crc32;
+use crate::cluster::Member;
 use crate::json::{self, Json, Object};
 use crate::workload::{Item, Name, Workload};
 
 /// The version of the format. The header of a journal contains it.
-pub(super) const VERSION: i64 = 5;
+pub(super) const VERSION: i64 = 6;
+
+/// The last version without a cluster ID. The node still reads it.
+pub(super) const VERSION_WITHOUT_CLUSTER: i64 = 5;
 
 /// The last version whose header does not name the workload. The node still reads it.
 pub(super) const VERSION_WITHOUT_WORKLOAD: i64 = 4;
@@ -74,6 +78,10 @@ impl Header<'_> {
             Some(_) => VERSION,
             None => VERSION_WITHOUT_WORKLOAD,
         };
+        self.write_version(version, out);
+    }
+
+    pub(super) fn write_version(&self, version: i64, out: &mut Vec<u8>) {
         write_record(out, |body| {
             body.int("journal", version);
             body.text("node", self.node);
@@ -92,6 +100,13 @@ impl Header<'_> {
 /// Appends the record of a start of the node, as incarnation `epoch`.
 pub fn write_epoch(out: &mut Vec<u8>, epoch: u64) {
     write_record(out, |body| body.count("epoch", epoch));
+}
+
+/// Appends the record of the cluster's ID, if the workload knows one.
+pub(crate) fn write_cluster(out: &mut Vec<u8>, workload: &impl Workload) {
+    if let Some(id) = workload.member().and_then(Member::cluster) {
+        write_record(out, |body| body.text("cluster", &id.to_string()));
+    }
 }
 
 /// Returns the sync marker for byte `position`: all bytes before it were synced.
@@ -152,5 +167,6 @@ pub fn snapshot<W: Workload>(
         body.list("holds", [], W::Piece::write);
     });
     write_epoch(&mut start, epoch);
+    write_cluster(&mut start, workload);
     std::iter::once(start).chain(item_records::<W::Piece, _>("holds", workload.pieces()))
 }

@@ -362,7 +362,7 @@ fn the_journal_of_another_node_workload_or_version_is_refused_and_not_called_dam
     );
     let mut bytes = Vec::new();
     write_record(&mut bytes, |body| body.int("journal", 3));
-    let text = "line 1: its format is version 3, but this node reads only 1, 2, 4 and 5";
+    let text = "line 1: its format is version 3, but this node reads only 1, 2 and 4 to 6";
     assert_eq!(foreign(&bytes), text);
     let mut bytes = Vec::new();
     write_record(&mut bytes, |body| {

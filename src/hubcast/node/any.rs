@@ -8,6 +8,7 @@ use std::any::Any;
 use std::io;
 
 use super::Node;
+use crate::cluster::ClusterError;
 use crate::config::Config;
 use crate::event::Event;
 use crate::journal::{Disk, Journal};
@@ -45,10 +46,14 @@ use crate::workload::unique_ids::UniqueIds;
 ///   output depends on these records. If the driver cannot store them, it must not send the output
 ///   that it has taken since it last stored records, and must stop the node. After a turn without
 ///   output, the records may wait for the next output.
+/// - If the node [has a stale journal](AnyNode::has_stale_journal) after a turn, the driver stores
+///   the turn's records and calls [`set_journal_aside`](AnyNode::set_journal_aside), and then ends
+///   another turn. Until then the node serves no client.
 /// - [`poll_timeout`](AnyNode::poll_timeout) returns when the next turn is due, with or without
 ///   lines. An earlier turn does no harm. `None` means that no turn is due before a line arrives.
-/// - The driver takes events with [`poll_event`](AnyNode::poll_event) at any time. The node keeps
-///   at most 10 000 events.
+/// - The driver takes events with [`poll_event`](AnyNode::poll_event) and
+///   [`poll_cluster_error`](AnyNode::poll_cluster_error) at any time. The node keeps at most 10 000
+///   events, and the latest error.
 pub trait AnyNode: std::fmt::Debug {
     /// Handles a line, which has no line break.
     ///
@@ -73,6 +78,21 @@ pub trait AnyNode: std::fmt::Debug {
         disk: Box<dyn Disk>,
         min_length: u64,
     ) -> io::Result<Journal>;
+
+    /// Whether the journal belongs to another [cluster](crate::cluster) than a majority of the
+    /// voters does.
+    fn has_stale_journal(&self) -> bool {
+        false
+    }
+
+    /// Keeps a stale journal under another name, and starts afresh in the majority's cluster.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Journal::set_aside`]. The driver must stop the node then.
+    fn set_journal_aside(&mut self, _now: Instant, _journal: &mut Journal) -> io::Result<()> {
+        Ok(())
+    }
 
     /// Ends a turn at `now`, after all lines that have arrived.
     fn end_turn(&mut self, now: Instant);
@@ -100,6 +120,12 @@ pub trait AnyNode: std::fmt::Debug {
     /// [`Config::log`] includes.
     #[must_use]
     fn poll_event(&mut self) -> Option<Event>;
+
+    /// Takes the latest error about the node's cluster, which the driver logs at every level.
+    #[must_use]
+    fn poll_cluster_error(&mut self) -> Option<ClusterError> {
+        None
+    }
 
     /// The neighbours, in the order of the tree, and the stream offsets of their links. There are
     /// none before `init`.

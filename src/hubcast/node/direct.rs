@@ -7,7 +7,7 @@
 //! Nothing acknowledges or retransmits such a message. It carries only [direct](Item::is_direct)
 //! items, whose senders retry what matters.
 
-use super::Node;
+use super::{Node, write_cluster};
 use crate::limits::Limit;
 use crate::message::{self, Message, Refusal};
 use crate::time::Instant;
@@ -56,6 +56,7 @@ impl<W: Workload> Node<W> {
         message::write(out, &self.id, peer, |body| {
             body.word("type", "direct");
             body.list("values", &items, Item::write);
+            write_cluster(&self.workload, body);
         });
         true
     }

@@ -12,7 +12,7 @@ use crate::workload::{self, Effects, NodeInfo, Workload};
 impl<W: Workload> Node<W> {
     /// The error for a message of type `kind` that arrives before `init`.
     pub(super) fn refusal_before_init(kind: &str) -> Refusal {
-        let common_types = ["delta", "ack", "sync", "direct", "stats", "echo"];
+        let common_types = ["delta", "ack", "sync", "direct", "census", "stats", "echo"];
         if !common_types.contains(&kind) && !W::REQUESTS.contains(&kind) {
             return workload::unknown_request(kind, W::REQUESTS);
         }

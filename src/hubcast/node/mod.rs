@@ -9,6 +9,7 @@
 //! from neighbours and sends them the items.
 
 mod any;
+mod cluster;
 mod direct;
 mod init;
 #[cfg(test)]
@@ -19,6 +20,7 @@ use std::any::Any;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use crate::cluster::{Census, ClusterError, ClusterId, Verdict};
 use crate::config::Config;
 use crate::event::{self, Event, Events};
 use crate::gossip::Gossip;
@@ -33,6 +35,7 @@ use crate::workload::{Digest, Effects, Item, NodeInfo, Route, Workload, echo};
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::node;
 pub use any::{AnyNode, create_node, create_node_with_limits};
+use cluster::write_cluster;
 
 /// The maximum length of a refused line in its event. Unit: bytes. The log shows even less.
 const MAX_REFUSED_LINE: usize = 1000;
@@ -82,6 +85,13 @@ pub struct Node<W: Workload> {
     needs_journal: bool,
     /// Whether the state comes from a journal.
     is_restored: bool,
+    /// The cluster's ID in the journal.
+    stored_cluster: Option<ClusterId>,
+    census: Census,
+    /// The present conflict, once it has been logged.
+    logged_conflict: Option<ClusterError>,
+    /// An error for the driver to take.
+    cluster_error: Option<ClusterError>,
     events: Events,
 }
 
@@ -135,6 +145,14 @@ impl<W: Workload> AnyNode for Node<W> {
         Ok(journal)
     }
 
+    fn has_stale_journal(&self) -> bool {
+        matches!(self.census.verdict(), Verdict::Join(_))
+    }
+
+    fn set_journal_aside(&mut self, now: Instant, journal: &mut Journal) -> std::io::Result<()> {
+        self.leave_stale_cluster(now, journal)
+    }
+
     fn end_turn(&mut self, now: Instant) {
         if self.workload.poll_timeout().is_some_and(|at| at <= now) {
             if let Some(round_trip) = self.mean_round_trip() {
@@ -145,6 +163,7 @@ impl<W: Workload> AnyNode for Node<W> {
             let items = effects.into_created();
             self.spread(now, items);
         }
+        self.end_cluster_turn(now);
         self.gossip.end_turn(now, &mut self.events);
         self.unfinished_turn = self.workload.has_backlog().then_some(now);
     }
@@ -176,12 +195,20 @@ impl<W: Workload> AnyNode for Node<W> {
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        let timers = [self.gossip.poll_timeout(), self.workload.poll_timeout()];
+        let timers = [
+            self.gossip.poll_timeout(),
+            self.workload.poll_timeout(),
+            self.census.poll_timeout(),
+        ];
         timers.into_iter().flatten().min()
     }
 
     fn poll_event(&mut self) -> Option<Event> {
         self.events.pop()
+    }
+
+    fn poll_cluster_error(&mut self) -> Option<ClusterError> {
+        self.cluster_error.take()
     }
 
     fn links(&self) -> Vec<(&str, LinkState)> {
@@ -228,6 +255,10 @@ impl<W: Workload> Node<W> {
             unsaved_items: Vec::new(),
             needs_journal: false,
             is_restored: false,
+            stored_cluster: None,
+            census: Census::default(),
+            logged_conflict: None,
+            cluster_error: None,
         }
     }
 
@@ -280,7 +311,7 @@ impl<W: Workload> Node<W> {
             self.replies.shrink_to(REPLY_CAPACITY);
             return true;
         }
-        if self.workload.poll_reply(out) || self.write_direct(out) {
+        if self.workload.poll_reply(out) || self.write_inquiry(out) || self.write_direct(out) {
             return true;
         }
         let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.events) else {
@@ -289,6 +320,7 @@ impl<W: Workload> Node<W> {
         let start = out.len();
         message::write(out, &self.id, peer, |body| {
             segment.write(body);
+            write_cluster(&self.workload, body);
             if segment.digest {
                 self.workload.digest().write(body.field("have"));
             }
@@ -367,6 +399,8 @@ impl<W: Workload> Node<W> {
         match kind {
             "init" => self.handle_init(now, message)?,
             _ if !is_initialised => return Err(Self::refusal_before_init(kind)),
+            "delta" | "ack" | "sync" | "direct" if !self.check_cluster(message)? => {}
+            "census" => self.handle_inquiry(message)?,
             "delta" | "ack" | "sync" => self.handle_segment(now, kind, message)?,
             "direct" => self.handle_direct(now, message)?,
             "stats" => self.reply_stats(now, message),
@@ -376,6 +410,7 @@ impl<W: Workload> Node<W> {
             }
             _ => {
                 self.reject_foreign_read(message)?;
+                self.reject_in_conflict()?;
                 let mut effects = Effects::new(now, &self.id, &mut self.replies);
                 self.workload.request(kind, message, &mut effects)?;
                 let items = effects.into_created();
@@ -408,6 +443,7 @@ impl<W: Workload> Node<W> {
     /// Starts the workload, when the node has its place and its incarnation.
     fn begin(&mut self, now: Instant) {
         self.place.epoch = self.config.epoch;
+        self.begin_cluster();
         self.workload.set_limits(&self.limits);
         self.workload.begin(self.place, now);
     }

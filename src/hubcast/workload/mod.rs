@@ -54,6 +54,7 @@ pub mod txn;
 pub mod unique_ids;
 pub mod verbatim;
 
+use crate::cluster::Member;
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Place;
 use crate::json::{self, Json};
@@ -90,6 +91,16 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// The requests that the root alone answered. The node ignores this list.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     const ROOT_DECIDES: &'static [&'static str] = &[];
+
+    /// Returns the workload's part in its [cluster](crate::cluster), if it uses the replicated log.
+    fn member(&self) -> Option<&dyn Member> {
+        None
+    }
+
+    /// As [`member`](Workload::member), for changes.
+    fn member_mut(&mut self) -> Option<&mut dyn Member> {
+        None
+    }
 
     /// Sets the limits. The node calls this before [`begin`](Workload::begin).
     fn set_limits(&mut self, _limits: &Limits) {}

@@ -30,6 +30,8 @@ pub struct Torture {
     pub shrink: bool,
     /// The workload of all runs. `None`: each run has a random one.
     pub workload: Option<Name>,
+    /// Whether every run wipes or replaces journals.
+    has_journal_faults: bool,
     /// The program to play stories against; `None`: hubcast's own nodes get random runs.
     bin: Option<Program>,
     /// An option that was given, and that only applies to random runs.
@@ -43,6 +45,7 @@ impl Default for Torture {
             seed: 1,
             shrink: false,
             workload: None,
+            has_journal_faults: false,
             bin: None,
             random_option: None,
         }
@@ -60,10 +63,21 @@ impl Torture {
             "--runs" => self.runs = given.whole(1, 1_000_000_000)?,
             "--seed" => self.seed = given.whole(0, u64::MAX)?,
             "-w" => self.workload = Some(given.one_of(Name::ALL)?),
+            "--journals" => self.has_journal_faults = true,
             "--shrink" => self.shrink = true,
             other => unreachable!("{other} is in the help text alone; a test sets all options"),
         }
         Ok(())
+    }
+
+    /// Draws the plan of the run with this number.
+    fn draw_plan(&self, number: u64) -> Plan {
+        let seed = self.seed.wrapping_add(number);
+        if self.has_journal_faults {
+            Plan::draw_with_journal_faults(self.workload, seed)
+        } else {
+            Plan::draw_for(self.workload, seed)
+        }
     }
 }
 
@@ -74,6 +88,9 @@ impl Torture {
 /// [`Failure`] if the options contradict each other, or the user's program cannot be tested.
 pub fn main(test: &Torture) -> Result<bool, Failure> {
     match (&test.bin, &test.random_option) {
+        (None, _) if test.has_journal_faults && test.workload.is_some_and(|w| !w.has_log()) => Err(
+            Failure::usage("--journals needs kafka, lin-kv or txn-list-append as the workload"),
+        ),
         (None, _) => Ok(run_random_plans(test)),
         (Some(program), None) => node::main(program, test.workload),
         (Some(_), Some(option)) => Err(Failure::usage(format!(
@@ -94,7 +111,7 @@ fn run_random_plans(test: &Torture) -> bool {
         let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
         // After a failure no further run begins.
         for number in numbers.take_while(|&number| number < runs && locked(&failures).is_empty()) {
-            match run_and_catch_panics(&Plan::draw_for(test.workload, seed.wrapping_add(number))) {
+            match run_and_catch_panics(&test.draw_plan(number)) {
                 Ok(statistics) => {
                     let (total, done) = &mut *locked(&passed);
                     total.add(&statistics);
@@ -135,10 +152,13 @@ fn run_random_plans(test: &Torture) -> bool {
 /// The report of a failure: its reason, the plan, and the command that repeats run `number`.
 fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
     let (runs, seed) = (test.runs, test.seed.wrapping_add(number));
-    let plan = Plan::draw_for(test.workload, seed);
+    let plan = test.draw_plan(number);
     let mut repeat = caller::adapt_text(&format!("./run.sh torture --runs 1 --seed {seed}"));
     if let Some(workload) = test.workload {
         repeat += &format!(" --workload {}", workload.name());
+    }
+    if test.has_journal_faults {
+        repeat += " --journals";
     }
     let mut text = format!(
         "{} run {} of {runs}, seed {seed}: {failure}\n{plan}reproduce: {repeat}\n",

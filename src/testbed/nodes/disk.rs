@@ -47,7 +47,7 @@ struct State {
     is_writing_other: bool,
     /// The maximum length of the second file. Unit: bytes.
     room: Option<usize>,
-    /// Whether a process has opened the disk and synced nothing yet. There is room for a second
+    /// Whether a process has opened or set aside the journal, and synced nothing since. There is room for a second
     /// file then: without it the node does not start, so its operator makes room.
     is_starting: bool,
     /// How many bytes of the journal were read.
@@ -96,10 +96,15 @@ impl File {
 }
 
 impl Disk {
+    /// The content of the journal.
+    pub fn journal(&self) -> Vec<u8> {
+        self.0.borrow().file.bytes.clone()
+    }
+
     /// Copies the journal, as `cp` does at any moment. If the node writes meanwhile, the copy ends
     /// somewhere in the last turn. `draw` is a random number that determines where.
     pub fn copy_journal(&self, draw: u64) -> Vec<u8> {
-        let mut bytes = self.0.borrow().file.bytes.clone();
+        let mut bytes = self.journal();
         let rng = &mut Rng::new(draw, "what a copy has");
         // After each sync there is a marker. The journal begins with a snapshot, which is synced as a
         // whole before the file has its name.
@@ -295,6 +300,11 @@ impl journal::Disk for Disk {
             (state.is_renamed, state.is_writing_other) = (true, false);
         }
         Ok(())
+    }
+
+    fn keep_copy(&mut self, label: &str) -> io::Result<String> {
+        self.begin_operation()?.is_starting = true;
+        Ok(format!("journal.{label}"))
     }
 
     fn sync_folder(&mut self) -> io::Result<()> {

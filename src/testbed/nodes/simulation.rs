@@ -67,8 +67,10 @@ impl Simulation {
         let now = self.now();
         let events: Vec<Event> = std::iter::from_fn(|| self.cluster.poll_event(node)).collect();
         if let Some(log) = self.logs.get_mut(node) {
-            for event in &events {
-                log.write(now, format!("{event}\n").as_bytes(), true)?;
+            let error = self.cluster.poll_cluster_error(node);
+            let lines = events.iter().map(Event::to_string);
+            for line in lines.chain(error.map(|error| error.to_string())) {
+                log.write(now, format!("{line}\n").as_bytes(), true)?;
             }
         }
         Ok(events)

@@ -105,6 +105,27 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
+    fn runs_with_wipes_and_stale_journals_pass() {
+        let mut total = Statistics::default();
+        // In run 291, a journal without an ID names the incarnations of its old cluster.
+        for seed in 200..300 {
+            let plan = Plan::draw_with_journal_faults(None, seed);
+            let statistics = run(&plan).unwrap_or_else(|text| {
+                panic!("{text}\n{plan}again: ./run.sh torture --runs 1 --seed {seed} --journals")
+            });
+            total.add(&statistics);
+        }
+        for event in [
+            Counter::StaleJournals,
+            Counter::JournalsSetAside,
+            Counter::Conflicts,
+        ] {
+            assert!(total[event] > 0, "{event:?}");
+        }
+    }
+
+    #[test]
+    #[ignore = "slow: ./run.sh test-long"]
     fn hundreds_of_runs_pass_and_reach_every_fault_and_limit() {
         let mut total = Statistics::default();
         for seed in 0..450 {

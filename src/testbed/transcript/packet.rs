@@ -64,7 +64,9 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         },
         ..Packet::default()
     };
-    if is_log {
+    if kind == "census" {
+        packet.description = format!("cluster {}", message.body.text("cluster")?);
+    } else if is_log {
         packet.description = describe(values, dest);
     } else if kind == "sync" {
         packet.is_probe = message.body.flag("probe")?;

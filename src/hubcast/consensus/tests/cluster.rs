@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::quorum::Tally;
-use super::super::{Committed, Entry, Message, Record, Replica};
+use super::super::{Committed, Entry, Founding, LogPart, Message, Record, Replica};
 
 /// A command of a client. It is proposed at one voter only.
 pub type Command = u32;
@@ -16,6 +16,8 @@ pub type State = BTreeMap<u64, Command>;
 pub struct Envelope<M = Message<Command, State>> {
     pub from: usize,
     pub to: usize,
+    /// The cluster's ID, if the sender knows it.
+    pub cluster: Option<u64>,
     pub message: M,
 }
 
@@ -32,7 +34,7 @@ pub struct Node {
 #[derive(Clone, Debug)]
 pub enum Input {
     Client(Command),
-    Message(usize, Message<Command, State>),
+    Message(Envelope),
     Timeout,
     /// The process restarts with its disk.
     Restart,
@@ -42,6 +44,9 @@ pub enum Input {
     Rewind,
     /// The process restarts with these older records, and nobody who could tell answers it.
     Restore(Vec<Record<Command, State>>),
+    /// The process restarts with the disk of an earlier cluster, which had elected it in a late term
+    /// but had no ID yet.
+    Stale,
     /// The caller hands in a snapshot of its state machine.
     Compact,
     /// The caller replaces the records on its disk by a shorter list.
@@ -89,10 +94,12 @@ impl Node {
             self.replica.end_turn();
             self.disk
                 .extend(std::iter::from_fn(|| self.replica.poll_record()));
+            let cluster = self.cluster();
             let messages = std::iter::from_fn(|| self.replica.poll_transmit());
             sent.extend(messages.map(|(to, message)| Envelope {
                 from: own,
                 to,
+                cluster,
                 message,
             }));
             let mut missing = Vec::new();
@@ -116,6 +123,13 @@ impl Node {
             for command in missing {
                 assert!(self.replica.propose(command));
             }
+        }
+    }
+
+    fn cluster(&self) -> Option<u64> {
+        match self.replica.founding() {
+            Founding::Founded(id) => Some(id),
+            _ => None,
         }
     }
 
@@ -153,6 +167,13 @@ impl Cluster {
         }
     }
 
+    /// Lets each voter propose a cluster ID of its own. Then no voter may lose its disk.
+    pub fn allow_founding(&mut self) {
+        for (node, id) in self.nodes.iter_mut().zip(1..) {
+            node.replica.set_founding(Founding::Proposing(id));
+        }
+    }
+
     /// Hands an input to a voter. If that ends the turn, returns the messages that leave it.
     pub fn step(
         &mut self,
@@ -163,7 +184,9 @@ impl Cluster {
         let voters = self.nodes.len();
         let loses_memory = match &input {
             Input::Forget | Input::Rewind | Input::Restore(_) => true,
-            Input::Message(_, message) => message.peer > self.nodes[voter].replica.incarnation(),
+            Input::Message(envelope) => {
+                envelope.message.peer > self.nodes[voter].replica.incarnation()
+            }
             _ => false,
         };
         let is_restart = matches!(input, Input::Restart);
@@ -175,8 +198,11 @@ impl Cluster {
         let before = node.replica.incarnation();
         match input {
             Input::Client(command) => assert!(node.replica.propose(command)),
-            Input::Message(from, message) => {
-                node.replica.handle_message(from, message);
+            Input::Message(envelope) => {
+                if let (None, Some(id)) = (node.cluster(), envelope.cluster) {
+                    node.replica.set_founding(Founding::Founded(id));
+                }
+                node.replica.handle_message(envelope.from, envelope.message);
                 if loses_memory {
                     node.state.clear();
                 }
@@ -184,13 +210,26 @@ impl Cluster {
             Input::Timeout => node.replica.handle_timeout(),
             Input::Delivering(to, is_running) => node.replica.set_receiving(to, is_running),
             Input::Restart => {
-                let records = node.disk.iter().cloned();
+                let (records, founding) = (node.disk.iter().cloned(), node.replica.founding());
                 node.replica = match node.disk.is_empty() {
                     // The process ended in its first turn.
                     true => Replica::new(voters, voter, node.replica.durable().incarnations[voter]),
                     false => Replica::restore(voters, voter, records),
                 };
+                node.replica.set_founding(founding);
                 node.state.clear();
+            }
+            Input::Stale => {
+                let part = LogPart {
+                    entries: vec![Entry::founding(99)],
+                    ..LogPart::empty(0)
+                };
+                let term = (10 * voters + voter) as u64;
+                let disk = vec![Record::Log { term, part }];
+                *node = Node::new(Replica::restore(voters, voter, disk.iter().cloned()));
+                node.replica.set_founding(Founding::Proposing(98));
+                node.replica.resume(None);
+                node.disk = disk;
             }
             Input::Forget => {
                 *node = Node::new(Replica::new(voters, voter, self.losses * 1_000_000));
@@ -290,6 +329,13 @@ impl Cluster {
             return Err(format!("voter {voter} has lost committed entries"));
         }
         let log = node.log();
+        if matches!(node.replica.founding(), Founding::Proposing(_)) && !log.is_empty() {
+            return Err(format!("voter {voter} stores a command, but no cluster ID"));
+        }
+        let ids: BTreeSet<u64> = self.nodes.iter().filter_map(Node::cluster).collect();
+        if ids.len() > 1 {
+            return Err(format!("the cluster has the IDs {ids:?}"));
+        }
         let commands: BTreeSet<Command> = log.iter().map(|(_, command)| *command).collect();
         if commands.len() < log.len() {
             return Err(format!("a command has two indices: {log:?}"));

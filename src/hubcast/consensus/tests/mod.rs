@@ -3,11 +3,13 @@
 //! | module | content |
 //! |---|---|
 //! | `scenarios` | situations in which a small mistake loses a command |
+//! | `founding` | logs that propose another cluster ID |
 //! | `random` | long runs with faults of all kinds |
 //! | `model` | all orders of events within some bounds |
 //! | `cluster`, `world` | the invariants, and the steps of a run as text |
 
 mod cluster;
+mod founding;
 mod model;
 mod random;
 mod scenarios;

@@ -129,18 +129,12 @@ impl State {
             }
             Step::Deliver(index) => {
                 let (_, envelope) = self.in_transit.swap_remove(index);
-                (
-                    envelope.to,
-                    Input::Message(envelope.from, envelope.message.clone()),
-                )
+                (envelope.to, Input::Message(Envelope::clone(&envelope)))
             }
             Step::Duplicate(index) => {
                 self.left.duplicates -= 1;
                 let (_, envelope) = &self.in_transit[index];
-                (
-                    envelope.to,
-                    Input::Message(envelope.from, envelope.message.clone()),
-                )
+                (envelope.to, Input::Message(Envelope::clone(envelope)))
             }
             Step::BeginTransfer(index) => {
                 self.left.transfers -= 1;
@@ -367,6 +361,25 @@ const OLD_COPIES: [Situation; 2] = [
     },
 ];
 
+/// Voters 0 and 1 each propose an ID, in different terms, and voter 1 has a command.
+const FOUNDING: Situation = Situation {
+    steps: "journals, end 0, client 1 a, lose 1",
+    bounds: Bounds {
+        timeouts: [0, 2, 0],
+        ..NOTHING
+    },
+};
+
+/// Voters 0 and 1 have founded a cluster and committed a command. Voter 2 has missed that, and holds a
+/// log of a later term from an earlier cluster.
+const STALE_DISK: Situation = Situation {
+    steps: "journals, client 0 a, 0>1 Append, 1>0 Ack, 0>1 Append, 1>0 Ack, lose 0, stale 2",
+    bounds: Bounds {
+        timeouts: [0, 0, 1],
+        ..NOTHING
+    },
+};
+
 /// Voter 0 has dropped an entry that voter 2 lacks.
 const SNAPSHOT: Situation = Situation {
     steps: "client 0 a, 0>1 Append, 1>0 Ack, compact 0, client 0 b, 0>1 Append, 1>0 Ack,
@@ -400,6 +413,18 @@ fn every_state_after_a_loss_of_memory_is_safe_and_converges() {
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_after_a_forgotten_vote_is_safe_and_converges() {
     check_all(FORGOTTEN_VOTE);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_of_a_founding_has_one_id_and_converges() {
+    check_all(FOUNDING);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_state_with_a_disk_of_an_earlier_cluster_is_safe_and_converges() {
+    check_all(STALE_DISK);
 }
 
 #[test]

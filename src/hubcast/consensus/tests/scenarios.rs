@@ -18,6 +18,16 @@ fn play(voters: usize, steps: &str) {
     }
 }
 
+/// The ID that voter 0 has proposed alone loses against that of the majority.
+#[test]
+fn cluster_is_founded_once_although_two_leaders_propose_an_id() {
+    play(
+        3,
+        "journals, client 0 a, lose 0, client 1 b, timeout 1 2, 1>2 NewTerm, 2>1 Vote, 1>2 Append,
+        2>1 Ack, 1>2 Append, 2>1 Ack, answered 1 b",
+    );
+}
+
 /// Voter 0 has the longest log, but voters 1 and 2 have committed `c` in a later term.
 #[test]
 fn longer_log_of_an_older_term_does_not_replace_a_committed_command() {

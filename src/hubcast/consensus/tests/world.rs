@@ -9,6 +9,8 @@
 //! | `restart 1`, `forget 1` | voter 1 restarts with its disk, or without it |
 //! | `rewind 1` | voter 1 restarts without its disk, and its clock was set back |
 //! | `copy 1`, `restore 1` | the disk of voter 1 is copied; it restarts with that copy, or an empty one |
+//! | `journals` | the voters found a cluster, as nodes with journals do |
+//! | `stale 1` | voter 1 restarts with a disk from an earlier cluster that had no ID yet |
 //! | `compact 1`, `rewrite 1` | the caller of voter 1 takes a snapshot, or shortens its journal |
 //! | `end 1` | nothing happens, but the turn of voter 1 ends |
 //! | `lose 1` | all messages in transit from and to voter 1 are lost |
@@ -93,6 +95,10 @@ impl World {
             self.in_transit.retain(|other| *other == name);
             return Ok(());
         }
+        if text == "journals" {
+            self.cluster.allow_founding();
+            return Ok(());
+        }
         let mut words = text.split(' ');
         let (verb, object) = (words.next().unwrap_or(""), words.next().unwrap_or(""));
         let command = words.next().map(|word| match word.parse() {
@@ -103,10 +109,10 @@ impl World {
             let last = self.counts.get(text).map(|count| format!("{text}#{count}"));
             let name = last.as_deref().unwrap_or(text);
             // Some scenarios have messages that exist only if a rule is broken.
-            let Some(Envelope { from, to, message }) = self.sent.get(name).cloned() else {
+            let Some(envelope) = self.sent.get(name).cloned() else {
                 return Ok(());
             };
-            return self.input(to, Input::Message(from, message), ends_turn);
+            return self.input(envelope.to, Input::Message(envelope), ends_turn);
         }
         let voter: usize = object.parse().expect("a voter");
         let input = match verb {
@@ -126,6 +132,7 @@ impl World {
                 return Ok(());
             }
             "restore" => Input::Restore(self.copies.remove(&voter).unwrap_or_default()),
+            "stale" => Input::Stale,
             "compact" => Input::Compact,
             "rewrite" => Input::RewriteDisk,
             "end" => Input::EndOfTurn,

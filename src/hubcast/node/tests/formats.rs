@@ -63,6 +63,7 @@ const KINDS: &[(Check, &str)] = &[
         {"record":{"term":4}}
         {"record":{"log_term":4,"log":{"start":9,"entries":[{"admit":[1,17]}]}}}
         {"record":{"entries":[{"send":[3,17,0],"key":"k","msg":8}]}}
+        {"record":{"entries":[{"found":"5be0c19a77d3"}]}}
         {"record":{"commit":5}}
         {"record":{"compacted":9,"state":{"next":{},"assigned":[]}}}
         "#,

@@ -2,6 +2,7 @@
 //! tests that a node can read what another one writes.
 
 mod backlog;
+mod clusters;
 mod first_contact;
 mod formats;
 mod network;

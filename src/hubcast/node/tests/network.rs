@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::config::Config;
+use crate::journal::Journal;
+use crate::journal::memory_disk::MemoryDisk;
 use crate::json::Json;
 use crate::limits::Limits;
 use crate::message::Message;
@@ -29,8 +31,11 @@ impl Reply {
 }
 
 pub struct Network {
-    config: Config,
+    pub config: Config,
     limits: Limits,
+    /// The disks and the open journals; empty if the nodes have none.
+    pub disks: Vec<MemoryDisk>,
+    journals: Vec<Journal>,
     pub nodes: Vec<Box<dyn AnyNode>>,
     pub now: Instant,
     pub latency: Duration,
@@ -64,8 +69,38 @@ impl Network {
     }
 
     pub fn with_config(config: Config, limits: Limits, nodes: usize, latency: Duration) -> Network {
+        let mut network = Network::create(config, limits, nodes, latency);
+        (0..nodes).for_each(|node| network.init(node));
+        network
+    }
+
+    /// Starts a node for each journal, when the clocks show `epoch`.
+    pub fn with_journals(workload: Name, epoch: u64, journals: &[&[u8]]) -> Network {
+        let config = Config {
+            workload,
+            epoch,
+            data_dir: Some("memory".into()),
+            ..Config::default()
+        };
+        let mut network = Network::create(config, Limits::default(), journals.len(), ms(5));
+        let disk = |journal: &&[u8]| MemoryDisk {
+            room: usize::MAX,
+            ..MemoryDisk::with(*journal)
+        };
+        network.disks = journals.iter().map(disk).collect();
+        (0..journals.len()).for_each(|node| network.init(node));
+        network
+    }
+
+    pub fn journal(&self, node: usize) -> Vec<u8> {
+        self.disks[node].file.borrow().clone()
+    }
+
+    fn create(config: Config, limits: Limits, nodes: usize, latency: Duration) -> Network {
         let create = |_| create_node_with_limits(config.clone(), limits.clone());
-        let mut network = Network {
+        Network {
+            disks: Vec::new(),
+            journals: Vec::new(),
             nodes: (0..nodes).map(create).collect(),
             config,
             limits,
@@ -80,9 +115,7 @@ impl Network {
             messages: 0,
             bytes: vec![0; nodes],
             requests: Vec::new(),
-        };
-        (0..nodes).for_each(|node| network.init(node));
-        network
+        }
     }
 
     fn init(&mut self, node: usize) {
@@ -221,14 +254,28 @@ impl Network {
         if let Some(line) = line {
             self.nodes[node].handle_line(self.now, line);
         }
-        self.nodes[node].end_turn(self.now);
-        let mut output = Vec::new();
-        while self.nodes[node].poll_transmit(&mut output) {}
+        let driven = &mut self.nodes[node];
+        if driven.wants_journal().is_some() {
+            let opened = driven.open_journal(self.now, Box::new(self.disks[node].clone()), 1 << 20);
+            self.journals.push(opened.expect("a valid journal"));
+        }
+        driven.end_turn(self.now);
+        let (mut output, mut records) = (Vec::new(), Vec::new());
+        while driven.poll_transmit(&mut output) {}
+        if driven.poll_persist(&mut records) {
+            let stored = self.journals[node].store(&records, || driven.short_form());
+            stored.expect("room on the disk");
+        }
         for line in output
             .split(|byte| *byte == b'\n')
             .filter(|line| !line.is_empty())
         {
             self.transmit(node, line);
+        }
+        if self.nodes[node].has_stale_journal() {
+            let kept = self.nodes[node].set_journal_aside(self.now, &mut self.journals[node]);
+            kept.expect("room on the disk");
+            self.take_turn(node, None);
         }
     }
 

@@ -20,6 +20,7 @@ mod guests;
 pub mod lin_kv;
 pub mod list_append;
 pub mod log;
+mod member;
 mod parts;
 mod requests;
 mod restored;
@@ -31,6 +32,7 @@ mod voter;
 
 use std::time::Duration;
 
+use crate::cluster::ClusterId;
 use crate::consensus::{self, Committed};
 use crate::limits::{Limit, Limits};
 use crate::message::{ErrorCode, Message, Refusal};
@@ -111,6 +113,12 @@ pub struct OrderedCommands<M: StateMachine> {
     /// This node's index and epoch.
     own: (u64, u64),
     pub limits: Limits,
+    /// The number of voters.
+    voters: usize,
+    /// The cluster's ID, if it came from the journal or from another node.
+    adopted: Option<ClusterId>,
+    /// Whether this node proposes an ID if it leads.
+    may_found: bool,
     /// The number of commands of this node so far.
     sent: u64,
     /// The requests of this node's clients, by the numbers of their commands.
@@ -140,6 +148,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.own = (info.index as u64, info.epoch);
         self.transport = Transport::new(info, self.limits.clone());
         self.voter = Voter::new(info, self.limits.clone(), self.restored.take(info));
+        self.voters = info.nodes.min(voter::VOTERS);
+        self.update_founding();
     }
 
     /// Applies the commands from the journal now rather than in the first turn, and drops their

@@ -275,6 +275,13 @@ impl<C: Clone> Requests<C> {
         repeats.chain(error_at).chain([drop_at]).min()
     }
 
+    /// Drops all requests, and returns the clients that have had no error yet.
+    pub fn take_clients(&mut self) -> impl Iterator<Item = Client> + use<C> {
+        self.bytes = 0;
+        let waiting = std::mem::take(&mut self.requests).split_off(&self.expired_below);
+        waiting.into_values().filter_map(|request| request.client)
+    }
+
     /// Expires the requests that are past their deadline, and drops the oldest. Their commands may
     /// still be executed, so any error is an indefinite one. `reason` says what they waited for.
     pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: impl Fn() -> String) {

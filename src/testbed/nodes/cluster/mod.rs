@@ -18,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::time::Duration;
 
+use hubcast::cluster::ClusterError;
 use hubcast::config::Config;
 use hubcast::event;
 use hubcast::journal::{Journal, MIN_COMPACTION_LENGTH};
@@ -300,6 +301,11 @@ impl<E> Cluster<E> {
         disk.map_or(Vec::new(), |disk| disk.copy_journal(draw))
     }
 
+    /// Copies the journal of a node between two turns.
+    pub fn copy_whole_journal(&self, node: usize) -> Vec<u8> {
+        self.disks.get(node).map_or(Vec::new(), Disk::journal)
+    }
+
     /// Replaces the journal of a node that is down by an earlier copy.
     pub fn restore_journal(&mut self, node: usize, copy: Vec<u8>) {
         self.lose_journal(node);
@@ -345,6 +351,11 @@ impl<E> Cluster<E> {
     /// The next event that a node logs.
     pub fn poll_event(&mut self, node: usize) -> Option<event::Event> {
         self.nodes[node].poll_event()
+    }
+
+    /// The latest error that a node logs about its cluster.
+    pub fn poll_cluster_error(&mut self, node: usize) -> Option<ClusterError> {
+        self.nodes[node].poll_cluster_error()
     }
 
     /// Queues an event. If its time is past, it is due at once.
@@ -472,6 +483,20 @@ impl<E> Cluster<E> {
         let lines = lines.map(|line| (node, line[..line.len() - 1].to_owned()));
         self.sent.extend(lines);
         self.set_timer(node, self.nodes[node].poll_timeout());
+        if self.nodes[node].has_stale_journal() {
+            self.set_journal_aside(node);
+        }
+    }
+
+    fn set_journal_aside(&mut self, node: usize) {
+        let journal = self.journals[node].as_mut().expect("an open journal");
+        let result = self.nodes[node].set_journal_aside(self.now, journal);
+        if self.goes_on_after(node, result.map(|()| None)) {
+            self.end_turn(node);
+        } else {
+            self.down.insert(node);
+            self.set_timer(node, None);
+        }
     }
 
     /// Stores the records on which the node's replies and acks depend. Returns whether the node

@@ -11,6 +11,7 @@
 
 use std::collections::BTreeSet;
 
+use hubcast::cluster::{Claim, ClusterId, Member};
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
@@ -25,7 +26,7 @@ use hubcast::workload::{Item, Workload};
 use super::Invariants;
 use super::voters::{VoterLog, Voters, text};
 use crate::nodes::cluster::downcast;
-use crate::torture::plan::Plan;
+use crate::torture::plan::{Plan, is_majority};
 
 /// A workload whose states are merged.
 pub trait Merging: Workload {
@@ -84,6 +85,14 @@ pub struct MergeChecker<W> {
     voters: Voters,
     /// The nodes that will restart with an older copy of their journal.
     old_copies: BTreeSet<usize>,
+    /// The cluster of each node after its last turn.
+    clusters: Vec<Option<ClusterId>>,
+    /// The first ID that a node of this run has had.
+    first_id: Option<ClusterId>,
+    /// Whether lost journals have at some time left a majority of the voters without that ID.
+    may_found_again: bool,
+    /// The ID of an earlier cluster. Its nodes are not checked until they leave it.
+    stale_id: Option<ClusterId>,
     /// Whether a part of the state was lost with the only node that had it.
     has_lost_state: bool,
 }
@@ -135,12 +144,63 @@ impl<W: Merging> MergeChecker<W> {
             serialised: vec![Vec::new(); plan.nodes],
             voters: Voters::new(plan.nodes),
             old_copies: BTreeSet::new(),
+            clusters: vec![None; plan.nodes],
+            first_id: None,
+            may_found_again: false,
+            stale_id: None,
             has_lost_state: false,
         }
     }
 
+    /// Forgets the shared state of a node. Unless the others have a copy, part of it may be lost.
+    fn lose_state(&mut self, node: usize, has_copy: bool) {
+        self.serialised[node].clear();
+        let lost = std::mem::take(&mut self.states[node]);
+        if !has_copy {
+            let rest = merge(&self.states);
+            self.has_lost_state |= shared_text(&merge([&rest, &lost])) != shared_text(&rest);
+        }
+    }
+
+    /// Notes that a node may have lost its cluster's ID with its journal.
+    fn lose_id(&mut self, node: usize) {
+        self.clusters[node] = None;
+        let voters = self.clusters.len().min(MAX_VOTERS);
+        self.may_found_again |= is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
+    }
+
+    /// Checks the cluster ID of a node. Returns whether it is that of the earlier cluster.
+    fn update_cluster(&mut self, index: usize, state: &W) -> Result<bool, String> {
+        let id = state.member().and_then(Member::cluster);
+        let before = std::mem::replace(&mut self.clusters[index], id);
+        if let Some(before) = before.filter(|before| Some(*before) != id) {
+            if Some(before) != self.stale_id && !self.voters.is_loss_possible {
+                return Err(format!("has left cluster {before}, which a majority holds"));
+            }
+            self.lose_state(index, false);
+            self.voters.forget(index);
+        }
+        let Some(id) = id else { return Ok(false) };
+        if Some(id) == self.stale_id {
+            self.lose_state(index, false);
+            self.voters.forget(index);
+            return Ok(true);
+        }
+        let first = *self.first_id.get_or_insert(id);
+        self.voters.is_loss_possible |= id != first && self.may_found_again;
+        if id != first && !self.voters.is_loss_possible {
+            return Err(format!(
+                "is in cluster {id}, although {first} was committed"
+            ));
+        }
+        Ok(false)
+    }
+
     /// Checks the state of a node, and stores it.
     fn update_state(&mut self, index: usize, state: &W) -> Result<(), String> {
+        if self.update_cluster(index, state)? {
+            return Ok(());
+        }
         let read = |earlier: &VoterLog| state.read_log(earlier);
         self.voters.check_turn(index, read)?;
         // A comparison takes much less time than a text of the whole state.
@@ -162,12 +222,8 @@ impl<W: Merging> MergeChecker<W> {
 impl<W: Merging> Invariants for MergeChecker<W> {
     fn handle_kill(&mut self, node: usize, is_memory_lost: bool, has_copy: bool) -> bool {
         if is_memory_lost {
-            self.serialised[node].clear();
-            let lost = std::mem::take(&mut self.states[node]);
-            if !has_copy {
-                let rest = merge(&self.states);
-                self.has_lost_state |= shared_text(&merge([&rest, &lost])) != shared_text(&rest);
-            }
+            self.lose_state(node, has_copy);
+            self.lose_id(node);
             self.voters.handle_memory_loss(node, has_copy);
         }
         true
@@ -175,6 +231,16 @@ impl<W: Merging> Invariants for MergeChecker<W> {
 
     fn handle_old_copy(&mut self, node: usize) {
         self.old_copies.insert(node);
+        self.lose_id(node);
+    }
+
+    fn handle_stale_journal(&mut self, node: usize, id: ClusterId) {
+        (self.stale_id, self.clusters[node]) = (Some(id), Some(id));
+        self.voters.forget(node);
+    }
+
+    fn claim(&self, node: &dyn AnyNode) -> Option<Claim> {
+        downcast::<W>(node).workload().member()?.claim()
     }
 
     fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {

@@ -4,6 +4,7 @@
 //! (`run/clients.rs`). The workloads with a set of integers have the [`SetChecker`],
 //! and all others the [`MergeChecker`].
 
+use hubcast::cluster::{Claim, ClusterId};
 use hubcast::json::Json;
 use hubcast::node::AnyNode;
 use hubcast::workload::Name;
@@ -46,6 +47,15 @@ pub trait Invariants {
 
     /// Handles the replacement of a node's journal by an older copy.
     fn handle_old_copy(&mut self, _node: usize) {}
+
+    /// Handles the replacement of a node's journal by one from the earlier cluster with this ID. That
+    /// excuses no loss of committed entries.
+    fn handle_stale_journal(&mut self, _node: usize, _id: ClusterId) {}
+
+    /// Returns what a node says about its cluster.
+    fn claim(&self, _node: &dyn AnyNode) -> Option<Claim> {
+        None
+    }
 
     /// Checks the state with which a node has restarted, before its first turn is checked.
     fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String>;

@@ -260,6 +260,11 @@ impl Voters {
         self.logs.remove(&index);
     }
 
+    /// Forgets the log of node `index`, which belongs to another cluster or has just left one.
+    pub fn forget(&mut self, index: usize) {
+        self.logs.remove(&index);
+    }
+
     /// Handles the memory loss of node `index`. Unless the others are known to have a copy of
     /// everything, it may cost committed entries.
     pub fn handle_memory_loss(&mut self, index: usize, has_copy: bool) {

@@ -36,7 +36,7 @@ const LONG_PARTITION: Duration = Duration::from_secs(100);
 const FIRST_EPOCH: u64 = 1 << 40;
 
 /// Draws a time from `min` to `max` milliseconds.
-fn draw_ms(rng: &mut Rng, min: u64, max: u64) -> Duration {
+pub(super) fn draw_ms(rng: &mut Rng, min: u64, max: u64) -> Duration {
     Duration::from_millis(min + rng.below(max - min + 1))
 }
 
@@ -114,6 +114,7 @@ impl Plan {
         plan.draw_small_scale(&mut Rng::new(seed, "limits"));
         plan.draw_deaths(&mut Rng::new(seed, "deaths"));
         plan.draw_old_copies(&mut Rng::new(seed, "old copies"));
+        plan.draw_earlier_journals(&mut Rng::new(seed, "wipes"));
         plan
     }
 
@@ -148,13 +149,13 @@ impl Plan {
         self.faults.push(Fault { start, end, effect });
     }
 
-    fn add_kill(&mut self, start: Instant, end: Instant, kill: Kill) {
+    pub(super) fn add_kill(&mut self, start: Instant, end: Instant, kill: Kill) {
         let effect = FaultEffect::Kill(kill);
         self.faults.push(Fault { start, end, effect });
     }
 
     /// The kills among the faults.
-    fn kills_mut(&mut self) -> impl Iterator<Item = &mut Kill> {
+    pub(super) fn kills_mut(&mut self) -> impl Iterator<Item = &mut Kill> {
         let effects = self.faults.iter_mut().map(|fault| &mut fault.effect);
         effects.filter_map(|effect| match effect {
             FaultEffect::Kill(kill) => Some(kill),
@@ -167,7 +168,7 @@ impl Plan {
     }
 
     /// Draws a time before the heal.
-    fn draw_time(&self, rng: &mut Rng) -> Instant {
+    pub(super) fn draw_time(&self, rng: &mut Rng) -> Instant {
         Instant::from_micros(rng.below(self.heal.as_micros()))
     }
 
@@ -269,7 +270,7 @@ impl Plan {
         }
     }
 
-    fn draw_kill(&self, rng: &mut Rng) -> Kill {
+    pub(super) fn draw_kill(&self, rng: &mut Rng) -> Kill {
         let one = self.draw_node(rng);
         let mut nodes: Vec<usize> = match rng.below(4) {
             0 => (0..self.nodes).collect(),
@@ -443,62 +444,6 @@ impl Plan {
                 ..Kill::default()
             };
             self.add_kill(start, end, kill);
-        }
-    }
-
-    /// Lets people mix up the journals of some clusters with a replicated log. Voters restart with
-    /// older copies: one of them, several, or all. The copies are made one after another, and the
-    /// nodes go on meanwhile. Or all nodes stop, and one comes back without its journal.
-    fn draw_old_copies(&mut self, rng: &mut Rng) {
-        if !self.has_replicated_log() || !self.has_journals() || !rng.chance(0.5) {
-            return;
-        }
-        // An old copy brings back messages whose offsets others have by now. Nodes without a vote keep
-        // the first message that reaches them, so they may differ.
-        let has_deaths = self.faults.iter().any(|fault| fault.end > self.heal);
-        if has_deaths && self.config.workload == Name::Kafka {
-            return;
-        }
-        // With an old copy and a clock that was set back, a node could use an epoch again.
-        for kill in self.kills_mut() {
-            kill.earlier_epoch = None;
-        }
-        let voters = self.nodes.min(MAX_VOTERS);
-        for _ in 0..1 + rng.below(3) {
-            let start = self.draw_time(rng);
-            let end = start + draw_ms(rng, 1, 4000);
-            if end > self.heal {
-                continue;
-            }
-            let one = rng.below(voters as u64) as usize;
-            let mut kill = Kill {
-                nodes: vec![one],
-                crash_after: None,
-                ..self.draw_kill(rng)
-            };
-            let kind = rng.below(5);
-            if kind == 4 {
-                let lost = Kill {
-                    is_journal_lost: true,
-                    ..kill.clone()
-                };
-                self.add_kill(start, end, lost);
-            }
-            match kind {
-                0 | 1 => {}
-                2 => kill.nodes = (0..voters).filter(|_| rng.chance(0.5)).collect(),
-                _ => kill.nodes = (0..self.nodes).collect(),
-            }
-            if kind < 4 {
-                let mut time = Instant::from_micros(rng.below(start.as_micros().max(1)));
-                for &node in &kill.nodes {
-                    kill.copies.insert(node, time);
-                    time = (time + draw_ms(rng, 0, 500)).min(start);
-                }
-            }
-            if !kill.nodes.is_empty() {
-                self.add_kill(start, end, kill);
-            }
         }
     }
 

@@ -19,6 +19,7 @@ use crate::world::rng::Rng;
 
 mod draw;
 mod graphs;
+mod journals;
 mod limits;
 mod load;
 mod shrink;
@@ -173,6 +174,9 @@ pub struct Kill {
     pub is_journal_lost: bool,
     /// The nodes whose journals are replaced by older copies, and when each copy was made.
     pub copies: BTreeMap<usize, Instant>,
+    /// The nodes restart with the journals that an [earlier cluster](Plan::earlier_cluster) had at
+    /// this time, provided that a majority of the other voters knows the present cluster's ID.
+    pub stale_at: Option<Instant>,
 }
 
 /// Whether the voters that `is_member` accepts have a majority of the votes. If the number of
@@ -414,6 +418,9 @@ impl fmt::Display for Kill {
         for (&node, time) in &self.copies {
             let name = cluster::name(node);
             write!(f, ", {name} with a copy of its journal from {time} s")?;
+        }
+        if let Some(time) = self.stale_at {
+            write!(f, ", with the journals of an earlier cluster at {time} s")?;
         }
         if let Some(epoch) = self.earlier_epoch {
             write!(f, ", clocks set back to epoch {epoch}")?;

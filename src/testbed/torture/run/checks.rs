@@ -1,5 +1,6 @@
 //! The checks of a run: after each turn, when the connections change, and at the end.
 
+use hubcast::cluster::ClusterError;
 use hubcast::event::Event;
 use hubcast::limits::Limit;
 use hubcast::link::LinkState;
@@ -59,17 +60,25 @@ impl Run<'_> {
     /// Checks the new events of a node. It must not reject any message from another node.
     fn check_events(&mut self, index: usize) -> Result<(), String> {
         while let Some(event) = self.cluster.poll_event(index) {
+            let may_reject = || !self.plan.has_large_state || self.has_several_clusters();
             match event {
                 Event::Torn(..) => self.statistics[Counter::DamagedJournals] += 1,
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
                 // The client gets an error, and decides whether the node had a reason.
-                Event::Ignored(_, from, _)
-                    if cluster::index(&from).is_none() && !self.plan.has_large_state => {}
+                Event::Ignored(_, from, _) if cluster::index(&from).is_none() && may_reject() => {}
                 Event::Ignored(..) | Event::Refused(..) => {
                     return Err(format!("n{index} rejects a message: {event}"));
                 }
                 _ => {}
             }
+        }
+        match self.cluster.poll_cluster_error(index) {
+            Some(ClusterError::SetAside { .. }) => {
+                self.statistics[Counter::JournalsSetAside] += 1;
+                self.last_change = self.cluster.now();
+            }
+            Some(_) => self.statistics[Counter::Conflicts] += 1,
+            None => {}
         }
         Ok(())
     }
@@ -118,6 +127,10 @@ impl Run<'_> {
         let Some(limit) = limit.filter(|&limit| now >= since + limit) else {
             return Ok(());
         };
+        if self.has_several_clusters() {
+            // Some nodes are waiting to hear from a majority.
+            return Ok(());
+        }
         for component in self.components() {
             let mut nodes = component.iter();
             let is_idle = nodes.all(|&node| self.last_request[node] + limit <= now);
@@ -238,6 +251,9 @@ impl Run<'_> {
 
     /// Explains what is still missing: a part of a node's state, or the answer to a client.
     pub(super) fn describe_incomplete(&self) -> String {
+        if self.has_several_clusters() {
+            return "the nodes still belong to several clusters".into();
+        }
         let missing = self.invariants.find_missing(self.cluster.nodes());
         let Some((index, missing)) = missing else {
             return self.clients.describe_waiting();

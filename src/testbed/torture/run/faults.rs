@@ -49,11 +49,16 @@ impl Run<'_> {
             FaultEffect::Kill(kill) => {
                 for &index in &kill.nodes {
                     self.kills[index] -= 1;
-                    if self.kills[index] == 0 {
-                        // If the node has written nothing during the fault, it still runs.
-                        self.kill(index, kill);
-                        self.restart(index, kill)?;
-                    }
+                }
+                let nodes = kill.nodes.iter().copied();
+                let nodes: Vec<usize> = nodes.filter(|&index| self.kills[index] == 0).collect();
+                if let Some(time) = kill.stale_at {
+                    self.restore_stale_journals(&nodes, time)?;
+                }
+                for index in nodes {
+                    // If the node has written nothing during the fault, it still runs.
+                    self.kill(index, kill);
+                    self.restart(index, kill)?;
                 }
             }
         }
@@ -84,7 +89,7 @@ impl Run<'_> {
         self.restart(index, kill)
     }
 
-    fn kill(&mut self, index: usize, kill: &Kill) {
+    pub(super) fn kill(&mut self, index: usize, kill: &Kill) {
         let has_crashed = self.cluster.is_down(index);
         self.cluster.kill(index, kill.disk_draw ^ index as u64);
         if kill.is_journal_lost {
@@ -109,7 +114,7 @@ impl Run<'_> {
     }
 
     /// Starts a killed node, and checks the state from its journal.
-    fn restart(&mut self, index: usize, kill: &Kill) -> Result<(), String> {
+    pub(super) fn restart(&mut self, index: usize, kill: &Kill) -> Result<(), String> {
         let has_journal = self.plan.has_journals() && !kill.is_journal_lost;
         self.statistics[match has_journal {
             true => Counter::RestartsWithJournal,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use hubcast::cluster::ClusterId;
 use hubcast::json::Json;
 use hubcast::limits::Limits;
 use hubcast::link;
@@ -26,6 +27,7 @@ mod checks;
 mod clients;
 mod cost;
 mod faults;
+mod journals;
 mod large_state;
 mod progress;
 mod traffic;
@@ -47,7 +49,7 @@ struct Packet {
     src: usize,
     dest: usize,
     /// The sender's epoch, and the last epoch of the receiver that the sender has seen. A `direct`
-    /// message belongs to no link, and has none.
+    /// or `census` message belongs to no link, and has none.
     epochs: Option<(u64, u64)>,
     line: Rc<[u8]>,
     items: Rc<[Json<'static>]>,
@@ -97,6 +99,8 @@ struct Run<'a> {
     kills: Vec<u32>,
     /// The copies of journals, by their nodes and times.
     copies: BTreeMap<(usize, Instant), Vec<u8>>,
+    /// The ID of the earlier cluster, once nodes have restarted with its journals.
+    stale_id: Option<ClusterId>,
     /// Each node's epoch.
     epochs: Vec<u64>,
     /// For each node (first) and neighbour (second), the latest epoch of the neighbour that the
@@ -183,6 +187,7 @@ impl<'a> Run<'a> {
             pauses: vec![0; plan.nodes],
             kills: vec![0; plan.nodes],
             copies: BTreeMap::new(),
+            stale_id: None,
             epochs: vec![plan.config.epoch; plan.nodes],
             seen_epochs: BTreeMap::new(),
             is_healed: false,
@@ -230,6 +235,10 @@ impl<'a> Run<'a> {
                 continue;
             };
             match complete {
+                None if next > limit && self.resolve_conflict()? => {
+                    limit = self.cluster.now() + self.plan.recovery_limit();
+                    continue;
+                }
                 None if next > limit => {
                     let time = self.plan.recovery_limit().as_secs_f64();
                     let reason = self.describe_incomplete();
@@ -242,12 +251,7 @@ impl<'a> Run<'a> {
                 }
                 _ => {}
             }
-            match self.cluster.next() {
-                Some(Step::Event(event)) => self.handle_event(event)?,
-                Some(Step::Timer(index)) => self.check_turn(index)?,
-                Some(Step::Sent(index, line)) => self.handle_line(index, &line)?,
-                None => {}
-            }
+            self.take_step()?;
             if self.is_healed && complete.is_none() && !self.plan.is_steady() && self.is_complete()
             {
                 complete = Some(self.cluster.now());
@@ -259,10 +263,20 @@ impl<'a> Run<'a> {
         ))
     }
 
+    fn take_step(&mut self) -> Result<(), String> {
+        match self.cluster.next() {
+            Some(Step::Event(event)) => self.handle_event(event),
+            Some(Step::Timer(index)) => self.check_turn(index),
+            Some(Step::Sent(index, line)) => self.handle_line(index, &line),
+            None => Ok(()),
+        }
+    }
+
     /// Whether all nodes have everything, and all clients have their answers.
     fn is_complete(&self) -> bool {
         let is_running = self.kills.iter().all(|&kills| kills == 0);
         is_running
+            && !self.has_several_clusters()
             && !self.clients.is_waiting(self.cluster.now())
             && self.invariants.is_complete(self.cluster.nodes())
     }
@@ -324,7 +338,7 @@ impl<'a> Run<'a> {
 
     /// Sends requests with these values to a node, unless it is down.
     fn send_requests(&mut self, node: usize, values: &[i64]) -> Result<(), String> {
-        if self.cluster.is_down(node) {
+        if self.cluster.is_down(node) || self.serves_stale_polls(node) {
             return Ok(());
         }
         self.statistics[Counter::Requests] += values.len() as u64;
@@ -461,7 +475,7 @@ impl<'a> Run<'a> {
             self.terms.entry(term).or_insert(self.cluster.now());
         }
         let epochs = match message.body.text("type")? {
-            "direct" => None,
+            "direct" | "census" => None,
             _ => Some((message.body.count("epoch")?, message.body.count("peer")?)),
         };
         Ok(Some(Packet {

@@ -45,6 +45,7 @@ use std::time::Duration;
 pub use super::Origin;
 use super::requests::DEFAULT_TIMEOUT;
 use super::{Letter, OrderedCommands, Packet};
+use crate::cluster::Member;
 use crate::consensus::Record;
 use crate::json::{self, Json};
 use crate::limits::{Limit, Limits};
@@ -305,6 +306,14 @@ impl Workload for Log {
 
     const REQUESTS: &'static [&'static str] =
         &["send", "poll", "commit_offsets", "list_committed_offsets"];
+
+    fn member(&self) -> Option<&dyn Member> {
+        Some(&self.sends)
+    }
+
+    fn member_mut(&mut self) -> Option<&mut dyn Member> {
+        Some(&mut self.sends)
+    }
 
     fn set_limits(&mut self, limits: &Limits) {
         self.sends.limits = limits.clone();

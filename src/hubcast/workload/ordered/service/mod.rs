@@ -24,6 +24,7 @@ mod tests;
 use std::time::Duration;
 
 use super::OrderedCommands;
+use crate::cluster::Member;
 use crate::consensus::Record;
 use crate::json::Object;
 use crate::limits::Limits;
@@ -128,6 +129,14 @@ impl<S: Service> Workload for OrderedService<S> {
     type Digest = ();
 
     const REQUESTS: &'static [&'static str] = S::REQUESTS;
+
+    fn member(&self) -> Option<&dyn Member> {
+        Some(&self.commands)
+    }
+
+    fn member_mut(&mut self) -> Option<&mut dyn Member> {
+        Some(&mut self.commands)
+    }
 
     fn set_limits(&mut self, limits: &Limits) {
         self.commands.limits = limits.clone();

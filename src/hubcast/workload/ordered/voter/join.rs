@@ -133,6 +133,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     pub(super) fn start(&mut self, incarnation: u64) {
         let mut replica = Replica::new(self.voters, self.node.index, incarnation)
             .with_limits(self.limits.clone(), C::weight);
+        replica.set_founding(self.founding);
         match std::mem::replace(&mut self.stage, Stage::New) {
             Stage::New => {}
             Stage::Joining(joining) => {

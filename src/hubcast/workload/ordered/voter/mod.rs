@@ -34,12 +34,13 @@ mod tests;
 mod timer;
 mod wire;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::time::Duration;
 
 use super::transport::Pong;
-use crate::consensus::{Committed, MAX_VOTERS, Record, Replica};
+use crate::cluster::ClusterId;
+use crate::consensus::{Committed, Founding, MAX_VOTERS, Record, Replica};
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 use crate::workload::{Item, NodeInfo};
@@ -71,6 +72,8 @@ pub struct Voter<C, S> {
     voters: usize,
     limits: Limits,
     stage: Stage<C, S>,
+    /// What the voter knows about the cluster's ID. It outlasts a loss of memory.
+    founding: Founding,
     /// Whether the memory of the voter comes from a journal.
     has_records: bool,
     /// The proof of that memory; `None` if there is nothing to prove.
@@ -102,6 +105,8 @@ enum Input<C, S> {
     Command(C),
     /// A packet for this node.
     Packet(Box<Packet<C, S>>),
+    /// News of the cluster's ID.
+    Founding(Founding),
     /// The restart of this node.
     Restart(usize),
     /// The state after the commands below this index.
@@ -127,6 +132,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         (node.index < voters).then(|| Voter {
             node,
             voters,
+            founding: Founding::Never,
             has_records: !records.is_empty(),
             proof: (!records.is_empty() && voters > 1).then(Proof::new),
             must_reset: false,
@@ -177,6 +183,36 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         if is_active && node < self.voters && node != self.node.index {
             self.inbox.push(Input::Restart(node));
             self.end_turn_at(now);
+        }
+    }
+
+    /// Sets what the node knows about the cluster's ID.
+    pub fn set_founding(&mut self, founding: Founding) {
+        // Packets that arrived before the news are checked against it, too.
+        self.inbox
+            .retain(|input| !matches!(input, Input::Founding(_)));
+        self.inbox.insert(0, Input::Founding(founding));
+        self.end_turn_at(Instant::ZERO);
+    }
+
+    /// The cluster's ID, if the voter knows it.
+    pub fn cluster(&self) -> Option<ClusterId> {
+        match self.founding {
+            Founding::Founded(id) => Some(ClusterId(id)),
+            _ => None,
+        }
+    }
+
+    /// Whether the voter counts towards a majority.
+    pub fn has_vote(&self) -> bool {
+        matches!(&self.stage, Stage::Active(replica) if replica.is_admitted())
+    }
+
+    /// The numbers of voters whose majorities the log depends on.
+    pub fn lists(&self) -> BTreeSet<usize> {
+        match &self.stage {
+            Stage::Active(replica) => replica.lists().collect(),
+            _ => BTreeSet::new(),
         }
     }
 
@@ -306,6 +342,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                     replica.compact(index, state);
                 }
                 (Input::Snapshot(..), _) => {}
+                (Input::Founding(founding), stage) => {
+                    self.founding = founding;
+                    if let Stage::Active(replica) = stage {
+                        replica.set_founding(founding);
+                    }
+                }
             }
         }
         self.continue_proof(now);
@@ -348,6 +390,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             }
         }
         if let Stage::Active(replica) = &self.stage {
+            self.founding = replica.founding();
             self.timer.end_measuring(now, replica);
             self.prevote.update(now, replica);
         }

@@ -5,6 +5,7 @@
 //! {"from":0,"to":2,"epoch":23,"number":9,"term":0,"commit":9,"lives":[0,0],"append":{"start":9,"entries":[]}}
 //! ```
 
+use crate::cluster::ClusterId;
 use crate::consensus::{Body, Configuration, Entry, LogPart, Memory, Message, Record, Snapshot};
 use crate::journal::crc32;
 use crate::json::{self, Json, Object};
@@ -541,6 +542,9 @@ fn read_configuration(fields: &Fields<'_>) -> Option<Configuration> {
 }
 
 fn write_entry<C: Item>(entry: &Entry<C>, out: &mut Vec<u8>) {
+    if let Some(id) = entry.cluster() {
+        return json::object(out, |out| out.text("found", &ClusterId(id).to_string()));
+    }
     match entry {
         Entry::Command(command) => command.write(out),
         Entry::Admission { voter, incarnation } => json::object(out, |out| {
@@ -550,6 +554,9 @@ fn write_entry<C: Item>(entry: &Entry<C>, out: &mut Vec<u8>) {
 }
 
 fn read_entry<C: Item>(json: &Json<'_>) -> Option<Entry<C>> {
+    if let Some(id) = json.get("found") {
+        return Some(Entry::founding(ClusterId::read(id)?.0));
+    }
     let Some(admission) = json.get("admit") else {
         return C::read(json).map(Entry::Command);
     };

@@ -1,0 +1,324 @@
+//! The cluster's ID, which keeps two replicated logs from ever mixing.
+//!
+//! A journal can outlive its cluster: someone restores one backup, or a node is offline while the
+//! others are wiped. Its log then looks like any other, and if it is longer it wins the next
+//! election. So a cluster with journals commits an ID [before its first
+//! command](crate::consensus#founding). Each node stores the ID and sends it with every message. A
+//! node without an ID adopts the first one it hears, and a message with another ID is never handled.
+//!
+//! Such a message starts a [`Census`]: the node asks the voters which ID they hold.
+//!
+//! | if a majority holds | the node |
+//! |---|---|
+//! | its own ID | carries on |
+//! | another ID | sets its journal aside, and rejoins without its memory |
+//! | no ID | stops serving, and keeps asking |
+//!
+//! The majority has to be one by *every* node list involved. Shrink a cluster from five nodes to
+//! two, wipe those, and later grow it again: the three stale journals are a majority of five, but not
+//! of the two that hold the current data. Neither side can tell that it is right, so both stop.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::time::Duration;
+
+use crate::consensus::is_majority;
+use crate::json::Json;
+use crate::time::Instant;
+
+/// How long the first round of a census lasts. The node serves meanwhile, so that a stale journal
+/// does not disturb a healthy majority.
+const FIRST_ROUND: Duration = Duration::from_secs(1);
+
+/// Each round lasts twice as long as the last, up to this. It must exceed the round trip.
+const LONGEST_ROUND: Duration = Duration::from_secs(8);
+
+/// The ID of a cluster: 48 bits, written as 12 hexadecimal digits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct ClusterId(pub(crate) u64);
+
+impl ClusterId {
+    /// The ID that the process with this `epoch` of voter `index` proposes. The epoch comes from the
+    /// clock, so the core needs no randomness.
+    pub(crate) fn proposed_by(index: usize, epoch: u64) -> ClusterId {
+        // Fibonacci hashing, so that the IDs of two clusters look nothing alike.
+        let process = epoch.wrapping_mul(8).wrapping_add(index as u64);
+        ClusterId(process.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 16)
+    }
+
+    /// Reads an ID from a JSON string. Returns `None` if it is not one.
+    pub(crate) fn read(json: &Json<'_>) -> Option<ClusterId> {
+        let text = json.as_str()?;
+        let id = ClusterId(u64::from_str_radix(text, 16).ok()?);
+        (text.len() == 12 && id.to_string() == text).then_some(id)
+    }
+}
+
+impl fmt::Display for ClusterId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:012x}", self.0)
+    }
+}
+
+/// What a node says about its cluster in a census.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Claim {
+    /// The ID that it holds.
+    pub id: ClusterId,
+    /// The number of voters in its node list, and in any earlier one that its log still depends on.
+    pub lists: BTreeSet<usize>,
+    /// Whether it counts towards a majority. A voter that has lost its memory does not, because it
+    /// merely repeats an ID that it has heard.
+    pub has_vote: bool,
+}
+
+/// A workload's part in its cluster. Only the workloads on the replicated log have one.
+pub trait Member {
+    /// Returns the cluster's ID, if this node knows it.
+    fn cluster(&self) -> Option<ClusterId>;
+
+    /// Returns this node's claim, if it knows the cluster's ID.
+    fn claim(&self) -> Option<Claim>;
+
+    /// Lets this node propose an ID if it leads. Called before the workload begins.
+    fn allow_founding(&mut self);
+
+    /// Adopts a committed ID, from the journal or from another node.
+    fn adopt(&mut self, id: ClusterId);
+
+    /// Makes a voter start as one that has lost its memory. Called before the workload begins.
+    fn lose_memory(&mut self);
+
+    /// Gives up the waiting requests, and returns each one's client and `msg_id`.
+    fn take_clients(&mut self) -> Vec<(String, Json<'static>)>;
+}
+
+/// The outcome of a census so far.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Verdict {
+    /// There is no conflict, or it is too early to say.
+    Serve,
+    /// No ID has a majority.
+    Stop {
+        /// The index of a node in another cluster.
+        node: usize,
+        /// That cluster's ID.
+        id: ClusterId,
+    },
+    /// A majority holds this other ID.
+    Join(ClusterId),
+}
+
+/// A question or an answer of a census. Each carries its sender's [`Claim`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Inquiry {
+    /// Asks for the receiver's claim, in the round that began at this time.
+    pub asks: Option<Instant>,
+    /// Answers the receiver's round that began at this time.
+    pub answers: Option<Instant>,
+}
+
+/// Finds out what to do about nodes with another ID. It is silent while there are none.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Census {
+    /// The index of this node.
+    own: usize,
+    voters: usize,
+    conflict: Option<Conflict>,
+    /// The ID that has won against this node's own.
+    winner: Option<ClusterId>,
+    outbox: BTreeMap<usize, Inquiry>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct Conflict {
+    /// The nodes whose last word was another ID.
+    strangers: BTreeMap<usize, ClusterId>,
+    /// The node lists that the other nodes have named.
+    lists: BTreeSet<usize>,
+    /// When this round began, and how long it lasts; `None` before the first.
+    round: Option<(Instant, Duration)>,
+    /// The answers in this round. Older ones do not count, because their nodes may have moved on.
+    answers: BTreeMap<usize, Claim>,
+    /// Whether a round has ended without a majority.
+    is_stuck: bool,
+}
+
+impl Census {
+    /// Creates the census of node `own`, in a cluster with this many voters.
+    pub fn new(own: usize, voters: usize) -> Census {
+        Census {
+            own,
+            voters,
+            ..Census::default()
+        }
+    }
+
+    /// Sends a node this one's claim.
+    pub fn tell(&mut self, node: usize) {
+        self.outbox.entry(node).or_default();
+    }
+
+    /// Handles any message from a node with another ID.
+    pub fn handle_stranger(&mut self, from: usize, id: ClusterId) {
+        if self.winner.is_none() {
+            let conflict = self.conflict.get_or_insert_default();
+            conflict.strangers.insert(from, id);
+        }
+    }
+
+    /// Handles an inquiry with its sender's claim. `own` is this node's ID.
+    pub fn handle_inquiry(&mut self, own: ClusterId, from: usize, inquiry: Inquiry, claim: Claim) {
+        if inquiry.asks.is_some() {
+            self.outbox.entry(from).or_default().answers = inquiry.asks;
+        }
+        if claim.id != own {
+            self.handle_stranger(from, claim.id);
+        }
+        let Some(conflict) = &mut self.conflict else {
+            return;
+        };
+        if claim.id == own {
+            conflict.strangers.remove(&from);
+        }
+        conflict.lists.extend(&claim.lists);
+        if inquiry.answers.is_some() && inquiry.answers == conflict.round.map(|(start, _)| start) {
+            conflict.answers.insert(from, claim);
+        }
+    }
+
+    /// Counts the answers, and begins the next round if it is due. `own` is this node's claim.
+    pub fn end_turn(&mut self, now: Instant, own: &Claim) {
+        let Some(conflict) = &mut self.conflict else {
+            return;
+        };
+        let winner = conflict.find_winner(self.own, own);
+        if winner.is_some() || conflict.strangers.is_empty() {
+            self.winner = winner.filter(|id| *id != own.id);
+            self.conflict = None;
+            return;
+        }
+        let others = (0..self.voters).filter(|voter| *voter != self.own);
+        let mut asked = others.chain(conflict.strangers.keys().copied());
+        let length = match conflict.round {
+            None => FIRST_ROUND,
+            Some((start, length)) if now >= start + length => {
+                conflict.is_stuck = true;
+                LONGEST_ROUND.min(length * 2)
+            }
+            Some(_) => {
+                conflict.is_stuck |= asked.all(|node| conflict.answers.contains_key(&node));
+                return;
+            }
+        };
+        for node in asked {
+            self.outbox.entry(node).or_default().asks = Some(now);
+        }
+        conflict.round = Some((now, length));
+        conflict.answers.clear();
+    }
+
+    /// Whether a census is running.
+    pub fn has_conflict(&self) -> bool {
+        self.conflict.is_some()
+    }
+
+    /// Returns the outcome so far.
+    pub fn verdict(&self) -> Verdict {
+        let stuck = self.conflict.as_ref().filter(|conflict| conflict.is_stuck);
+        let stranger = stuck.and_then(|conflict| conflict.strangers.first_key_value());
+        match (self.winner, stranger) {
+            (Some(id), _) => Verdict::Join(id),
+            (None, Some((&node, &id))) => Verdict::Stop { node, id },
+            (None, None) => Verdict::Serve,
+        }
+    }
+
+    /// Returns the next inquiry to send, with the index of its receiver.
+    pub fn poll_transmit(&mut self) -> Option<(usize, Inquiry)> {
+        self.outbox.pop_first()
+    }
+
+    /// Returns when the next round is due.
+    pub fn poll_timeout(&self) -> Option<Instant> {
+        let (start, length) = self.conflict.as_ref()?.round?;
+        Some(start + length)
+    }
+}
+
+impl Conflict {
+    /// Finds the ID that a majority holds by every node list.
+    fn find_winner(&self, index: usize, own: &Claim) -> Option<ClusterId> {
+        let answers = self.answers.iter().map(|(node, claim)| (*node, claim));
+        let votes = answers
+            .chain([(index, own)])
+            .filter(|(_, claim)| claim.has_vote);
+        let has_majority = |id: ClusterId, voters: usize| {
+            let holders = votes.clone().filter(|(_, claim)| claim.id == id);
+            let holders = holders.map(|(node, _)| node).filter(|node| *node < voters);
+            is_majority(voters, holders)
+        };
+        votes.clone().map(|(_, claim)| claim.id).find(|id| {
+            let mut lists = self.lists.union(&own.lists);
+            lists.all(|voters| has_majority(*id, *voters))
+        })
+    }
+}
+
+/// An error that a node logs about its cluster, as one line of logfmt.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ClusterError {
+    /// The node has stopped serving.
+    Conflict {
+        /// The ID of its own cluster.
+        own: ClusterId,
+        /// The name of a node in another cluster.
+        peer: String,
+        /// That cluster's ID.
+        other: ClusterId,
+    },
+    /// The node has left its cluster for that of the majority.
+    SetAside {
+        /// The ID of the cluster that it has left.
+        old: ClusterId,
+        /// The ID of the cluster that it has joined.
+        new: ClusterId,
+        /// Where the old journal is kept; `None` if the node has no journal.
+        file: Option<String>,
+    },
+}
+
+impl ClusterError {
+    /// Explains the error in a sentence or two.
+    pub fn reason(&self) -> String {
+        match self {
+            ClusterError::Conflict { own, peer, other } => format!(
+                "this node belongs to cluster {own} and {peer} to cluster {other}, and neither is \
+                 known to have a majority. Stop the nodes of the stale cluster, move their \
+                 journals away, and start them again"
+            ),
+            ClusterError::SetAside { old, new, .. } => format!(
+                "this node belonged to cluster {old}, but a majority of the voters belongs to \
+                 cluster {new}, which it has now joined without its data"
+            ),
+        }
+    }
+}
+
+impl fmt::Display for ClusterError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("level=error event=")?;
+        match self {
+            ClusterError::Conflict { .. } => f.write_str("cluster-conflict")?,
+            ClusterError::SetAside { file: None, .. } => f.write_str("cluster-changed")?,
+            ClusterError::SetAside {
+                file: Some(file), ..
+            } => write!(f, "journal-set-aside file={}", Json::String(file.into()))?,
+        }
+        write!(f, " reason={}", Json::String(self.reason().into()))
+    }
+}
+
+#[cfg(test)]
+mod model;

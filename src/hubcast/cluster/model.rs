@@ -1,0 +1,243 @@
+//! Every order in which the messages of a census can arrive or be dropped, for every way of handing
+//! out two IDs and their node lists.
+
+use std::fmt;
+
+use super::*;
+use crate::hubcast::model_checker::{Model, Violation, check_all_states, fingerprint};
+use crate::test_size::full_or_reduced;
+
+const IDS: [ClusterId; 2] = [ClusterId(1), ClusterId(2)];
+
+/// The most messages in transit. Steps that would send more are left out.
+const MAX_IN_TRANSIT: usize = 3;
+
+/// The claims with which the voters start.
+#[derive(Debug)]
+struct Situation(Vec<Claim>);
+
+#[derive(Clone, Debug, Hash)]
+struct State {
+    nodes: Vec<(Claim, Census)>,
+    /// The sender, the receiver and the content of each message in transit.
+    in_transit: Vec<(usize, usize, Inquiry, Claim)>,
+    /// How many more rounds may end before their answers have arrived.
+    timeouts: u8,
+    /// How many more times a node may hear from another cluster.
+    contacts: u8,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Step {
+    /// The first node gets an ordinary message from the second.
+    Contact(usize, usize),
+    Deliver(usize),
+    Drop(usize),
+    Timeout(usize),
+}
+
+impl fmt::Display for State {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut nodes = self.nodes.iter();
+        nodes.try_for_each(|(claim, census)| writeln!(f, "    {} {:?}", claim.id, census.verdict()))
+    }
+}
+
+impl Situation {
+    /// Whether the voters that start with this ID have more than half of the votes on every list.
+    fn is_winner(&self, id: ClusterId) -> bool {
+        let mut lists = self.0.iter().flat_map(|claim| &claim.lists);
+        lists.all(|&voters| {
+            let extra = usize::from(voters.is_multiple_of(2));
+            let votes = self.0.iter().take(voters).enumerate();
+            let votes = votes
+                .filter(|(_, claim)| claim.id == id && claim.has_vote)
+                .map(|(node, _)| if node == 0 { 1 + extra } else { 1 });
+            2 * votes.sum::<usize>() > voters + extra
+        })
+    }
+
+    fn take(&self, state: &mut State, step: Step) -> Result<(), Violation> {
+        let mut timeout = None;
+        let node = match step {
+            Step::Contact(node, from) => {
+                state.contacts = state.contacts.saturating_sub(1);
+                let id = state.nodes[from].0.id;
+                state.nodes[node].1.handle_stranger(from, id);
+                state.nodes[node].1.tell(from);
+                node
+            }
+            Step::Deliver(index) => {
+                let (from, to, inquiry, claim) = state.in_transit.remove(index);
+                let (own, census) = &mut state.nodes[to];
+                census.handle_inquiry(own.id, from, inquiry, claim);
+                to
+            }
+            Step::Drop(index) => {
+                state.in_transit.remove(index);
+                return Ok(());
+            }
+            Step::Timeout(node) => {
+                state.timeouts = state.timeouts.saturating_sub(1);
+                timeout = state.nodes[node].1.poll_timeout();
+                node
+            }
+        };
+        let (claim, census) = &mut state.nodes[node];
+        census.end_turn(timeout.unwrap_or(Instant::ZERO), claim);
+        if let Verdict::Join(id) = census.verdict() {
+            if !self.is_winner(id) {
+                return Err(format!("node {node} joins {id}, which has no majority"));
+            }
+            *census = Census::new(node, self.0.len());
+            let lists = BTreeSet::from([self.0.len()]);
+            let has_vote = false;
+            *claim = Claim {
+                id,
+                lists,
+                has_vote,
+            };
+        }
+        while let Some((to, inquiry)) = census.poll_transmit() {
+            state.in_transit.push((node, to, inquiry, claim.clone()));
+        }
+        Ok(())
+    }
+}
+
+impl State {
+    /// The contacts between nodes of different clusters.
+    fn contacts(&self) -> impl Iterator<Item = Step> {
+        let nodes = 0..self.nodes.len();
+        let pairs = nodes
+            .clone()
+            .flat_map(move |a| nodes.clone().map(move |b| (a, b)));
+        pairs
+            .filter(|&(a, b)| self.nodes[a].0.id != self.nodes[b].0.id)
+            .map(|(a, b)| Step::Contact(a, b))
+    }
+
+    fn timeouts(&self) -> impl Iterator<Item = Step> {
+        let nodes = 0..self.nodes.len();
+        nodes
+            .filter(|&node| self.nodes[node].1.poll_timeout().is_some())
+            .map(Step::Timeout)
+    }
+}
+
+impl Model for Situation {
+    type State = State;
+    type Step = Step;
+
+    const MAX_ROUNDS: usize = 4;
+
+    fn fingerprint(&self, state: &State) -> u128 {
+        let messages = state.in_transit.iter().map(fingerprint);
+        let messages = messages.fold(0, u128::wrapping_add);
+        fingerprint(&(&state.nodes, state.timeouts, state.contacts, messages))
+    }
+
+    fn steps(&self, state: &State) -> Vec<Step> {
+        (0..state.in_transit.len())
+            .flat_map(|index| [Step::Deliver(index), Step::Drop(index)])
+            .chain(state.contacts().filter(|_| state.contacts > 0))
+            .chain(state.timeouts().filter(|_| state.timeouts > 0))
+            .collect()
+    }
+
+    fn after(&self, state: &State, step: Step) -> Result<Option<State>, Violation> {
+        let mut next = state.clone();
+        self.take(&mut next, step)?;
+        Ok((next.in_transit.len() <= MAX_IN_TRANSIT).then_some(next))
+    }
+
+    fn fingerprint_for_rounds(&self, state: &State) -> u128 {
+        fingerprint(&state.nodes)
+    }
+
+    /// In the end, either all nodes serve in the majority's cluster, or all have stopped.
+    fn after_round(&self, state: &State) -> Result<Option<State>, Violation> {
+        let mut nodes = state.nodes.iter();
+        let is_final = match IDS.into_iter().find(|id| self.is_winner(*id)) {
+            Some(id) => nodes.all(|(claim, census)| claim.id == id && !census.has_conflict()),
+            None => nodes.all(|(_, census)| matches!(census.verdict(), Verdict::Stop { .. })),
+        };
+        if is_final {
+            return Ok(None);
+        }
+        let mut next = state.clone();
+        next.in_transit.clear();
+        for step in state.timeouts().chain(state.contacts()) {
+            self.take(&mut next, step)?;
+        }
+        while !next.in_transit.is_empty() {
+            self.take(&mut next, Step::Deliver(0))?;
+        }
+        Ok(Some(next))
+    }
+}
+
+/// Checks three voters. `owners` has the cluster of each, `lists` the earlier node list of each
+/// cluster, and `forgetful` the voter that has lost its memory.
+fn check(owners: [usize; 3], lists: [usize; 2], forgetful: Option<usize>, timeouts: u8) {
+    let claim = |(node, owner): (usize, usize)| Claim {
+        id: IDS[owner],
+        lists: BTreeSet::from([3, lists[owner]]),
+        has_vote: forgetful != Some(node),
+    };
+    let situation = Situation(owners.into_iter().enumerate().map(claim).collect());
+    let censuses = (0..3).map(|node| Census::new(node, 3));
+    let initial = State {
+        nodes: situation.0.iter().cloned().zip(censuses).collect(),
+        in_transit: Vec::new(),
+        timeouts,
+        contacts: 1,
+    };
+    check_all_states(&situation, initial);
+}
+
+#[test]
+fn only_a_majority_by_every_list_makes_a_node_leave_its_cluster() {
+    check([0, 0, 1], [3, 3], None, 0);
+    check([0, 0, 1], [3, 3], Some(1), 0);
+    check([0, 1, 1], [1, 3], None, 0);
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn every_census_of_three_voters_is_safe_and_ends() {
+    for owners in [[0, 0, 1], [0, 1, 0], [1, 0, 0]] {
+        for lists in [[3, 3], [1, 3], [3, 1], [2, 3], [3, 2], [3, 5], [5, 3]] {
+            for forgetful in [None, Some(0), Some(1), Some(2)] {
+                check(owners, lists, forgetful, full_or_reduced(1, 0));
+            }
+        }
+    }
+}
+
+#[test]
+fn answer_from_an_earlier_round_does_not_count() {
+    let claim = |id| Claim {
+        id,
+        lists: BTreeSet::from([3]),
+        has_vote: true,
+    };
+    let answer = |round| Inquiry {
+        asks: None,
+        answers: Some(round),
+    };
+    let (own, second_round) = (claim(IDS[0]), Instant::ZERO + FIRST_ROUND);
+    let mut census = Census::new(0, 3);
+    census.handle_stranger(2, IDS[1]);
+    census.end_turn(Instant::ZERO, &own);
+    census.handle_inquiry(own.id, 2, answer(Instant::ZERO), claim(IDS[1]));
+    census.end_turn(second_round, &own);
+    // Node 2 may have joined this cluster since it answered.
+    census.handle_inquiry(own.id, 2, answer(Instant::ZERO), claim(IDS[1]));
+    census.handle_inquiry(own.id, 1, answer(second_round), claim(IDS[1]));
+    census.end_turn(second_round, &own);
+    assert!(matches!(census.verdict(), Verdict::Stop { .. }));
+    census.handle_inquiry(own.id, 2, answer(second_round), claim(IDS[1]));
+    census.end_turn(second_round, &own);
+    assert_eq!(census.verdict(), Verdict::Join(IDS[1]));
+}

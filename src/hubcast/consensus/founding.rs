@@ -1,0 +1,99 @@
+//! Founding: how the voters agree on the [cluster's ID](crate::cluster).
+//!
+//! A leader that knows no ID appends a *founding entry* that proposes one. It holds back all
+//! commands until that entry commits, and its messages carry the ID from then on. So whoever has
+//! stored a command knows the ID, and once a client has its reply, a majority does.
+//!
+//! A later leader keeps the founding entry that it finds in the log, so only one ever commits. A log
+//! with any other founding entry is *dead*. Either its term was superseded before it committed
+//! anything, or it comes from another cluster, whose terms mean nothing here. It must never win an
+//! election, so a voter that knows the ID drops such a log, and ignores it in messages.
+
+use std::fmt::Debug;
+
+use super::peer::Peer;
+use super::{Entry, LogPart, Record, Replica};
+
+/// What a replica knows about the cluster's ID.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) enum Founding {
+    /// It knows no ID, and does not ask for one.
+    #[default]
+    Never,
+    /// It proposes this ID if it leads.
+    Proposing(u64),
+    /// This ID is committed.
+    Founded(u64),
+}
+
+impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
+    /// Returns what this replica knows about the cluster's ID.
+    pub(crate) fn founding(&self) -> Founding {
+        self.founding
+    }
+
+    /// Sets what the caller knows about the cluster's ID, from its journal or from another node. The
+    /// caller must store a committed ID, because a snapshot replaces the founding entry.
+    pub(crate) fn set_founding(&mut self, founding: Founding) {
+        self.founding = founding;
+        if self.is_dead(self.uncommitted()) {
+            let (term, has_joined) = (self.durable.term, self.has_joined());
+            let part = LogPart::empty(self.durable.commit);
+            self.record(Record::Log { term: 0, part });
+            // The voter keeps its promise to older terms, and never again writes in the dead one.
+            self.begin_term(term + u64::from(has_joined));
+            self.propose_again();
+        }
+        let has_history = match founding {
+            Founding::Never => true,
+            Founding::Proposing(_) => {
+                let is_command = |entry: &Entry<C>| matches!(entry, Entry::Command(_));
+                self.durable.commit > 0 || self.uncommitted().any(is_command)
+            }
+            Founding::Founded(_) => self.durable.log.end() > 0,
+        };
+        if !has_history {
+            self.forget_incarnations();
+        }
+    }
+
+    /// Forgets the other voters' incarnations. Without a log to tie them to this cluster, they may be
+    /// those of another, and naming one would make its voter give up its memory.
+    fn forget_incarnations(&mut self) {
+        for voter in 0..self.peers.len() {
+            if voter != self.own && self.durable.incarnations[voter] > 0 {
+                let incarnation = 0;
+                self.record(Record::Incarnation { voter, incarnation });
+                self.peers[voter] = Peer::new();
+            }
+        }
+    }
+
+    /// Whether these entries propose another ID than the committed one.
+    pub(super) fn is_dead<'a>(&self, entries: impl Iterator<Item = &'a Entry<C>>) -> bool
+    where
+        C: 'a,
+    {
+        let mut proposed = entries.filter_map(Entry::cluster);
+        matches!(self.founding, Founding::Founded(id) if proposed.any(|other| other != id))
+    }
+
+    /// Whether this leader holds back commands until the cluster has an ID.
+    pub(super) fn awaits_founding(&self) -> bool {
+        matches!(self.founding, Founding::Proposing(_))
+    }
+
+    /// Appends a founding entry, unless the cluster has an ID or the log proposes one.
+    pub(super) fn append_founding(&mut self) {
+        if let Founding::Proposing(id) = self.founding
+            && self.uncommitted().all(|entry| entry.cluster().is_none())
+        {
+            self.record(Record::Entries(vec![Entry::founding(id)]));
+        }
+    }
+
+    fn uncommitted(&self) -> impl Iterator<Item = &Entry<C>> {
+        let log = &self.durable.log;
+        log.range(self.durable.commit, log.end())
+    }
+}

@@ -1,0 +1,240 @@
+//! Keeping to one [cluster](crate::cluster): checking each peer's ID, and acting on the census.
+//!
+//! ```text
+//! {"type":"census","cluster":"5be0c19a77d3","lists":[3],"vote":true,"asks":1250000}
+//! ```
+
+use std::io;
+
+use super::Node;
+use crate::cluster::{Census, Claim, ClusterError, ClusterId, Inquiry, Member, Verdict};
+use crate::consensus::MAX_VOTERS;
+use crate::journal::{self, Journal};
+use crate::json::{self, Json, Object};
+use crate::message::{self, ErrorCode, Fields, Message, Refusal};
+use crate::time::Instant;
+use crate::workload::{Effects, Workload};
+
+/// Adds the cluster's ID to a message for another node.
+pub(super) fn write_cluster(workload: &impl Workload, body: &mut Object<'_>) {
+    if let Some(id) = workload.member().and_then(Member::cluster) {
+        body.text("cluster", &id.to_string());
+    }
+}
+
+impl<W: Workload> Node<W> {
+    fn cluster(&self) -> Option<ClusterId> {
+        self.workload.member()?.cluster()
+    }
+
+    /// Checks the cluster ID in a message from another node, and adopts it if this node has none.
+    /// Returns whether the message may be handled.
+    ///
+    /// # Errors
+    ///
+    /// [`Refusal`] if the ID is invalid.
+    pub(super) fn check_cluster(&mut self, message: &Message<'_>) -> Result<bool, Refusal> {
+        if let Some((from, id)) = self.read_cluster(message)?
+            && self.cluster() != Some(id)
+        {
+            self.census.handle_stranger(from, id);
+            self.census.tell(from);
+            return Ok(false);
+        }
+        Ok(self.census.verdict() == Verdict::Serve)
+    }
+
+    /// Returns the index and the cluster of a message's sender, if it is a node and names one.
+    fn read_cluster(
+        &mut self,
+        message: &Message<'_>,
+    ) -> Result<Option<(usize, ClusterId)>, Refusal> {
+        let Some(member) = self.workload.member_mut() else {
+            return Ok(None);
+        };
+        let read = |body: Fields<'_>, name: &str| body.read(name, "a cluster ID", ClusterId::read);
+        let id = message.body.optional("cluster", read)?;
+        let from = self.gossip.position_of(message.src);
+        let sender = from.filter(|from| *from != self.place.index).zip(id);
+        if let Some((from, id)) = sender
+            && member.cluster().is_none()
+        {
+            member.adopt(id);
+            self.announce_cluster(Some(from));
+        }
+        Ok(sender)
+    }
+
+    /// Handles a `census` message.
+    ///
+    /// # Errors
+    ///
+    /// [`Refusal`] if a field is missing or invalid.
+    pub(super) fn handle_inquiry(&mut self, message: &Message<'_>) -> Result<(), Refusal> {
+        let body = message.body;
+        let id = body.read("cluster", "a cluster ID", ClusterId::read)?;
+        let lists = body.list("lists", "a number of voters", |json| {
+            let voters = json.as_count()? as usize;
+            (1..=MAX_VOTERS).contains(&voters).then_some(voters)
+        })?;
+        let claim = Claim {
+            id,
+            lists: lists.into_iter().collect(),
+            has_vote: body.flag("vote")?,
+        };
+        let time = |name| body.optional(name, Fields::count);
+        let inquiry = Inquiry {
+            asks: time("asks")?.map(Instant::from_micros),
+            answers: time("answers")?.map(Instant::from_micros),
+        };
+        match (self.read_cluster(message)?, self.cluster()) {
+            (Some((from, _)), Some(own)) => self.census.handle_inquiry(own, from, inquiry, claim),
+            _ => self.report_ignored(message, "not a peer in this cluster"),
+        }
+        Ok(())
+    }
+
+    /// Appends the next `census` message. Returns whether there was one.
+    pub(super) fn write_inquiry(&mut self, out: &mut Vec<u8>) -> bool {
+        let Some((to, inquiry)) = self.census.poll_transmit() else {
+            return false;
+        };
+        let claim = self.claim().expect("only a node with an ID takes part");
+        let peer = self.gossip.name_of(to).expect("a node of the cluster");
+        message::write(out, &self.id, peer, |body| {
+            body.word("type", "census");
+            write_cluster(&self.workload, body);
+            body.list("lists", claim.lists, json::encode_count);
+            body.value("vote", &Json::Bool(claim.has_vote));
+            for (name, time) in [("asks", inquiry.asks), ("answers", inquiry.answers)] {
+                time.inspect(|time| body.count(name, time.as_micros()));
+            }
+        });
+        true
+    }
+
+    fn claim(&self) -> Option<Claim> {
+        self.workload.member()?.claim()
+    }
+
+    /// Stores an ID that this node has just learned, and tells the neighbours except its `source`.
+    /// An idle one would not hear of it otherwise.
+    fn announce_cluster(&mut self, source: Option<usize>) {
+        self.stored_cluster = self.cluster();
+        if self.config.data_dir.is_some() {
+            journal::write_cluster(&mut self.records, &self.workload);
+        }
+        let neighbours = self.gossip.links().map(|(peer, _)| peer);
+        for node in neighbours.filter_map(|peer| self.gossip.position_of(peer)) {
+            if Some(node) != source {
+                self.census.tell(node);
+            }
+        }
+    }
+
+    /// Stores a newly committed ID, continues the census, and acts on its verdict.
+    pub(super) fn end_cluster_turn(&mut self, now: Instant) {
+        if self.stored_cluster != self.cluster() {
+            self.announce_cluster(None);
+        }
+        if !self.census.has_conflict() {
+            return;
+        }
+        let claim = self.claim().expect("only a node with an ID has conflicts");
+        self.census.end_turn(now, &claim);
+        match self.census.verdict() {
+            Verdict::Join(id) if self.config.data_dir.is_none() => self.join(now, id, None),
+            Verdict::Join(_) => {}
+            Verdict::Serve | Verdict::Stop { .. } => {
+                let conflict = self.conflict();
+                if self.logged_conflict != conflict {
+                    self.cluster_error.clone_from(&conflict);
+                    self.logged_conflict = conflict;
+                }
+            }
+        }
+    }
+
+    /// The conflict that keeps this node from serving.
+    fn conflict(&self) -> Option<ClusterError> {
+        let (peer, other) = match self.census.verdict() {
+            Verdict::Serve => return None,
+            Verdict::Stop { node, id } => (self.gossip.name_of(node)?, id),
+            Verdict::Join(id) => ("the majority", id),
+        };
+        Some(ClusterError::Conflict {
+            own: self.cluster()?,
+            peer: peer.to_owned(),
+            other,
+        })
+    }
+
+    /// Rejects a client's request if this node has stopped serving.
+    pub(super) fn reject_in_conflict(&self) -> Result<(), Refusal> {
+        self.conflict().map_or(Ok(()), |conflict| {
+            Err(Refusal {
+                code: ErrorCode::TemporarilyUnavailable,
+                text: conflict.reason(),
+            })
+        })
+    }
+
+    /// Sets the journal aside, if the census has found it stale.
+    pub(super) fn leave_stale_cluster(
+        &mut self,
+        now: Instant,
+        journal: &mut Journal,
+    ) -> io::Result<()> {
+        if let (Verdict::Join(new), Some(old)) = (self.census.verdict(), self.cluster()) {
+            let file = journal.set_aside(&old.to_string()).map_err(|error| {
+                let text = format!(
+                    "the journal belongs to cluster {old}, but a majority of the voters belongs to \
+                     cluster {new}, and it could not be set aside: {error}"
+                );
+                io::Error::new(error.kind(), text)
+            })?;
+            self.join(now, new, Some(file));
+        }
+        Ok(())
+    }
+
+    /// Starts afresh in cluster `new`, as a new incarnation. The old journal is kept in `file`.
+    fn join(&mut self, now: Instant, new: ClusterId, file: Option<String>) {
+        let mut left = std::mem::take(&mut self.workload);
+        let (Some(left), Some(member)) = (left.member_mut(), self.workload.member_mut()) else {
+            return;
+        };
+        let old = left
+            .cluster()
+            .expect("only a node with an ID has conflicts");
+        let error = ClusterError::SetAside { old, new, file };
+        let mut effects = Effects::<()>::new(now, &self.id, &mut self.replies);
+        for (client, msg_id) in left.take_clients() {
+            effects.reply_to(&client, &msg_id, "error", |body| {
+                body.count("code", ErrorCode::Timeout as u8);
+                body.text("text", &error.reason());
+            });
+        }
+        (self.cluster_error, self.logged_conflict) = (Some(error), None);
+        member.adopt(new);
+        member.lose_memory();
+        self.config.epoch += 1;
+        self.direct.clear();
+        self.unsaved_items.clear();
+        self.gossip.restart(now, self.config.epoch, false);
+        self.begin(now);
+        self.announce_cluster(None);
+    }
+
+    /// Prepares the workload and the census, when the node has its place and its journal.
+    pub(super) fn begin_cluster(&mut self) {
+        self.census = Census::new(self.place.index, self.voters.len());
+        self.stored_cluster = self.cluster();
+        // Without journals, nothing can outlive its cluster.
+        if let Some(member) = self.workload.member_mut()
+            && self.config.data_dir.is_some()
+        {
+            member.allow_founding();
+        }
+    }
+}

@@ -1,0 +1,186 @@
+//! Journals from different clusters never mix.
+
+use super::network::{Network, ms};
+use crate::cluster::ClusterError;
+use crate::json::Json;
+use crate::workload::Name;
+
+/// Starts a cluster from these journals. Its clocks show `life` days.
+fn start(workload: Name, life: u64, journals: &[&[u8]]) -> Network {
+    Network::with_journals(workload, life * 86_400_000_000, journals)
+}
+
+/// Runs a new cluster that acknowledges `writes` writes of `life` bytes, and returns its journals.
+fn live(workload: Name, life: u64, nodes: usize, writes: usize) -> Vec<Vec<u8>> {
+    let mut network = start(workload, life, &vec![&[][..]; nodes]);
+    for _ in 0..writes {
+        assert_writes(&mut network, 0, life as usize);
+    }
+    network.run(ms(10_000));
+    (0..nodes).map(|node| network.journal(node)).collect()
+}
+
+/// Sends a request, and returns the reply as soon as there is one.
+fn call(network: &mut Network, send: impl FnOnce(&mut Network) -> usize) -> String {
+    let number = send(network);
+    for _ in 0..5000 {
+        if let Some(reply) = network.reply(number) {
+            return reply.body.to_string();
+        }
+        network.run(ms(1));
+    }
+    "no reply".into()
+}
+
+fn assert_writes(network: &mut Network, node: usize, bytes: usize) {
+    let reply = call(network, |network| network.write(node, 0, bytes));
+    assert!(reply.contains("_ok\""), "n{node}: {reply}");
+}
+
+fn read(network: &mut Network, node: usize) -> String {
+    let fields = match network.config.workload {
+        Name::Kafka => r#""type":"poll","offsets":{"0":0}"#,
+        Name::LinKv => r#""type":"read","key":0"#,
+        _ => r#""type":"txn","txn":[["r",0,null]]"#,
+    };
+    call(network, |network| network.request(node, fields))
+}
+
+/// Asserts that every node shows the writes of this life, and of no other.
+fn assert_shows(network: &mut Network, life: usize) {
+    for node in 0..network.nodes.len() {
+        let reply = read(network, node);
+        let values = reply.split('"').filter(|text| text.starts_with('x'));
+        let lives: std::collections::BTreeSet<usize> = values.map(str::len).collect();
+        assert_eq!(Vec::from_iter(lives), [life], "n{node}: {reply}");
+    }
+}
+
+/// The cluster ID in a journal.
+fn id(journal: &[u8]) -> Option<String> {
+    let lines = journal.split(|byte| *byte == b'\n');
+    lines
+        .filter_map(|line| Json::parse(line.get(9..)?).ok())
+        .find_map(|record| Some(record.get("cluster")?.as_str()?.to_owned()))
+}
+
+#[test]
+fn every_journal_has_the_one_id_of_its_cluster() {
+    let journals = live(Name::LinKv, 1, 8, 1);
+    assert!(id(&journals[0]).is_some());
+    assert!(journals.iter().all(|other| id(other) == id(&journals[0])));
+    assert_ne!(id(&live(Name::LinKv, 2, 8, 1)[0]), id(&journals[0]));
+}
+
+#[test]
+fn stale_minority_sets_its_journals_aside_and_rejoins() {
+    let cases: [(usize, &[usize]); 5] = [(2, &[1]), (3, &[0]), (3, &[2]), (5, &[0, 1]), (7, &[6])];
+    for workload in [Name::LinKv, Name::Kafka, Name::TxnListAppend] {
+        for (nodes, stale) in cases {
+            let (old, new) = (live(workload, 1, nodes, 8), live(workload, 2, nodes, 2));
+            let pick = |node| &(if stale.contains(&node) { &old } else { &new })[node][..];
+            let mut network = start(workload, 3, &Vec::from_iter((0..nodes).map(pick)));
+            network.run(ms(10_000));
+            assert_shows(&mut network, 2);
+            for node in 0..nodes {
+                let error = network.nodes[node].poll_cluster_error();
+                let kept: Vec<_> = network.disks[node].copies.take();
+                assert_eq!(id(&network.journal(node)), id(&new[0]));
+                if !stale.contains(&node) {
+                    assert_eq!((error, kept.len()), (None, 0));
+                    continue;
+                }
+                let line = error.expect("an error").to_string();
+                let [old_id, new_id] = [&old, &new].map(|life| id(&life[0]).expect("an ID"));
+                assert!(
+                    line.contains(&format!("file=\"journal.{old_id}\"")),
+                    "{line}"
+                );
+                assert!(line.contains(&new_id), "{line}");
+                assert_eq!(
+                    Vec::from_iter(kept.iter().map(|kept| id(kept))),
+                    [Some(old_id)]
+                );
+            }
+            network.run(ms(60_000));
+            assert!(network.is_quiet());
+        }
+    }
+}
+
+#[test]
+fn first_acknowledged_write_survives_a_node_that_missed_the_wipe() {
+    let old = live(Name::LinKv, 1, 3, 8);
+    let mut network = start(Name::LinKv, 2, &[&[], &[], &[]]);
+    network.isolate(2);
+    network.write(0, 1, 2);
+    network.run(ms(950));
+    assert_writes(&mut network, 0, 2);
+    // All nodes stop at once, and n1 hears from the stale one first.
+    let (first, second) = (network.journal(0), network.journal(1));
+    let mut network = start(Name::LinKv, 3, &[&first, &second, &old[2]]);
+    network.isolate(0);
+    network.run(ms(20_000));
+    let reply = read(&mut network, 1);
+    assert!(reply.contains("\"code\":11"), "{reply}");
+    network.cuts.clear();
+    network.run(ms(20_000));
+    assert_shows(&mut network, 2);
+}
+
+#[test]
+fn stale_majority_after_a_resize_stops_every_node() {
+    for workload in [Name::LinKv, Name::Kafka] {
+        let (old, new) = (live(workload, 1, 5, 8), live(workload, 2, 2, 2));
+        let ids = [&old, &new].map(|life| id(&life[0]).expect("an ID"));
+        let mut journals: Vec<Vec<u8>> = [&new[..], &old[2..]].concat();
+        // A second start must not forget that the new cluster had only two voters.
+        for life in [3, 4] {
+            let mut network = start(
+                workload,
+                life,
+                &Vec::from_iter(journals.iter().map(|j| &j[..])),
+            );
+            network.run(ms(30_000));
+            for node in 0..5 {
+                let reply = read(&mut network, node);
+                assert!(ids.iter().all(|id| reply.contains(id)), "{reply}");
+                let error = network.nodes[node].poll_cluster_error();
+                assert!(matches!(error, Some(ClusterError::Conflict { .. })));
+                assert!(network.disks[node].copies.borrow().is_empty());
+                journals[node] = network.journal(node);
+            }
+        }
+        let mut network = start(workload, 5, &[&journals[0], &journals[1], &[], &[], &[]]);
+        network.run(ms(10_000));
+        assert_shows(&mut network, 2);
+    }
+}
+
+#[test]
+fn journals_without_an_id_get_one_while_a_node_is_behind_and_down() {
+    let mut earlier = Network::new(Name::LinKv, 3, ms(5));
+    assert_writes(&mut earlier, 0, 1);
+    earlier.run(ms(10_000));
+    earlier.isolate(2);
+    assert_writes(&mut earlier, 0, 2);
+    let journal = |node: usize| Vec::from_iter(earlier.nodes[node].short_form().flatten());
+    assert_eq!(id(&journal(0)), None);
+    let mut network = start(Name::LinKv, 1, &[&journal(0), &journal(1), &journal(2)]);
+    network.isolate(2);
+    network.run(ms(20_000));
+    assert!(id(&network.journal(0)).is_some() && id(&network.journal(2)).is_none());
+    network.cuts.clear();
+    network.run(ms(20_000));
+    assert_shows(&mut network, 2);
+    assert_eq!(id(&network.journal(2)), id(&network.journal(0)));
+    assert_eq!(network.nodes[2].poll_cluster_error(), None);
+}
+
+#[test]
+fn restart_reports_the_restored_keys() {
+    let journals = live(Name::LinKv, 1, 1, 2);
+    let mut network = start(Name::LinKv, 2, &[&journals[0]]);
+    let mut events = std::iter::from_fn(|| network.nodes[0].poll_event());
+    assert!(events.any(|event| event.to_string().contains("event=restored items=1 ")));
+}

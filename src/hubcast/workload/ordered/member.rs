@@ -1,0 +1,58 @@
+//! The part that [`OrderedCommands`] play in their [cluster](crate::cluster).
+
+use super::voter::Voter;
+use super::{OrderedCommands, StateMachine};
+use crate::cluster::{Claim, ClusterId, Member};
+use crate::consensus::{Founding, Record};
+use crate::json::Json;
+
+impl<M: StateMachine> OrderedCommands<M> {
+    /// Tells the voter what this node knows about the cluster's ID.
+    pub(super) fn update_founding(&mut self) {
+        let (index, epoch) = self.own;
+        let founding = match self.adopted {
+            Some(id) => Founding::Founded(id.0),
+            None if self.may_found => {
+                Founding::Proposing(ClusterId::proposed_by(index as usize, epoch).0)
+            }
+            None => return,
+        };
+        if let Some(voter) = &mut self.voter {
+            voter.set_founding(founding);
+        }
+    }
+}
+
+impl<M: StateMachine> Member for OrderedCommands<M> {
+    fn cluster(&self) -> Option<ClusterId> {
+        self.adopted.or_else(|| self.voter.as_ref()?.cluster())
+    }
+
+    fn claim(&self) -> Option<Claim> {
+        let lists = self.voter.iter().flat_map(Voter::lists);
+        Some(Claim {
+            id: self.cluster()?,
+            lists: lists.chain([self.voters]).collect(),
+            has_vote: self.voter.as_ref().is_some_and(Voter::has_vote),
+        })
+    }
+
+    fn allow_founding(&mut self) {
+        self.may_found = true;
+    }
+
+    fn adopt(&mut self, id: ClusterId) {
+        self.adopted = Some(id);
+        self.update_founding();
+    }
+
+    fn lose_memory(&mut self) {
+        // This is all that a voter leaves behind if it is killed while joining.
+        self.restored.add(&Record::Term(0));
+    }
+
+    fn take_clients(&mut self) -> Vec<(String, Json<'static>)> {
+        let clients = self.requests.take_clients();
+        clients.map(|client| (client.name, client.msg_id)).collect()
+    }
+}

@@ -1,0 +1,183 @@
+//! What people do to the journals of a replicated log: restore old copies, wipe a cluster, and bring
+//! back journals from before a wipe.
+
+use hubcast::consensus::MAX_VOTERS;
+use hubcast::time::Instant;
+use hubcast::workload::Name;
+
+use super::draw::draw_ms;
+use super::{Fault, Kill, Plan, is_majority};
+use crate::world::rng::Rng;
+
+impl Plan {
+    /// Draws a plan in which journals are wiped or replaced, from the first suitable seed in a sequence
+    /// that starts at `seed`. The workload must be one that uses the replicated log.
+    pub fn draw_with_journal_faults(workload: Option<Name>, seed: u64) -> Plan {
+        let is_journal_fault = |kill: &Kill| {
+            kill.is_journal_lost || !kill.copies.is_empty() || kill.stale_at.is_some()
+        };
+        (0..)
+            .map(|attempt: u64| Plan::draw_for(workload, seed.wrapping_add(attempt << 32)))
+            .filter(|plan| plan.has_replicated_log() && !plan.is_steady())
+            .find(|plan| {
+                plan.faults
+                    .iter()
+                    .filter_map(Fault::kill)
+                    .any(is_journal_fault)
+            })
+            .expect("an endless sequence")
+    }
+
+    /// Lets people mix up the journals of some clusters with a replicated log. Voters restart with
+    /// older copies: one of them, several, or all. The copies are made one after another, and the
+    /// nodes go on meanwhile. Or all nodes stop, and one comes back without its journal.
+    pub(super) fn draw_old_copies(&mut self, rng: &mut Rng) {
+        if !self.has_replicated_log() || !self.has_journals() || !rng.chance(0.5) {
+            return;
+        }
+        // An old copy brings back messages whose offsets others have by now. Nodes without a vote keep
+        // the first message that reaches them, so they may differ.
+        let has_deaths = self.faults.iter().any(|fault| fault.end > self.heal);
+        if has_deaths && self.config.workload == Name::Kafka {
+            return;
+        }
+        // With an old copy and a clock that was set back, a node could use an epoch again.
+        for kill in self.kills_mut() {
+            kill.earlier_epoch = None;
+        }
+        let voters = self.nodes.min(MAX_VOTERS);
+        for _ in 0..1 + rng.below(3) {
+            let start = self.draw_time(rng);
+            let end = start + draw_ms(rng, 1, 4000);
+            if end > self.heal {
+                continue;
+            }
+            let one = rng.below(voters as u64) as usize;
+            let mut kill = Kill {
+                nodes: vec![one],
+                crash_after: None,
+                ..self.draw_kill(rng)
+            };
+            let kind = rng.below(5);
+            if kind == 4 {
+                let lost = Kill {
+                    is_journal_lost: true,
+                    ..kill.clone()
+                };
+                self.add_kill(start, end, lost);
+            }
+            match kind {
+                0 | 1 => {}
+                2 => kill.nodes = (0..voters).filter(|_| rng.chance(0.5)).collect(),
+                _ => kill.nodes = (0..self.nodes).collect(),
+            }
+            if kind < 4 {
+                let mut time = Instant::from_micros(rng.below(start.as_micros().max(1)));
+                for &node in &kill.nodes {
+                    kill.copies.insert(node, time);
+                    time = (time + draw_ms(rng, 0, 500)).min(start);
+                }
+            }
+            if !kill.nodes.is_empty() {
+                self.add_kill(start, end, kill);
+            }
+        }
+    }
+
+    /// Adds a wipe to some plans, and journals from an earlier cluster to others.
+    pub(super) fn draw_earlier_journals(&mut self, rng: &mut Rng) {
+        if !self.has_replicated_log() || !self.has_journals() {
+            return;
+        }
+        // A minority of the voters, and some of the other nodes.
+        let voters = self.nodes.min(MAX_VOTERS);
+        let mut few = Vec::new();
+        for node in 0..self.nodes {
+            let is_rest = |voter: &usize| *voter != node && !few.contains(voter);
+            if rng.chance(if node < voters { 0.5 } else { 0.2 }) && is_majority(voters, is_rest) {
+                few.push(node);
+            }
+        }
+        let start = self.draw_time(rng);
+        let end = (start + draw_ms(rng, 1, 4000)).min(self.heal);
+        match rng.below(4) {
+            0 => self.add_wipe(few, start, end, rng),
+            1 | 2 if !few.is_empty() => {
+                // Half of them were offline during the wipe, and have never been part of this cluster.
+                let start = if rng.chance(0.5) {
+                    start
+                } else {
+                    Instant::ZERO
+                };
+                self.add_stale_journals(few, start, end, rng);
+            }
+            _ => {}
+        }
+    }
+
+    /// Stops all nodes, and deletes the journals of all but the `offline` ones, which return later.
+    fn add_wipe(&mut self, offline: Vec<usize>, start: Instant, end: Instant, rng: &mut Rng) {
+        let wipe = Kill {
+            nodes: (0..self.nodes)
+                .filter(|node| !offline.contains(node))
+                .collect(),
+            is_journal_lost: true,
+            ..Kill::default()
+        };
+        self.add_kill(start, end, wipe);
+        if !offline.is_empty() {
+            let kill = Kill {
+                nodes: offline,
+                disk_draw: rng.next(),
+                ..Kill::default()
+            };
+            self.add_kill(start, (end + draw_ms(rng, 0, 8000)).min(self.heal), kill);
+        }
+    }
+
+    /// Restarts `nodes` with journals from an earlier cluster. No other journal is harmed, so nothing
+    /// that is committed may be lost.
+    fn add_stale_journals(
+        &mut self,
+        nodes: Vec<usize>,
+        start: Instant,
+        end: Instant,
+        rng: &mut Rng,
+    ) {
+        for kill in self.kills_mut() {
+            (kill.is_journal_lost, kill.earlier_epoch) = (false, None);
+            kill.copies.clear();
+        }
+        // Some copies date from the earlier cluster's first moments, before they had its ID.
+        let first_request = self.requests.first().map_or(start, |request| request.time);
+        let time = if rng.chance(0.2) {
+            first_request + self.network.latency.mul_f64(8.0 * rng.fraction())
+        } else {
+            self.heal
+        };
+        let kill = Kill {
+            nodes,
+            disk_draw: rng.next(),
+            stale_at: Some(time),
+            ..Kill::default()
+        };
+        self.add_kill(start, end, kill);
+    }
+
+    /// Returns the plan of the cluster that ran on the same nodes before they were wiped. It had other
+    /// requests, and its nodes lost their journals whenever they were killed alone.
+    pub fn earlier_cluster(&self) -> Plan {
+        let mut plan = self.clone();
+        plan.seed = !self.seed;
+        plan.config.epoch /= 2;
+        plan.faults
+            .retain(|fault| fault.kill().is_none_or(|kill| kill.stale_at.is_none()));
+        for kill in plan.kills_mut() {
+            kill.is_journal_lost = kill.nodes.len() == 1;
+        }
+        for request in &mut plan.requests {
+            request.value = !request.value;
+        }
+        plan
+    }
+}

@@ -1,0 +1,82 @@
+//! Bugs that let two clusters mix, or cost a node a journal that it should keep.
+
+use crate::patched::Patch;
+
+const CENSUS: &str = "src/hubcast/cluster/mod.rs";
+const NODE: &str = "src/hubcast/node/cluster.rs";
+const FOUNDING: &str = "src/hubcast/consensus/founding.rs";
+
+pub const CLUSTERS: &[Patch] = &[
+    Patch {
+        mistake: "a message from another cluster is handled",
+        file: NODE,
+        right: "&& self.cluster() != Some(id)",
+        wrong: "&& self.cluster() != Some(id) && false",
+    },
+    Patch {
+        mistake: "the journal does not store the cluster ID",
+        file: NODE,
+        right: "journal::write_cluster(&mut self.records, &self.workload);",
+        wrong: "journal::write_cluster(&mut Vec::new(), &self.workload);",
+    },
+    Patch {
+        mistake: "a node serves clients during a conflict",
+        file: "src/hubcast/node/mod.rs",
+        right: "self.reject_in_conflict()?;",
+        wrong: "let _ = self.reject_in_conflict();",
+    },
+    Patch {
+        mistake: "a stale journal is overwritten",
+        file: "src/hubcast/journal/mod.rs",
+        right: "self.disk.keep_copy(label)?;",
+        wrong: "format!(\"journal.{label}\");",
+    },
+    Patch {
+        mistake: "a majority of any one node list decides",
+        file: CENSUS,
+        right: "lists.all(|voters| has_majority(*id, *voters))",
+        wrong: "lists.any(|voters| has_majority(*id, *voters))",
+    },
+    Patch {
+        mistake: "a voter without its memory counts in a census",
+        file: CENSUS,
+        right: ".filter(|(_, claim)| claim.has_vote)",
+        wrong: ".filter(|(_, claim)| claim.has_vote || true)",
+    },
+    Patch {
+        mistake: "answers from an earlier round count in a census",
+        file: CENSUS,
+        right: "conflict.answers.clear();",
+        wrong: "",
+    },
+    Patch {
+        mistake: "commands commit together with the founding entry",
+        file: FOUNDING,
+        right: "matches!(self.founding, Founding::Proposing(_))",
+        wrong: "false",
+    },
+    Patch {
+        mistake: "a new leader proposes a second cluster ID",
+        file: FOUNDING,
+        right: "entry.cluster().is_none()",
+        wrong: "entry.cluster() != Some(id)",
+    },
+    Patch {
+        mistake: "a voter keeps a log with another cluster ID",
+        file: FOUNDING,
+        right: "if self.is_dead(self.uncommitted()) {",
+        wrong: "if self.is_dead(self.uncommitted()) && false {",
+    },
+    Patch {
+        mistake: "a voter accepts a log with another cluster ID",
+        file: "src/hubcast/consensus/turn.rs",
+        right: "if self.is_dead(message.body.entries().iter()) {",
+        wrong: "if self.is_dead(message.body.entries().iter()) && false {",
+    },
+    Patch {
+        mistake: "incarnations from another cluster are believed",
+        file: FOUNDING,
+        right: "if !has_history {",
+        wrong: "if !has_history && false {",
+    },
+];
