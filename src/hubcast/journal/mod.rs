@@ -128,7 +128,7 @@
 //! | 3 | 2 | c07f742 | replicated-log records. Lines may exceed 16 MiB, and a leader's snapshot may end with entries that are repeated after it |
 //! | 4 | 4 | b44a712 | long turns, states and logs are split into parts |
 //! | 5 | 5 | 83ae02b | the header names the workload and the voters |
-//! | 6 | 6 | FORMAT6 | the cluster's ID, and the log's founding entry |
+//! | 6 | 6 | e1a22c8 | the cluster's ID, and the log's founding entry |
 //!
 //! This module does no I/O. A [`Journal`] decides on the operations and their order, and a [`Disk`]
 //! carries them out. The binary's disk uses real files. The testbed's is in memory and can crash
