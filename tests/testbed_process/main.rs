@@ -7,6 +7,7 @@ mod explanations;
 mod faulty_nodes;
 mod interruptions;
 mod maelstrom;
+mod old_journals;
 mod own_programs;
 mod quoted_text;
 mod recording;

@@ -57,13 +57,15 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         // If the program's path is wrong, this fails before a folder is created.
         find_node(options)?;
     }
+    let old_journals = warn_of_old_journals(options, layout).unwrap_or_default();
+    print(&old_journals);
     let folder = match options.maelstrom {
         true => open_folder("maelstrom", "maelstrom")?,
         false => open_folder(&options.folder(), options.workload.name())?,
     };
     let result = match carry_out(options, &folder) {
         Ok(result) => result,
-        Err(failure) => return report_abort(options, failure, &folder.path, layout),
+        Err(failure) => return report_abort(options, failure, &folder.path, &old_journals),
     };
     if let Some(table) = comparison::table(&result, &folder.path.join(cleanup::COMPARISON))? {
         print(&format!("{table}\n"));
@@ -74,6 +76,9 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     } else {
         // The next run is about to move `store/latest`.
         print(&text);
+    }
+    if !result.exits_successfully() {
+        print(&old_journals);
     }
     if options.job == Job::Test {
         if caller::is_maelstrom() {
@@ -87,19 +92,37 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     Ok(result.exits_successfully())
 }
 
-/// Reports a run that a node ended early as a failed run. Any other failure is passed on.
+/// Returns a warning if the nodes will find journals in the user's `--data-dir`. The checkers assume
+/// that nodes start empty.
+fn warn_of_old_journals(options: &Options, layout: Layout) -> Option<String> {
+    let directory = Path::new(options.given_data_dir()?);
+    let has_journal = |node: &String| directory.join(format!("{node}.journal")).exists();
+    // Virtual nodes keep their journals in memory.
+    (!options.virtual_time && options.node_ids().iter().any(has_journal)).then(|| {
+        let text = format!(
+            "{} holds journals from an earlier run. The checker takes their data for mistakes; \
+             use an empty --data-dir for each run",
+            caller::quote_path(directory)
+        );
+        layout.labeled(Style::Warning, "warning", &text)
+    })
+}
+
+/// Reports a run that a node ended early as a failed run, followed by a `warning`. Any other failure is passed on.
 fn report_abort(
     options: &Options,
     failure: Failure,
     folder: &Path,
-    layout: Layout,
+    warning: &str,
 ) -> Result<bool, Failure> {
+    let layout = Layout::for_stdout(options);
     let (Some(node), None) = (failure.node, signals::signal_received()) else {
         return Err(failure);
     };
     let summary = format!("{} aborted the run", options.node_ids()[node]);
     print(&layout.labeled(Style::Fail, "FAIL", &summary));
     print_error(&shorten_paths(&failure.text, folder));
+    print(warning);
     if options.job == Job::Test {
         print(&format!("\n{INVALID}\n"));
     }

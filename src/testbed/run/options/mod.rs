@@ -339,9 +339,21 @@ impl Options {
         self.log_stderr || self.log_net_send || self.log_net_recv
     }
 
+    /// The `--data-dir` among the node's arguments.
+    pub fn given_data_dir(&self) -> Option<&str> {
+        let mut args = self.node_args.iter().map(String::as_str);
+        match args.find_map(|arg| {
+            arg.strip_prefix(DATA_DIR)
+                .filter(|rest| !rest.starts_with('-'))
+        })? {
+            "" => args.next(),
+            rest => rest.strip_prefix('='),
+        }
+    }
+
     /// Whether the run must choose a folder for the nodes' journals.
     pub fn needs_data_dir(&self) -> bool {
-        let is_given = self.node_args.iter().any(|arg| arg == DATA_DIR);
+        let is_given = self.given_data_dir().is_some();
         // Another program may not have the option.
         self.may_kill_nodes() && !self.volatile && self.bin.is_none() && !is_given
     }
