@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::Origin;
 use super::requests::DEFAULT_TIMEOUT;
+use super::{Origin, Packet, StateMachine};
 use crate::time::Instant;
 
 /// A command whose node waits for an answer.
@@ -11,6 +11,8 @@ use crate::time::Instant;
 pub struct Guest {
     /// Whether its node had to send it more than once.
     pub is_repeated: bool,
+    /// Whether it came by a detour, so that the tree may not bring its node the result.
+    pub has_left_tree: bool,
     arrived_at: Instant,
 }
 
@@ -23,14 +25,16 @@ pub struct Guests {
 }
 
 impl Guests {
-    pub fn insert(&mut self, now: Instant, origin: Origin, is_repeated: bool) {
+    /// Adds the command that `packet` proposes.
+    pub fn insert<M: StateMachine>(&mut self, now: Instant, origin: Origin, packet: &Packet<M>) {
         if self.prune_at <= now {
             self.prune_at = now + DEFAULT_TIMEOUT;
             self.guests
                 .retain(|_, guest| now < guest.arrived_at + DEFAULT_TIMEOUT);
         }
         let guest = Guest {
-            is_repeated,
+            is_repeated: packet.checks_route,
+            has_left_tree: packet.detour.is_some(),
             arrived_at: now,
         };
         self.guests.insert(origin, guest);

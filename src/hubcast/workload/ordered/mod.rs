@@ -263,8 +263,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         match (self.transport.receive(now, packet), &mut self.voter) {
             (Some(Arrival::Packet(mut packet)), Some(voter)) => {
                 if let Letter::<M>::Propose(command) = &packet.letter {
-                    self.guests
-                        .insert(now, M::origin(command), packet.checks_route);
+                    self.guests.insert::<M>(now, M::origin(command), &packet);
                 }
                 packet.letter.commands_mut().iter_mut().for_each(amend);
                 voter.handle_packet(now, &packet);
@@ -309,7 +308,7 @@ impl<M: StateMachine> OrderedCommands<M> {
     }
 
     /// Sends the reply to a command to the node that has asked this one, if any has. If the result
-    /// `is_on_its_way` there anyway, only a node that has had to ask again gets the reply.
+    /// `is_on_its_way` there anyway, only a node that has had trouble with the tree gets the reply.
     pub fn answer_guest<I: From<Packet<M>>>(
         &mut self,
         origin: Origin,
@@ -318,7 +317,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         effects: &mut Effects<'_, I>,
     ) {
         if let Some(guest) = self.guests.take(origin)
-            && (guest.is_repeated || !is_on_its_way)
+            && (guest.is_repeated || guest.has_left_tree || !is_on_its_way)
         {
             let leader = self.leader().unwrap_or(0);
             let letter = Letter::Answer {

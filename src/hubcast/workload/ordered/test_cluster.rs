@@ -18,6 +18,8 @@ pub struct Cluster<W: Workload> {
     pub journals: Vec<Vec<W::Item>>,
     /// The nodes that no item leaves or reaches.
     pub away: Vec<usize>,
+    /// The nodes that only direct items reach, as if their hub were cut off.
+    pub off_tree: Vec<usize>,
     in_transit: VecDeque<(usize, W::Item)>,
     /// The length of the longest item so far. Unit: bytes of JSON.
     pub longest: usize,
@@ -34,6 +36,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
             nodes: vec![W::default(); nodes],
             journals,
             away: Vec::new(),
+            off_tree: Vec::new(),
             in_transit: VecDeque::new(),
             longest: 0,
             now: Instant::ZERO,
@@ -104,6 +107,8 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
                     Route::Journal => false,
                     _ => true,
                 };
+                let is_on_route =
+                    is_on_route && (item.is_direct() || !self.off_tree.contains(&node));
                 if is_on_route && !self.away.contains(&from) && !self.away.contains(&node) {
                     self.act(node, |node, effects| {
                         if node.merge(&item) {

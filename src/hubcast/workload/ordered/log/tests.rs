@@ -71,6 +71,16 @@ fn node_without_a_vote_asks_the_next_voter_if_the_first_one_is_away() {
 }
 
 #[test]
+fn node_that_the_tree_does_not_reach_needs_no_retries_once_it_has_a_detour() {
+    let mut cluster = Cluster::<Log>::start(6, Vec::new());
+    cluster.off_tree = vec![5];
+    cluster.send(5, 7);
+    assert!(cluster.run_until(4000).contains(r#""offset":0}"#));
+    cluster.send(5, 8);
+    assert!(cluster.run_until(4100).contains(r#""offset":1}"#));
+}
+
+#[test]
 fn node_without_a_vote_sends_a_command_again_only_while_its_client_waits() {
     let mut cluster = Cluster::<Log>::start(6, Vec::new());
     cluster.away = vec![5];
