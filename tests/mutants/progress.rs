@@ -11,6 +11,12 @@ const REQUESTS: &str = "src/hubcast/workload/ordered/requests.rs";
 
 pub const PROGRESS: &[Patch] = &[
     Patch {
+        mistake: "the result of a command on a detour is left to the tree",
+        file: "src/hubcast/workload/ordered/mod.rs",
+        right: " || guest.has_left_tree",
+        wrong: "",
+    },
+    Patch {
         mistake: "packets never leave the tree",
         file: ROUTES,
         right: "self.0.get(&to)?.relays.as_deref()",
@@ -39,6 +45,12 @@ pub const PROGRESS: &[Patch] = &[
         file: TRANSFERS,
         right: "|round| round < answered",
         wrong: "|round| round <= answered",
+    },
+    Patch {
+        mistake: "a lost round is repeated at the same size",
+        file: TRANSFERS,
+        right: "self.window = sent.div_ceil(2);",
+        wrong: "self.window = sent;",
     },
     Patch {
         mistake: "a transfer sends all its parts at once",

@@ -147,6 +147,12 @@ impl Plan {
                 self.small_limits.insert(segment, value);
             }
         }
+        // A transfer needs a queue that holds one part, which may end with the largest request.
+        let largest = self.streams.iter().map(|stream| stream.call.bytes()).max();
+        let part = self.limit(Limit::PartBytes) + 2 * (largest.unwrap_or(0) + REQUEST_BYTES);
+        if self.has_replicated_log() && self.limit(Limit::QueueBytes) < part {
+            self.small_limits.insert(Limit::QueueBytes, part);
+        }
     }
 
     /// Draws limits that the load just [fits into](Plan::is_within_limits).

@@ -91,6 +91,22 @@ fn part_is_resent_only_when_a_later_round_shows_it_missing() {
 }
 
 #[test]
+fn transfer_gets_through_a_queue_that_drops_whole_rounds() {
+    let (mut sender, mut receiver) = (transport(1), transport(0));
+    sender.post(NOW, 0, long_letter(8), false);
+    let mut letters = Vec::new();
+    for _ in 0..20 {
+        let mut packets = sender.take_outbox();
+        if part_indices(&packets).len() > 1 {
+            packets.drain(..packets.len() - 1);
+        }
+        letters.extend(deliver(&mut receiver, &packets));
+        deliver(&mut sender, &receiver.take_outbox());
+    }
+    assert_eq!(letters, [long_letter(8)]);
+}
+
+#[test]
 fn timer_repeats_the_end_but_no_part() {
     let mut sender = transport(1);
     sender.post(NOW, 0, long_letter(6), false);

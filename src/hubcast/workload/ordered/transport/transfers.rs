@@ -18,8 +18,9 @@
 //!    later round, because within its own it may merely have been overtaken.
 //!
 //! The window doubles up to [`Limit::TransferBytes`] for as long as that hardly makes a round take
-//! longer, so little data queues up on a narrow link. Each node has at most one transfer to each
-//! other node.
+//! longer, so little data queues up on a narrow link. It halves after a round of which nothing has
+//! arrived, because a full queue on the way may have dropped it. Each node has at most one transfer
+//! to each other node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -70,6 +71,8 @@ pub struct Outgoing<M: StateMachine> {
     parts: Vec<(PartOf<M>, Option<u64>)>,
     /// How many parts the last receipt has listed.
     received: i64,
+    /// The bytes of this round's parts, and how many parts had been received when it began.
+    flight: (usize, i64),
     round: u64,
     /// When the round began.
     round_at: Instant,
@@ -93,6 +96,7 @@ impl<M: StateMachine> Outgoing<M> {
             message,
             parts: parts.into_iter().map(|part| (part, None)).collect(),
             received: 0,
+            flight: (0, 0),
             round: 0,
             round_at: Instant::ZERO,
             quickest: Duration::MAX,
@@ -134,10 +138,13 @@ impl<M: StateMachine> Outgoing<M> {
     /// Returns the letters of the next round, for a receiver that has these parts.
     pub fn begin_round(&mut self, now: Instant, have: &Ranges, limits: &Limits) -> Vec<Letter<M>> {
         let (transfer, answered) = (self.id, self.round);
-        if answered > 0 {
+        let (sent, received) = self.flight;
+        if sent > 0 {
             let took = now - self.round_at;
             self.quickest = self.quickest.min(took);
-            if took <= QUICK_ROUND.max(self.quickest * 3 / 2) {
+            if self.received == received {
+                self.window = sent.div_ceil(2);
+            } else if took <= QUICK_ROUND.max(self.quickest * 3 / 2) {
                 self.window = self.window.saturating_mul(2);
             }
         }
@@ -159,7 +166,7 @@ impl<M: StateMachine> Outgoing<M> {
                 part: part.clone(),
             });
         }
-        self.pause = MIN_PAUSE;
+        (self.flight, self.pause) = ((bytes, self.received), MIN_PAUSE);
         letters.push(self.end(now));
         letters
     }
