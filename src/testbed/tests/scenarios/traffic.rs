@@ -95,10 +95,11 @@ fn an_idle_cluster_sends_only_its_first_digests_and_a_busy_one_sends_none() {
         let nodes = test.cluster.nodes();
         assert!(nodes.iter().all(|node| node.poll_timeout().is_none()));
         // Each end of a link sends a digest, and each answers. An unmeasured link waits for 1.25 s.
-        // If the answer takes longer, the leaves search for a backup hub until it arrives.
-        let bound = if latency * 2 > 1250 { 40 } else { 4 };
+        // If the answer takes longer, the leaves search for a backup hub until it arrives, and a
+        // second round trip confirms that the network is slow.
+        let (bound, trips) = if latency * 2 > 1250 { (45, 3) } else { (4, 2) };
         assert!(sent.messages() <= bound * 24, "{sent:?}");
-        assert!(test.last_message <= Instant::ZERO + secs(1) + ms(latency) * 4);
+        assert!(test.last_message <= Instant::ZERO + secs(1) + ms(latency) * 2 * trips);
     }
     let mut test = TestCluster::standard();
     test.add_load(50, secs(20), 0..25);
