@@ -104,6 +104,45 @@ fn the_checker_rejects_a_shared_offset_but_not_a_second_read() {
 }
 
 #[test]
+fn a_value_that_nobody_sent_fails_a_story() {
+    let story = "nodes 1\nexpect all\n0 broadcast n0 11\n100 end";
+    let cases = [ACCEPTS, &SHOWS_11.replace("[11]", "[11,99]")].concat();
+    let traced = trace("invented", story, Some(&cases));
+    traced.assert(1, "FAIL: ");
+    traced.assert(1, "99");
+}
+
+#[test]
+fn a_request_that_hangs_without_a_fault_fails_a_story() {
+    let story = "nodes 1\nexpect all\n0 broadcast n0 11\n100 broadcast n0 12\n5500 end";
+    let cases = [r#"*'"message":12'*) continue ;;"#, ACCEPTS, SHOWS_11].concat();
+    let words = "FAIL: n0 did not reply within 5 s to the broadcast at 0.1";
+    trace("hangs", story, Some(&cases)).assert(1, words);
+}
+
+#[test]
+fn a_forgotten_commit_fails_on_the_same_node_and_is_a_warning_on_another() {
+    let forgets = r#"*'"send"'*) body='"type":"send_ok","offset":0' ;;
+        *'"poll"'*) body='"type":"poll_ok","msgs":{"0":[[0,11]]}' ;;
+        *'"commit_offsets"'*) body='"type":"commit_offsets_ok"' ;;
+        *) body='"type":"list_committed_offsets_ok","offsets":{}' ;;"#;
+    let story = |node| {
+        format!(
+            "nodes 2\nexpect all\n0 send n0 11\n500 commit n0 0\n1500 committed {node}\n2000 end"
+        )
+    };
+    let traced = trace("forgets", &story("n0"), Some(forgets));
+    traced.assert(1, "n0 listed no committed offset for key 0");
+    traced.assert(1, r#"c0 -> n0 commit_offsets offsets={"0":0}"#);
+    traced.assert(1, "n0 -> c0 list_committed_offsets_ok offsets={}");
+    let greets = r#"*'"hello"'*) continue ;; *'"send"'*) body='"type":"send_ok","offset":0'
+        echo '{"src":"n0","dest":"n1","body":{"type":"hello"}}' ;;"#;
+    let words = "warning: n1 did not list offset 0 as committed";
+    trace("stale", &story("n1"), Some(&[greets, forgets].concat())).assert(0, words);
+    trace("commits", &story("n0"), None).assert(0, "the committed offset 0");
+}
+
+#[test]
 fn a_story_with_nothing_to_check_fails() {
     for (story, reason) in [
         ("0 read n1", "the story has no broadcast, send or add"),

@@ -55,27 +55,57 @@ fn a_sound_node_passes() {
     assert_eq!(verdict(&output), "PASS: 6 stories did not break star");
 }
 
-#[test]
-fn a_node_that_is_only_slow_is_late() {
-    let folder = empty_folder("late");
-    // The nodes share a file, and only reveal its contents once they have run for 30 s.
-    let node = shell_node(
-        r#"*'"send"'*)
-            msg=${line##*\"msg\":}; msg=${msg%%[,\}]*}; echo "[$msg,$msg]" >> log
-            body="\"type\":\"send_ok\",\"offset\":$msg" ;;
+/// Tortures a log whose nodes share a file. `on_send` and `on_poll` run only in the story 'one'.
+fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
+    let cases = r#"*'"hello"'*) continue ;;
+        *'"send"'*)
+            msg=${line##*\"msg\":}; msg=${msg%%[,\}]*}
+            body="\"type\":\"send_ok\",\"offset\":$msg"
+            case $PWD in *-one) ON_SEND ;; esac
+            echo "[$msg,$msg]" >> log ;;
         *'"poll"'*)
             from=$(echo "$line" | sed -n 's/.*"0":\([0-9]*\).*/\1/p')
-            case $PWD in *-one) [ $(($(date +%s) - born)) -ge 30 ] || from=99 ;; esac
+            case $PWD in *-one) ON_POLL ;; esac
             log=$(sort log | awk -F'[],]' "\$2 >= ${from:-0}" | paste -sd, -)
             body="\"type\":\"poll_ok\",\"msgs\":{\"0\":[$log]}" ;;
-        *'"commit_offsets"'*) body='"type":"commit_offsets_ok"' ;;
-        *) body='"type":"list_committed_offsets_ok","offsets":{}' ;;"#,
+        *'"commit_offsets"'*)
+            echo "$line" | grep -o '"0":[0-9]*' > committed
+            body='"type":"commit_offsets_ok"' ;;
+        *) body="\"type\":\"list_committed_offsets_ok\",\"offsets\":{$(cat committed)}" ;;"#;
+    let node = shell_node(
+        &cases
+            .replace("ON_SEND", on_send)
+            .replace("ON_POLL", on_poll),
     );
+    let folder = empty_folder(name);
     write_script(&folder.join("node"), &format!("born=$(date +%s)\n{node}"));
-    let output = run(0, &folder, "torture -w kafka --bin ./node");
+    verdict(&run(0, &folder, "torture -w kafka --bin ./node"))
+}
+
+#[test]
+fn a_node_that_is_only_slow_is_late() {
+    let greets = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
+    let hides_for_30_s = "[ $(($(date +%s) - born)) -ge 30 ] || from=99";
+    let verdict = torture_log("late", greets, hides_for_30_s);
     assert!(
-        verdict(&output).starts_with("LATE: in 'one' (no fault), "),
-        "{output}"
+        verdict.starts_with("LATE: in 'one' (no fault), "),
+        "{verdict}"
+    );
+}
+
+#[test]
+fn a_node_whose_timeouts_are_too_short_for_the_latency_is_slow() {
+    // It gives up if 15 calls to lin-kv take more than a second or two.
+    let is_impatient = r#"began=$(date +%s)
+        for call in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15; do
+            echo '{"src":"n1","dest":"lin-kv","body":{"type":"read","key":0,"msg_id":1}}'
+            read -r reply
+        done
+        [ $(($(date +%s) - began)) -lt 2 ] || body='"type":"error","code":0'"#;
+    let verdict = torture_log("slow", is_impatient, ":");
+    assert!(
+        verdict.starts_with("SLOW: in 'one' (no fault), "),
+        "{verdict}"
     );
 }
 

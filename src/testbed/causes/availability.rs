@@ -102,14 +102,14 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
     let is_alike = |each: &&Operation<'_>| {
         kinds.contains(each.kind.as_str()) && each.node.is_some_and(|node| nodes.contains(&node))
     };
-    format!(
-        "{} of {} {} requests to {} {what}{}.",
-        operations.len(),
-        run.operations.iter().filter(is_alike).count(),
-        list(&kinds),
-        run.names(&nodes),
+    let all = run.operations.iter().filter(is_alike).count();
+    let partitions = if operations.len() < all {
         describe_partitions(run, operations)
-    )
+    } else {
+        String::new()
+    };
+    let (count, kinds, nodes) = (operations.len(), list(&kinds), run.names(&nodes));
+    format!("{count} of {all} {kinds} requests to {nodes} {what}{partitions}.")
 }
 
 /// Says how many of these operations overlapped a partition; empty if the run had none.

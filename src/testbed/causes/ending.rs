@@ -7,10 +7,11 @@ use hubcast::workload::Name;
 
 use super::kafka;
 use super::replay::replay;
+use super::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::story::{Action, Story};
+use crate::story::{KEY, Story};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::words::{list, plural};
+use crate::workloads::words::{duration, list, plural, seconds};
 
 /// The most findings about nodes that a verdict spells out.
 const MAX_CLAUSES: usize = 2;
@@ -36,10 +37,8 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
         problems.clear();
         warnings.push("offsets were not checked, because the story sends a message twice".into());
     }
-    let is_write =
-        |action: &Action| action.asked_node().is_some() && !matches!(action, Action::Read(_));
     let actions = story.actions.iter();
-    let writes = actions.filter(|(_, action)| is_write(action)).count();
+    let writes = actions.filter(|(_, action)| action.is_write()).count();
     // The requests that warm up a cluster have other values.
     let is_from_story = |operation: &&Operation<'_>| {
         let has_value = |field| {
@@ -66,7 +65,10 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
             problems.clear();
         }
         problems.insert(0, missing.join("; "));
+    } else if problems.is_empty() {
+        problems.extend(find_hang(run));
     }
+    warnings.extend(find_stale_commit(run));
     if (1..writes).contains(&acknowledged) {
         warnings.push(format!(
             "only {acknowledged} of {} {} acknowledged; the nodes may lose the rest",
@@ -75,6 +77,68 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
         ));
     }
     Findings { problems, warnings }
+}
+
+/// Whether the testbed dropped a message or killed a node.
+pub fn had_fault(run: &Recorded<'_>) -> bool {
+    run.messages.iter().any(|each| each.dropped.is_some())
+        || run.outages.iter().any(|outages| !outages.is_empty())
+}
+
+/// Describes the first request that timed out although nothing went wrong around it.
+fn find_hang(run: &Recorded<'_>) -> Option<String> {
+    let hung = run
+        .operations
+        .iter()
+        .filter(|_| !had_fault(run))
+        .find(|each| {
+            each.outcome != Outcome::Ok && matches!(run.find_exchange(each), Some((_, None)))
+        })?;
+    let (node, at) = (&run.nodes[hung.node?], seconds(hung.begun.time));
+    let timeout = hung.duration()?.as_secs_f64();
+    Some(format!(
+        "{node} did not reply within {timeout:.0} s to the {} at {at}",
+        hung.kind
+    ))
+}
+
+/// Describes the first node that did not list an offset which another node had acknowledged.
+pub fn find_stale_commit(run: &Recorded<'_>) -> Option<String> {
+    let (offset, [commit, list]) = kafka::find_missed_commit(run, |a, b| a != b)?;
+    let (node, other) = (&run.nodes[list.node?], &run.nodes[commit.node?]);
+    let delay = duration(list.begun.time - commit.begun.time);
+    Some(format!(
+        "{node} did not list offset {offset} as committed {delay} after {other} was given it"
+    ))
+}
+
+/// Whether every defect of the final reads could be gone if they had come later: nothing was counted
+/// twice or overwritten, and the nodes talk at all.
+pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
+    let sums = replay(run, Consistency::default()).sums;
+    let is_too_high = sums.is_some_and(|sums| {
+        let highest = sums.ranges.last().map(|(_, high)| high);
+        story.workload == Name::GCounter && sums.final_reads.iter().max() > highest
+    });
+    let exchanges = Exchanges::new(run);
+    let ledger = exchanges.ledger();
+    let has_lost_update = ledger.calls.values().any(|calls| {
+        calls
+            .iter()
+            .any(|call| run.messages[*call].kind() == "read")
+            && calls
+                .iter()
+                .any(|call| ledger.overwrites.contains_key(call))
+    });
+    !find_missing(run).is_empty() && run.has_server_traffic() && !is_too_high && !has_lost_update
+}
+
+/// Whether a final read returned something incomplete or wrong, rather than nothing.
+pub fn has_wrong_read(run: &Recorded<'_>) -> bool {
+    let sums = replay(run, Consistency::default()).sums;
+    let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
+    (0..run.nodes.len())
+        .any(|node| find_defect(run, node, ranges).is_some_and(|defect| defect != Defect::NoReply))
 }
 
 fn is_down(run: &Recorded<'_>, node: usize) -> bool {
@@ -148,10 +212,16 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
                 None => Some(Defect::NoReply),
             }
         }
-        Some(Name::Kafka) => match find_final_polls(run, node) {
-            shown if shown.is_empty() && answered.is_none() => Some(Defect::NoReply),
-            shown => lacks("send", "msg", &|message| shown.contains(&message)),
-        },
+        Some(Name::Kafka) => {
+            let (shown, has_failed) = find_final_polls(run, node);
+            let missing = lacks("send", "msg", &|message| shown.contains(&message));
+            let is_unanswered = has_failed && (missing.is_some() || shown.is_empty());
+            if is_unanswered {
+                Some(Defect::NoReply)
+            } else {
+                missing
+            }
+        }
         _ => match answered.and_then(|read| read.shown.as_ref()) {
             Some(shown) => lacks("broadcast", "value", &|value| shown.contains(value)),
             None => Some(Defect::NoReply),
@@ -159,19 +229,22 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
     }
 }
 
-/// The messages in a node's final polls. These begin at the first message again, after a crash of the
-/// client.
-fn find_final_polls(run: &Recorded<'_>, node: usize) -> Vec<i64> {
-    let mut shown = Vec::new();
+/// The messages in a node's final polls, and whether one of those failed. They begin at the first
+/// message again, after a crash of the client.
+fn find_final_polls(run: &Recorded<'_>, node: usize) -> (Vec<i64>, bool) {
+    let (mut shown, mut has_failed) = (Vec::new(), false);
     let is_own = |each: &&Operation<'_>| each.client % run.nodes.len() == node;
     for operation in run.operations.iter().filter(is_own) {
         match operation.kind.as_str() {
-            "crash" => shown.clear(),
-            "poll" => shown.extend(read_messages(operation)),
+            "crash" => (shown, has_failed) = (Vec::new(), false),
+            "poll" => {
+                shown.extend(read_messages(operation));
+                has_failed |= operation.outcome != Outcome::Ok;
+            }
             _ => {}
         }
     }
-    shown
+    (shown, has_failed)
 }
 
 /// The messages in the answer to a poll.
@@ -191,6 +264,12 @@ pub fn describe_read(read: &Operation<'_>) -> Option<String> {
             let mut values = read.shown.as_ref()?.values();
             values.dedup();
             (values, "value")
+        }
+        "list_committed_offsets" => {
+            let offset = read.answer.get("listed")?.get(KEY);
+            return Some(offset.map_or("no committed offset".into(), |offset| {
+                format!("the committed offset {offset}")
+            }));
         }
         "poll" if read.answer.get("msgs").is_some() => (read_messages(read), "message"),
         _ => return None,

@@ -197,20 +197,21 @@ impl<'a> Requests<'a> {
         later.filter(|each| each.src == Party::Node(self.node))
     }
 
-    /// A total silence whose evidence is these requests, and a reply that their clients did not
-    /// accept.
+    /// A total silence whose evidence is these requests, and some other messages.
     fn report(
         &self,
         mistake: &'static str,
         conclusion: String,
         requests: &[&Request<'a>],
-        reply: Option<&Message<'_>>,
+        others: impl IntoIterator<Item = &'a Message<'a>>,
     ) -> Silence {
         let mut focus = Focus::on(requests.iter().map(|request| request.operation).collect());
-        if let Some(reply) = reply {
-            let messages = &self.run.messages;
-            focus.messages = vec![messages.partition_point(|each| each.sent < reply.sent)];
-        }
+        let index = |message: &Message<'_>| {
+            self.run
+                .messages
+                .partition_point(|each| each.sent < message.sent)
+        };
+        focus.messages = others.into_iter().map(index).collect();
         let exchanges = self.exchanges.get_or_init(|| Exchanges::new(self.run));
         let explanation = Explanation {
             item: self.name.into(),
@@ -268,7 +269,7 @@ impl<'a> Requests<'a> {
                     && (reply.kind() == "error" || reply.kind().starts_with(each.message.kind()))
             })
         };
-        let wrong: Vec<(&Request<'a>, &Message<'_>)> = self
+        let wrong: Vec<(&Request<'a>, &'a Message<'a>)> = self
             .open()
             .filter_map(|request| {
                 let (client, ended) = (request.message.src, request.operation.ended?);
@@ -346,40 +347,51 @@ impl<'a> Requests<'a> {
         let since = last.unwrap_or(first.message).sent;
         let mut text = match last {
             Some(_) => format!(
-                "{name} last replied to a client at {}; the next {count} requests timed out.",
+                "{name} last answered a request in time at {}; the next {count} timed out.",
                 seconds(since.time)
             ),
             None => format!("all {count} requests to {name} timed out."),
         };
-        text += &self.describe_activity(since);
+        let (activity, last_messages) = self.describe_activity(since);
+        text += &activity;
         let period = [since.time, first.message.sent.time];
         text += &self.run.describe_error(self.node, period);
         let requests: Vec<&Request<'a>> = answered.into_iter().chain([first]).collect();
-        Some(self.report("got no answer from some moment on", text, &requests, None))
+        let others = last_messages.into_iter().chain(self.last_contact(first));
+        Some(self.report("got no answer from some moment on", text, &requests, others))
     }
 
-    /// Says what the node sent after this moment, and the first message it received after falling silent.
-    fn describe_activity(&self, since: Mark) -> String {
+    /// The last message that the node exchanged with a peer or service before this request.
+    fn last_contact(&self, request: &Request<'a>) -> Option<&'a Message<'a>> {
+        let (node, at) = (Party::Node(self.node), request.message.sent);
+        self.run.messages.iter().rfind(|each| {
+            let has_arrived = each.dest == node && each.arrived.is_some_and(|arrived| arrived < at);
+            each.is_between_servers() && (each.src == node && each.sent < at || has_arrived)
+        })
+    }
+
+    /// Says what the node sent after this moment. If it fell silent, also returns its last message and
+    /// the next one that it received.
+    fn describe_activity(&self, since: Mark) -> (String, Vec<&'a Message<'a>>) {
         let Some(last) = self.sent_after(Mark::default()).last() else {
-            return String::new();
+            return Default::default();
         };
         if last.sent.time > since.time + LONG {
             let kinds = count_kinds(self.sent_after(since));
             let count = plural(kinds.values().sum(), "message");
             let most = kinds.into_iter().max_by_key(|(_, count)| *count);
-            let (kind, _) = most.unwrap_or_default();
-            return format!(" It sent {count} after that, mostly `{kind}`.");
+            let ((kind, _), at) = (most.unwrap_or_default(), seconds(since.time));
+            return (
+                format!(" After {at} it sent {count}, mostly `{kind}`."),
+                Vec::new(),
+            );
         }
         let next = (self.run.messages.iter())
             .filter(|each| each.dest == Party::Node(self.node) && each.is_between_servers())
             .filter(|each| each.arrived > Some(last.sent))
             .min_by_key(|each| each.arrived);
-        let next = next.map_or(String::new(), |next| {
-            let (kind, src) = (next.kind(), self.run.name(next.src));
-            format!(" The next message it received was a `{kind}` from {src}.")
-        });
-        let at = seconds(last.sent.time);
-        format!(" It sent nothing at all after {at}.{next}")
+        let text = format!(" It sent nothing at all after {}.", seconds(last.sent.time));
+        (text, [last].into_iter().chain(next).collect())
     }
 
     /// The node left many requests of one type unanswered.
@@ -388,15 +400,21 @@ impl<'a> Requests<'a> {
         let kind = first.message.kind();
         let same = self.all.iter().filter(|each| each.message.kind() == kind);
         let all = same.clone().count();
-        let open = same.filter(|each| each.is_open).count();
+        let open = same.clone().filter(|each| each.is_open).count();
         if open < MIN_UNANSWERED || (open as f64) < all as f64 * MIN_SHARE {
             return None;
         }
         let name = self.name;
         let text = format!("{open} of {all} {kind} requests to {name} timed out.");
+        let replied = |each: &&Request<'a>| each.reply.map(|reply| reply.sent);
+        let before = same.filter(|each| each.message.sent < first.message.sent);
+        let answered = before
+            .filter(|each| each.reply.is_some())
+            .max_by_key(replied);
+        let requests: Vec<&Request<'a>> = answered.into_iter().chain([first]).collect();
         Some(Silence {
             is_total: false,
-            ..self.report("got no answer", text, &[first], None)
+            ..self.report("got no answer", text, &requests, self.last_contact(first))
         })
     }
 }

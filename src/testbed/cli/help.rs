@@ -109,9 +109,10 @@ mod tests {
     }
 
     #[test]
-    fn each_run_option_is_described_once_and_test_shows_them_all() {
+    fn each_run_option_is_described_once_and_one_page_shows_them_all() {
         let mut names = option_names(options::HELP);
-        assert_eq!(names, option_names(&page("test")));
+        assert_eq!(names, option_names(&page("options")));
+        assert!(page("help").lines().count() < 24 && page("test").lines().count() < 48);
         let count = names.len();
         names.sort_unstable();
         names.dedup();
@@ -140,7 +141,10 @@ mod tests {
         for command in ["test", "efficient", "partition", "crash", "workload"] {
             let words = command.replace("workload", "workload echo");
             let mut checked = 0;
-            for option in page(command).split("\n  -").skip(1) {
+            for option in page(&command.replace("test", "options"))
+                .split("\n  -")
+                .skip(1)
+            {
                 let option = flatten(&format!("-{option}"));
                 let name = option.split([' ', ',']).next().expect("a name");
                 // "(default: ...)" is prose; "(default ...)" is a value.
@@ -157,7 +161,7 @@ mod tests {
 
     #[test]
     fn the_help_lists_the_same_values_as_the_error() {
-        let text = flatten(&page("test"));
+        let text = flatten(&page("options"));
         for name in [
             "-w",
             "--latency-dist",

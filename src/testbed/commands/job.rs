@@ -273,6 +273,10 @@ fn path_hint(name: &Path) -> Option<String> {
     let find = |name: &str| Some(caller::quote_path(programs_on_path(name.as_ref()).first()?));
     let name = name.to_string_lossy();
     match name.split_once(' ') {
+        // Nodes start in the run's directory, where these tools find no project.
+        Some((tool @ ("go" | "cargo"), args)) if args.starts_with("run") => Some(format!(
+            "; compile the node with `{tool} build`, and pass the binary to --bin"
+        )),
         // `--bin "python3 node.py"` is one word.
         Some((program, args)) => find(program)
             .map(|path| format!("; the arguments follow the program: --bin {path} {args}")),

@@ -12,6 +12,7 @@ use crate::nodes::describe_path;
 use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Recorded;
 use crate::run::options::Options;
+use crate::run::result::RunResult;
 use crate::story::{Action, Story};
 use crate::{causes, transcript};
 
@@ -101,6 +102,24 @@ fn hubcast_args(story: &Story, program: Option<&Program>, folder: &Path) -> Vec<
         args.extend(["--data-dir".into(), journals]);
     }
     args
+}
+
+/// The item that shows why a story failed, if one does.
+pub fn find_failed_item(result: &RunResult, run: &Recorded<'_>) -> Option<String> {
+    let cause = result
+        .causes
+        .first()
+        .cloned()
+        .or_else(|| causes::causes(run, &[], "").into_iter().next());
+    let errors = || {
+        causes::unsuccessful_operations(run, "").filter(|cause| {
+            cause
+                .timeline
+                .as_ref()
+                .is_some_and(|it| !it.rows.is_empty())
+        })
+    };
+    Some(cause.or_else(errors)?.item)
 }
 
 /// The most items of a story that are explained unasked. Each explanation searches the whole run.

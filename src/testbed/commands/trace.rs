@@ -2,21 +2,24 @@
 //!
 //! The transcript of a story is printed, and is also a page.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use hubcast::config::UsageError;
+use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::play::saved_page;
-use super::stories::{items, read_story, story_options};
+use super::stories::{find_failed_item, items, read_story, story_options};
 use super::{bin_option, job, open_folder, print};
 use crate::args::{Given, caller};
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{Findings, describe_read, find_missing, judge};
+use crate::causes::timeline::Exchanges;
 use crate::nodes::Failure;
 use crate::nodes::program::Program;
 use crate::nodes::stalls::suspended_time;
@@ -116,6 +119,15 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     };
     let page = folder.path.join("report.html");
     print(&format!("{text}report: {}\n", page.display()));
+    if trace.words.is_empty()
+        && let Some(run) = find_newest_run(&caller::runs_folder()).filter(|run| has_failed(run))
+    {
+        let command = caller::adapt_text("./run.sh trace");
+        let run = job::shorten_paths(&caller::quote_path(&run), &run);
+        print(&format!(
+            "\nThat was the built-in story. To trace your latest run, which failed:\n  {command} {run}\n"
+        ));
+    }
     Ok(passed)
 }
 
@@ -153,15 +165,22 @@ fn run_with(
             }
         }
     }
-    let findings = transcript::findings(&ended?);
+    let result = ended?;
     write_page(story, program, command, "", folder, &[])?;
     let files = Files::read(&folder.path).map_err(Failure::new)?;
     let run = files.parse();
     let (mut text, mut explanations) = (String::new(), Vec::new());
-    let ((items, more), tell) = (items(story, &run), causes::tell_each(&run));
+    let (verdict, passed) = check_expectation(story, &run, transcript::findings(&result));
+    let failed = (!passed).then(|| find_failed_item(&result, &run)).flatten();
+    let (items, more) = failed.map_or_else(|| items(story, &run), |item| (vec![item], 0));
+    let (tell, mut facts) = (causes::tell_each(&run), BTreeSet::new());
+    let totals = Exchanges::new(&run).totals().to_vec();
     for item in &items {
         match tell(Some(item)) {
-            Ok(explanation) => {
+            Ok(mut explanation) => {
+                explanation
+                    .facts
+                    .retain(|fact| !totals.contains(fact) || facts.insert(fact.clone()));
                 text += &explanation.text(&run);
                 explanations.push(explanation);
             }
@@ -187,7 +206,6 @@ fn run_with(
         count => format!(", and {} to services", plural(count, "request")),
     };
     text += &format!("The nodes sent {messages}{requests}.\n");
-    let (verdict, passed) = check_expectation(story, &run, findings);
     Ok((text + &verdict, passed))
 }
 
@@ -208,12 +226,15 @@ fn write_page(
 
 /// The text of each `say` and the result of each read, in the order of the story.
 fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
-    let is_read = |each: &&Operation<'_>| ["read", "poll"].contains(&each.kind.as_str());
+    let is_read = |each: &&Operation<'_>| {
+        each.node.is_some()
+            && ["read", "poll", "list_committed_offsets"].contains(&each.kind.as_str())
+    };
     // The reads for the verdict come after those of the story.
     let mut reads = run.operations.iter().filter(is_read);
     let describe = |(at, action): &(Instant, Action)| match action {
         Action::Say(text) => Some(describe_caption(*at, text)),
-        Action::Read(_) => reads.next().map(|read| {
+        Action::Read(_) | Action::Committed(_) => reads.next().map(|read| {
             let node = read.node.map_or("", |node| &run.nodes[node]);
             let at = read.begun.time.as_secs_f64();
             match describe_read(read) {
@@ -319,6 +340,15 @@ fn tell(folder: &Path, item: Option<&str>) -> Result<String, String> {
     Ok(run.describe_interference() + &causes::tell(&run, item)?.text(&run))
 }
 
+/// Whether the run in this directory failed, or was aborted before it had results.
+fn has_failed(run: &Path) -> bool {
+    let Ok(results) = fs::read(run.join("results.json")) else {
+        return true;
+    };
+    Json::parse(results.trim_ascii())
+        .is_ok_and(|json| json.get("verdict").and_then(Json::as_str) == Some("FAIL"))
+}
+
 /// The folder of the newest run below this one that is no `trace` and no `play`.
 fn find_newest_run(folder: &Path) -> Option<PathBuf> {
     /// Adds the runs in a folder and in the folders below it, each with the time of its end.
@@ -330,7 +360,12 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
         // A link, such as `store/latest`, is another name of a run.
         let is_folder = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
         for entry in entries.filter(is_folder) {
-            if depth > 0 && !matches!(entry.file_name().to_str(), Some("trace" | "play")) {
+            if depth > 0
+                && !matches!(
+                    entry.file_name().to_str(),
+                    Some("trace" | "play" | "torture")
+                )
+            {
                 add_runs(&entry.path(), depth - 1, runs);
             }
         }

@@ -13,6 +13,7 @@
 //! ```text
 //! {"t":105210,"event":"send","id":81,"message":{"src":"n3","dest":"n0","body":{...}}}
 //! {"t":205230,"event":"recv","id":81}
+//! {"t":205230,"event":"stale","id":83}
 //! {"t":205230,"event":"drop","id":82,"why":"partition"}
 //! {"t":300000,"event":"cut","kind":"hub","src_dest":[[0,1],[1,0]]}
 //! {"t":900000,"event":"heal"}
@@ -42,6 +43,8 @@ pub enum Event<'a, Payload> {
     Send { id: u64, message: Payload },
     /// A message was delivered. This happens twice if the network duplicated it.
     Receive { id: u64 },
+    /// `seq-kv` has made this reply from an old state, in which the key had another value.
+    Stale { id: u64 },
     /// A message was dropped.
     Drop { id: u64, why: DropReason },
     /// A partition began. It drops messages in these directions: (source, destination).
@@ -144,6 +147,7 @@ impl<Payload> Event<'_, Payload> {
         match self {
             Event::Send { .. } => "send",
             Event::Receive { .. } => "recv",
+            Event::Stale { .. } => "stale",
             Event::Drop { .. } => "drop",
             Event::Cut { .. } => "cut",
             Event::Heal => "heal",
@@ -192,7 +196,7 @@ impl Event<'_, &[u8]> {
                 line.int("id", *id as i64);
                 line.field("message").extend_from_slice(message);
             }
-            Event::Receive { id } => line.int("id", *id as i64),
+            Event::Receive { id } | Event::Stale { id } => line.int("id", *id as i64),
             Event::Drop { id, why } => {
                 line.int("id", *id as i64);
                 line.word("why", why.name());
@@ -277,6 +281,7 @@ impl<'a> Event<'a, &'a Json<'a>> {
                 message: line.get("message")?,
             },
             "recv" => Event::Receive { id: count("id")? },
+            "stale" => Event::Stale { id: count("id")? },
             "drop" => Event::Drop {
                 id: count("id")?,
                 why: DropReason::from_name(text("why")?)?,

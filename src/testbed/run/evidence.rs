@@ -81,12 +81,12 @@ fn too_few_successes(result: &RunResult) -> Vec<String> {
     let share = required_share(&result.options);
     counts
         .kinds_with(Role::Required)
-        .filter(|kind| (kind.outcomes.ok as f64) < share * kind.outcomes.all() as f64)
+        .filter(|kind| (kind.sent().ok as f64) < share * kind.sent().all() as f64)
         .map(|kind| {
             format!(
                 "only {} of {} {} requests succeeded, too few to check the node: {}",
-                kind.outcomes.ok,
-                kind.outcomes.all(),
+                kind.sent().ok,
+                kind.sent().all(),
                 kind.name,
                 kind.cause()
             )

@@ -26,12 +26,15 @@ use crate::recording::writer::{MAX_FILE, Recording};
 use crate::workloads::entry;
 use engine::Engine;
 use engine::orders::Orders;
-use options::Options;
-use result::{RunResult, Validity};
+use options::{Job, Options};
+use result::{Check, Metric, Outcome, RunResult, Validity};
 
 /// The maximum length of a recording in which causes are searched. Unit: bytes. This takes a few
 /// seconds.
 const MAX_EXPLAINED: u64 = 100_000_000;
+
+/// How many lines a challenge's timeline gets, so that the whole failure fits on 24.
+const CHALLENGE_ROWS: usize = 12;
 
 /// Carries out a run with the nodes of this host.
 ///
@@ -78,6 +81,16 @@ pub fn run_live(
 /// Adds to a result what its recording shows: the causes of what is wrong, and the bill of somebody's
 /// node. A recording that is too long for that gets a note.
 fn explain(result: &mut RunResult, folder: &Path) {
+    // Without a slash at the end.
+    let path: PathBuf = folder.components().collect();
+    let command = format!(
+        "{} {}",
+        caller::adapt_text("./run.sh trace"),
+        caller::quote_path(&path)
+    );
+    let is_slow =
+        |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
+    result.trace_command = result.checks().iter().any(is_slow).then(|| command.clone());
     // Much can follow from a request without an answer, also if the run is valid.
     let needs_causes = result.validity == Validity::NotValid
         || result.counts.timeouts > 0
@@ -102,11 +115,8 @@ fn explain(result: &mut RunResult, folder: &Path) {
     }
     let mut run = files.parse();
     run.consistency = result.options.consistency();
+    run.timeline_lines = matches!(result.options.job, Job::Challenge(_)).then_some(CHALLENGE_ROWS);
     if needs_causes {
-        let command = caller::adapt_text("./run.sh trace");
-        // Without a slash at the end.
-        let folder: PathBuf = folder.components().collect();
-        let command = format!("{command} {}", caller::quote(&folder.display().to_string()));
         let items = result.verdict.problems.items();
         result.causes = causes::causes(&run, &items, &command);
         let lacks_successes = result.lacks_successes();
@@ -159,7 +169,6 @@ mod tests {
     use super::*;
     use crate::tests::in_scratch_folder;
     use crate::world::topology::Topology;
-    use options::Job;
 
     /// Runs the lesson's node `flood` with this topology. Returns the result and the options.
     fn run_flood(job: Job, topology: Topology) -> (RunResult, Options) {

@@ -61,6 +61,10 @@ pub enum Action {
     Add(usize, i64),
     /// A client reads from this node: the values, the sum or the log.
     Read(usize),
+    /// A client commits this offset of the log at this node.
+    Commit(usize, i64),
+    /// A client asks this node for the log's committed offset.
+    Committed(usize),
     /// A client sends this transaction to this node. Each part has its key, and the number that it writes;
     /// `None` if it reads.
     Txn(usize, Vec<(i64, Option<i64>)>),
@@ -97,16 +101,26 @@ impl Action {
             | Action::Send(node, _)
             | Action::Add(node, _)
             | Action::Read(node)
+            | Action::Commit(node, _)
+            | Action::Committed(node)
             | Action::Txn(node, _) => Some(*node),
             _ => None,
         }
+    }
+
+    /// Whether this step gives a node something to store.
+    pub fn is_write(&self) -> bool {
+        matches!(
+            self,
+            Action::Broadcast(..) | Action::Send(..) | Action::Add(..) | Action::Txn(..)
+        )
     }
 
     /// The workloads that have this client's request; all of them for other steps.
     fn workloads(&self) -> &'static [Name] {
         match self {
             Action::Broadcast(..) => &[Name::Broadcast],
-            Action::Send(..) => &[Name::Kafka],
+            Action::Send(..) | Action::Commit(..) | Action::Committed(_) => &[Name::Kafka],
             Action::Add(_, ..0) => &[Name::PnCounter],
             Action::Add(..) => &[Name::GCounter, Name::PnCounter],
             Action::Txn(..) => &[Name::Txn],
@@ -125,6 +139,14 @@ impl Action {
                 let key = ("key".into(), Json::String(KEY.into()));
                 let message = ("msg".into(), Json::Int(*message));
                 ("send", Json::Object(vec![key, message]))
+            }
+            Action::Commit(_, offset) => (
+                "commit_offsets",
+                object("offsets", object(KEY, Json::Int(*offset))),
+            ),
+            Action::Committed(_) => {
+                let keys = Json::Array(vec![Json::String(KEY.into())]);
+                ("list_committed_offsets", object("keys", keys))
             }
             Action::Add(_, delta) => ("add", object("delta", Json::Int(*delta))),
             Action::Read(_) if workload == Name::Kafka => {
@@ -391,7 +413,7 @@ impl Story {
         let ms = Duration::from_millis;
         match name {
             "workload" => state.workloads = vec![words.workload()?],
-            "nodes" => self.nodes = words.number("nodes", 2, MAX_NODES as u64)? as usize,
+            "nodes" => self.nodes = words.number("nodes", 1, MAX_NODES as u64)? as usize,
             "seed" => self.seed = Some(words.number("seed", 0, u64::MAX)?),
             "latency" => self.latency = ms(words.number("latency (in ms)", 0, 2_000)?),
             "within" => self.within = ms(words.number("within (in ms)", 0, 10_000)?),
@@ -479,6 +501,11 @@ impl<'a> Words<'a> {
             "send" => self.request("send", Action::Send)?,
             "add" => self.request("add", Action::Add)?,
             "read" => Action::Read(self.node()?),
+            "commit" => Action::Commit(
+                self.node()?,
+                self.number("an offset", 0, i64::MAX as u64)? as i64,
+            ),
+            "committed" => Action::Committed(self.node()?),
             "txn" => Action::Txn(self.node()?, self.txn()?),
             "lose" => {
                 let src = self.node()?;
@@ -515,8 +542,8 @@ impl<'a> Words<'a> {
             "end" => Action::End,
             other => {
                 return Err(format!(
-                    "unknown event '{other}'; expected broadcast, send, add, read, txn, lose, \
-                     cut, heal, kill, start, say or end"
+                    "unknown event '{other}'; expected broadcast, send, add, read, commit, \
+                     committed, txn, lose, cut, heal, kill, start, say or end"
                 ));
             }
         })
@@ -686,7 +713,7 @@ mod tests {
             ),
             (
                 "0 shout n1",
-                "unknown event 'shout'; expected broadcast, send, add, read, txn, lose, cut, heal",
+                "unknown event 'shout'; expected broadcast, send, add, read, commit, committed, txn",
             ),
             ("0", "unknown event ''; expected"),
             ("soon heal", "'soon' is neither a time in ms nor a setting"),
@@ -725,7 +752,7 @@ mod tests {
             ("0 kill n1\n1 kill n1", "n1 is already down"),
             ("0 end\n1 heal", "no event may follow 'end'"),
             ("0 say # nothing", "'say' needs a caption"),
-            ("nodes 1", "nodes must be an integer from 2 to 25, not '1'"),
+            ("nodes 0", "nodes must be an integer from 1 to 25, not '0'"),
             (
                 "latency",
                 "latency (in ms) must be an integer from 0 to 2000, not ''",

@@ -166,7 +166,8 @@ struct Tracer<'a> {
 /// Whether the transcript can describe the requests of a story, and its end. It has no reads and no
 /// counters. Other stories run in the [engine](crate::run::engine) alone.
 pub fn can_describe(story: &Story) -> bool {
-    let is_read = |(_, action): &(Instant, Action)| matches!(action, Action::Read(_));
+    let is_read =
+        |(_, action): &(Instant, Action)| action.asked_node().is_some() && !action.is_write();
     matches!(story.workload, Name::Broadcast | Name::Kafka) && !story.actions.iter().any(is_read)
 }
 
@@ -347,10 +348,11 @@ impl Tracer<'_> {
 
     /// Describes which of the accepted values the nodes have, for the last sentence.
     fn describe_values(&self) -> String {
-        let (mut incomplete, mut lost) = (Vec::new(), self.accepted.clone());
+        let (mut incomplete, mut down, mut lost) =
+            (Vec::new(), String::new(), self.accepted.clone());
         for node in 0..self.story.nodes {
             if self.is_down(node) {
-                incomplete.push(format!("n{node} is down"));
+                down += &format!("; n{node} is down");
                 continue;
             }
             let is_missing = |value: &i64| !self.values(node).contains(*value);
@@ -363,8 +365,11 @@ impl Tracer<'_> {
         let accepted = spaced(&self.accepted);
         match lost.len() {
             _ if accepted.is_empty() => "no node has accepted a value".into(),
-            0 if incomplete.is_empty() => format!("all nodes have {accepted}"),
-            0 => format!("of the values {accepted}, {}", incomplete.join(", ")),
+            0 if !incomplete.is_empty() => {
+                format!("of the values {accepted}, {}{down}", incomplete.join(", "))
+            }
+            0 if down.is_empty() => format!("all nodes have {accepted}"),
+            0 => format!("all running nodes have {accepted}{down}"),
             1 => format!("the acknowledged value {} was lost", spaced(lost)),
             _ => format!("the acknowledged values {} were lost", spaced(lost)),
         }

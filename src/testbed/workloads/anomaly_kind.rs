@@ -17,6 +17,8 @@ pub enum AnomalyKind {
     IncompatibleOrder,
     DuplicateElements,
     UnknownElement,
+    /// A transaction returns something other than a list of integers.
+    NotAList,
     UnknownKey,
     WriteInTwoReplies,
     /// No transaction depends on another.
@@ -24,6 +26,8 @@ pub enum AnomalyKind {
     /// No value or message was both acknowledged and read.
     NothingStable,
     LostValue,
+    /// A read returns a value that no client sent.
+    UnknownValue,
     WrongSum,
     WrongEcho,
     RejectedEcho,
@@ -33,7 +37,7 @@ pub enum AnomalyKind {
     NotLinearizable,
     /// A poll returns a message that no client had sent to that key. The operation is the poll.
     UnknownMessage,
-    /// Two messages have the same offset. The operations are their sends.
+    /// Two messages have the same offset. The operations are those that reported it.
     SharedOffset,
     /// A poll returns a message whose send failed with a definite error. The operations are both.
     RefusedMessage,
@@ -46,7 +50,12 @@ pub enum AnomalyKind {
     LostMessage,
     /// Like [`LostMessage`](Self::LostMessage), but no poll got that far.
     UnseenMessage,
-    /// Two messages are out of order. The operations are their sends, and the poll if there is one.
+    /// Like [`UnseenMessage`](Self::UnseenMessage), but the last poll for its key did not succeed. The
+    /// operations are its send and that poll.
+    UnpolledMessage,
+    /// A node lists a lower committed offset than it has acknowledged or listed before.
+    ForgottenCommit,
+    /// Two messages are out of order. The operations are the sends or the polls that show it.
     WrongOrder(Pair),
 }
 
@@ -106,6 +115,10 @@ impl AnomalyKind {
             Self::IncompatibleOrder => ("two orders", Some("incompatible-order")),
             Self::DuplicateElements => ("element twice", Some("duplicate-elements")),
             Self::UnknownElement => ("unknown element", None),
+            Self::NotAList => ("not a list", None),
+            Self::UnknownValue => ("unknown value", None),
+            Self::UnpolledMessage => ("unpolled message", None),
+            Self::ForgottenCommit => ("forgotten commit", None),
             Self::UnknownKey => ("unknown key", None),
             Self::WriteInTwoReplies => ("write in two answers", None),
             Self::EmptyGraph => ("empty graph", Some("empty-transaction-graph")),

@@ -182,15 +182,29 @@ impl Problems {
         self.contradictions.extend_from_slice(&other.contradictions);
     }
 
-    /// Adds a cause to each wrong reply to one of these clients. Returns whether there was any.
-    pub fn add_cause(&mut self, is_asked_by: impl Fn(usize) -> bool, cause: &str) -> bool {
-        let problems = self.groups.iter_mut().flat_map(|group| &mut group.stored);
-        let mut count = 0;
-        for problem in problems.filter(|problem| problem.client.is_some_and(&is_asked_by)) {
-            problem.text += &format!("; {cause}");
-            count += 1;
+    /// Whether one of these clients got a wrong reply.
+    pub fn concerns(&self, is_client: impl Fn(usize) -> bool) -> bool {
+        let mut problems = self.groups.iter().flat_map(|group| &group.stored);
+        problems.any(|problem| problem.client.is_some_and(&is_client))
+    }
+
+    /// Makes the stricter rules against these anomalies decide the verdict.
+    pub fn enforce(&mut self, kinds: &[AnomalyKind]) {
+        for Group { check, .. } in &mut self.groups {
+            if check.anomaly.is_some_and(|kind| kinds.contains(&kind)) {
+                check.rule = Rule::Maelstrom;
+            }
         }
-        count > 0
+    }
+
+    /// Whether every problem that breaks these rules is one of these anomalies.
+    pub fn has_only(&self, rules: &[Rule], kinds: &[AnomalyKind]) -> bool {
+        self.groups_of(rules).all(|group| {
+            group
+                .check
+                .anomaly
+                .is_some_and(|kind| kinds.contains(&kind))
+        })
     }
 
     /// Removes the problems that mean only that too little happened for a check.
@@ -246,7 +260,9 @@ impl Problems {
 
     /// Whether this check found a problem.
     pub fn has_failed(&self, check: CheckId) -> bool {
-        self.groups.iter().any(|group| group.check == check)
+        self.groups
+            .iter()
+            .any(|group| group.check.site == check.site)
     }
 
     /// The anomalies in the [selection](Self::select), each with its kind.
@@ -356,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cause_is_added_only_to_the_problems_of_its_node() {
+    fn a_problem_concerns_only_the_client_that_got_the_wrong_reply() {
         let mut problems = Problems::default();
         for client in [1, 10] {
             let read = OperationId {
@@ -372,12 +388,7 @@ mod tests {
                 text,
             ));
         }
-        assert!(problems.add_cause(|client| client == 1, "it was shown an old state"));
-        assert!(!problems.add_cause(|client| client == 2, "it was shown an old state"));
-        let expected = [
-            "n1's final read returned 3; it was shown an old state",
-            "n10's final read returned 3",
-        ];
-        assert_eq!(problems.all(), expected);
+        assert!(problems.concerns(|client| client == 1));
+        assert!(!problems.concerns(|client| client == 2));
     }
 }

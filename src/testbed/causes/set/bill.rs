@@ -26,8 +26,8 @@ pub struct Bill {
     answers: usize,
     /// All others, by their types.
     others: BTreeMap<String, usize>,
-    /// Whether there is more than one way between two nodes in the topology that the nodes use.
-    has_cycles: bool,
+    /// The redundant messages per value that flooding needs because of the topology's cycles.
+    flooding_repeats: usize,
 }
 
 impl Bill {
@@ -43,7 +43,7 @@ impl Bill {
         let bringers: BTreeSet<usize> = bringers.filter_map(|(_, message)| message).collect();
         let mut bill = Bill {
             values: values.items.len(),
-            has_cycles: has_cycles(&values),
+            flooding_repeats: count_flooding_repeats(&values),
             ..Bill::default()
         };
         let messages = run.messages.iter().enumerate();
@@ -78,9 +78,9 @@ impl Bill {
     }
 }
 
-/// Whether the nodes send their messages along a topology with cycles. A tree has one edge fewer
-/// than it has nodes.
-fn has_cycles(values: &Values<'_>) -> bool {
+/// If the nodes keep to their topology, flooding crosses each edge beyond a spanning tree in both
+/// directions for nothing. A tree has one edge fewer than it has nodes.
+fn count_flooding_repeats(values: &Values<'_>) -> usize {
     let run = values.run;
     let links = values.links.iter().map(|&(a, b)| (a.min(b), a.max(b)));
     let links: BTreeSet<(usize, usize)> = links.collect();
@@ -91,7 +91,8 @@ fn has_cycles(values: &Values<'_>) -> bool {
         let name = Some(run.nodes[*other].as_str());
         neighbours.is_some_and(|all| all.iter().any(|each| each.as_str() == name))
     };
-    links.len() >= run.nodes.len() && links.iter().all(is_edge)
+    let extra = (links.len() + 1).saturating_sub(run.nodes.len());
+    2 * extra * usize::from(links.iter().all(is_edge))
 }
 
 impl fmt::Display for Bill {
@@ -104,7 +105,7 @@ impl fmt::Display for Bill {
                 _ => format!("{share:.1}").trim_end_matches(".0").to_owned(),
             }
         };
-        let cycles = if self.has_cycles {
+        let cycles = if self.repeats <= self.flooding_repeats * self.values {
             " (the topology has cycles)"
         } else {
             ""

@@ -14,7 +14,7 @@ use crate::causes::Explanation;
 use crate::causes::text::shorten;
 use crate::recording::reader::{Message, Party, content};
 use crate::workloads::Mark;
-use crate::workloads::words::{list, seconds, times};
+use crate::workloads::words::{list, name_some, seconds, times};
 
 /// How far a value got towards a node that is missing it. The most informative case comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -178,10 +178,14 @@ impl<'a> Way<'a> {
         let stale = reads.clone().find(|read| read.begun > since);
         let (mistake, mut end) = match (returned, stale) {
             (_, None) => ("arrived too late", "after its final read.".into()),
-            (None, _) => (
-                "received and not shown",
-                "but never returned it in a read.".into(),
-            ),
+            (None, Some(_)) => {
+                let last = reads.clone().next_back().map(|read| read.shown.values());
+                let shown = last.filter(|values| !values.is_empty());
+                let shown = shown.map_or("nothing".into(), |values| name_some(&values));
+                let end =
+                    format!("but never returned it in a read. Its last read returned {shown}.");
+                ("received and not shown", end)
+            }
             (Some(returned), Some(stale)) => {
                 let [last, first] = [returned, stale].map(|read| seconds(read.ended.time));
                 let end = format!("and returned it at {last}, but not from {first} on.");

@@ -68,8 +68,9 @@ fn a_value_that_was_sent_again_in_a_message_that_its_receiver_ignores_was_sent_a
     let text = run_with_repetition(r#"{"type":"sync","all":[5,6,10,11,12,13]}"#);
     check(
         &text,
-        "n1 received it from n0 in a `sync` at 0.820 s, but never returned it in a read. Its final \
-         read has 0 of the 2 values it received only this way.",
+        "n1 received it from n0 in a `sync` at 0.820 s, but never returned it in a read. Its last \
+         read returned 7, 8, 9, 10, 11 and 28 more. Its final read has 0 of the 2 values it \
+         received only this way.",
     );
 }
 
@@ -234,8 +235,8 @@ fn nodes_that_replace_their_values_by_those_of_a_message_lose_their_own() {
     );
     check(
         &text,
-        "n0 received it from a client at 0.060 s, but never returned it in a read. Before the first \
-         read without it, n1 delivered `state` {\"values\":[5]}.",
+        "n0 received it from a client at 0.060 s, but never returned it in a read. Its last read \
+         returned nothing. Before the first read without it, n1 delivered `state` {\"values\":[5]}.",
     );
 }
 

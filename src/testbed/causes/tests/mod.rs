@@ -315,10 +315,7 @@ fn silence_after_the_testbed_stops_reading_is_not_blamed_on_the_node() {
     let files = files(text);
     let mut run = files.parse();
     let before = causes(&run, &[], "trace");
-    assert!(
-        before[0].why.contains("the next 2 requests timed out"),
-        "{before:?}"
-    );
+    assert!(before[0].why.contains("the next 2 timed out"), "{before:?}");
     run.unread.push(crate::recording::reader::Unread {
         node: 0,
         start: run.messages[2].sent,
@@ -346,8 +343,7 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
     assert_eq!(
         conclusion_of(text, "errors"),
         "2 of 3 read requests to n0 timed out, all during the partition from 0.100 s to 0.500 s. \
-         1 of 1 read requests to n1 timed out because the testbed killed the node, none during a \
-         partition."
+         1 of 1 read requests to n1 timed out because the testbed killed the node."
     );
 }
 

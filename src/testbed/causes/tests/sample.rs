@@ -86,7 +86,11 @@ impl Sample {
         end: (&str, &str),
     ) {
         let name = format!("c{client}");
-        self.send([begun, begun], &name, node, r#""type":"request""#);
+        let kind = request
+            .split(',')
+            .find(|field| field.starts_with(r#""op":"#));
+        let kind = kind.expect("an operation").replace(r#""op""#, r#""type""#);
+        self.send([begun, begun], &name, node, &kind);
         self.send([ended, ended], node, &name, r#""type":"answer""#);
         for (at, event, fields) in [(begun, "invoke", request), (ended, end.0, end.1)] {
             let fields = match fields {

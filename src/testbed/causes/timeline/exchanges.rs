@@ -10,6 +10,7 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::body::clip;
+use super::ledger::Ledger;
 use crate::recording::reader::{Message, Operation, Party, Recorded};
 use crate::workloads::words::{list, plural};
 use crate::world::services::NAMES;
@@ -24,6 +25,7 @@ pub struct Exchanges<'a> {
     /// For each request its reply, and for each reply its request.
     partners: Vec<Option<u32>>,
     totals: OnceCell<Vec<String>>,
+    ledger: OnceCell<Ledger>,
 }
 
 impl<'a> Exchanges<'a> {
@@ -45,6 +47,7 @@ impl<'a> Exchanges<'a> {
             run,
             partners,
             totals: OnceCell::new(),
+            ledger: OnceCell::new(),
         }
     }
 
@@ -122,6 +125,11 @@ impl<'a> Exchanges<'a> {
         Some(&self.run.messages[self.reply(request)?]).filter(|reply| reply.kind() == "error")
     }
 
+    /// What the services held, and the calls that deserve a mark.
+    pub fn ledger(&self) -> &Ledger {
+        self.ledger.get_or_init(|| Ledger::new(self))
+    }
+
     /// Sentences that count what the nodes sent during the whole run, and what services rejected.
     pub fn totals(&self) -> &[String] {
         self.totals.get_or_init(|| self.count())
@@ -146,7 +154,8 @@ impl<'a> Exchanges<'a> {
             }
         }
         if sent.is_empty() {
-            return vec!["The nodes sent no messages to each other or to a service.".into()];
+            let fact = "The nodes sent no messages to each other or to a service.";
+            return Vec::from_iter((self.run.nodes.len() > 1).then(|| fact.into()));
         }
         let traffic = sent.iter().map(|(service, kinds)| {
             let receiver = service.map_or("each other", |service| NAMES[service]);

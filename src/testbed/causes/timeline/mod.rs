@@ -6,6 +6,7 @@
 
 mod body;
 mod exchanges;
+mod ledger;
 mod select;
 #[cfg(test)]
 mod tests;
@@ -22,6 +23,7 @@ use crate::terminal;
 use crate::workloads::words::{list, plural, seconds};
 use exchanges::list_kinds;
 pub use exchanges::{Exchanges, count_kinds};
+pub use ledger::{Key, key_of};
 
 /// The maximum number of messages in a timeline.
 pub const MAX_MESSAGES: usize = 12;
@@ -35,6 +37,10 @@ const SLOW_DELIVERY: Duration = Duration::from_millis(3);
 /// The narrowest column of text, however narrow the terminal is. Unit: columns.
 const MIN_WIDTH: usize = 20;
 
+/// What a reader needs to know about a stale reply.
+const STALE_READS: &str = "seq-kv may do this: it can serve any request that changes nothing from an \
+                           old state.";
+
 /// What a timeline is about.
 #[derive(Clone, Debug, Default)]
 pub struct Focus<'a> {
@@ -46,6 +52,10 @@ pub struct Focus<'a> {
     pub keys: Vec<String>,
     /// Messages that contain these values are preferred.
     pub values: Vec<String>,
+    /// If there are any, calls to services about other keys are left out.
+    pub followed: Vec<Key>,
+    /// Sentences that follow from the history alone.
+    pub facts: Vec<String>,
 }
 
 impl<'a> Focus<'a> {
@@ -75,20 +85,38 @@ pub struct Timeline {
 impl Timeline {
     /// The timeline of these operations. One [`Exchanges`] serves all timelines of a run.
     pub fn around(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Timeline {
-        let run = exchanges.run;
         let mut focus = focus.clone();
         let excess = focus.operations.len().saturating_sub(MAX_MESSAGES / 2);
         focus.operations.drain(..excess);
-        let shown = select::select(exchanges, &focus);
+        let (required, mut optional) = select::select(exchanges, &focus);
+        loop {
+            let shown = required.iter().chain(optional.iter().flatten()).copied();
+            let timeline = Timeline::of(exchanges, &focus, &shown.collect(), excess);
+            let lines = timeline.rows_text(terminal::width()).lines().count();
+            let is_too_long = exchanges.run.timeline_lines.is_some_and(|max| lines > max);
+            if !is_too_long || optional.pop().is_none() {
+                return timeline;
+            }
+        }
+    }
+
+    /// The timeline of these messages. `excess` operations had no room.
+    fn of(
+        exchanges: &Exchanges<'_>,
+        focus: &Focus<'_>,
+        shown: &BTreeSet<usize>,
+        excess: usize,
+    ) -> Timeline {
+        let run = exchanges.run;
         let (Some(&first), Some(&last)) = (shown.first(), shown.last()) else {
             return Timeline::default();
         };
         let mut rows: Vec<Sentence> = shown
             .iter()
-            .map(|&index| describe_message(exchanges, &focus, &shown, index))
+            .map(|&index| describe_message(exchanges, focus, shown, index))
             .collect();
         let period = [first, last].map(|index| run.messages[index].sent.time);
-        let mut faults = describe_faults(run, &shown, period);
+        let mut faults = describe_faults(run, shown, period);
         let hidden_faults = faults.len().saturating_sub(MAX_FAULTS);
         faults.truncate(MAX_FAULTS);
         rows.extend(faults);
@@ -107,27 +135,39 @@ impl Timeline {
         .map(|(count, noun)| plural(count, noun))
         .collect();
         let mut facts = Vec::new();
+        if shown.iter().any(|&index| run.messages[index].is_stale) {
+            facts.push(STALE_READS.into());
+        }
+        facts.extend(describe_local_reply(exchanges, focus));
+        facts.extend(focus.facts.iter().chain(exchanges.totals()).cloned());
         if !hidden.is_empty() {
             facts.push(format!("Not shown: {} in this period.", list(hidden)));
         }
-        facts.extend(describe_local_reply(exchanges, &focus));
-        facts.extend(exchanges.totals().iter().cloned());
         Timeline { rows, facts }
     }
 
     /// The rows and the facts, indented and wrapped to `width` columns.
     pub fn text(&self, width: usize) -> String {
-        let mut text = String::new();
-        for row in &self.rows {
-            text += &hang(&format!("{:>10}  ", seconds(row.at)), 4, &row.words, width);
-        }
+        let mut text = self.rows_text(width);
         if !self.rows.is_empty() && !self.facts.is_empty() {
             text.push('\n');
         }
-        for fact in &self.facts {
-            text += &hang("  ", 0, fact, width);
-        }
+        text.extend(self.fact_texts(width));
         text
+    }
+
+    /// The rows, indented and wrapped to `width` columns.
+    pub fn rows_text(&self, width: usize) -> String {
+        let wrap =
+            |row: &Sentence| hang(&format!("{:>10}  ", seconds(row.at)), 4, &row.words, width);
+        self.rows.iter().map(wrap).collect()
+    }
+
+    /// Each fact, most telling first, indented and wrapped to `width` columns.
+    pub fn fact_texts(&self, width: usize) -> impl Iterator<Item = String> {
+        self.facts
+            .iter()
+            .map(move |fact| hang("  ", 0, fact, width))
     }
 }
 
@@ -175,7 +215,13 @@ fn describe_message(
         }
         if reply == Some(index) && content.get("count").is_some() {
             // The recording abbreviates long replies, and the history has them in full.
-            content = operation.answer.to_static();
+            content = match &operation.shown {
+                Some(shown) => {
+                    let values = shown.values().into_iter().map(Json::Int).collect();
+                    Json::Object(vec![("values".into(), Json::Array(values))])
+                }
+                None => operation.answer.to_static(),
+            };
         }
         if request == Some(index) && reply.is_none() && operation.outcome != Outcome::Ok {
             notes.push("no reply".into());
@@ -183,6 +229,11 @@ fn describe_message(
         if reply.or(request) == Some(index) {
             notes.extend(describe_omissions(exchanges, operation, shown));
         }
+    }
+    let note = |index| Some(exchanges.ledger().note(index)?.text.clone());
+    let is_followed = || key_of(run, index).is_some_and(|key| select::is_followed(focus, &key));
+    if message.is_stale || is_followed() {
+        notes.extend(note(index));
     }
     if let Some((_, reason)) = message.dropped {
         notes.push(format!("DROPPED: {}", reason.name()));
@@ -197,7 +248,10 @@ fn describe_message(
         let reply = &run.messages[reply];
         let kind = body::clip(reply.kind());
         let fate = reply.dropped.map_or("", |_| ", DROPPED");
-        notes.push(format!("{kind} at {}{fate}", seconds(reply.sent.time)));
+        // Saying when a service acknowledged a marked write would only push the mark out of sight.
+        if notes.is_empty() || !is_followed() || reply.dropped.is_some() {
+            notes.push(format!("{kind} at {}{fate}", seconds(reply.sent.time)));
+        }
     }
     if let Some(id) = message.body.get("in_reply_to")
         && exchanges.request(index).is_none()
@@ -240,8 +294,7 @@ fn describe_omissions(
     let sent = exchanges.sent_during(operation, Duration::ZERO).into_iter();
     let hidden = sent.filter(|index| !shown.contains(index));
     let counts = count_kinds(hidden.map(|index| &run.messages[index]));
-    let node = &run.nodes[operation.node?];
-    (!counts.is_empty()).then(|| format!("not shown: {node} also sent {}", list_kinds(&counts)))
+    (!counts.is_empty()).then(|| format!("not shown: {}", list_kinds(&counts)))
 }
 
 /// Says so if the last operation's node replied without contacting anybody.

@@ -1,6 +1,7 @@
 //! Picks the messages of a timeline.
 //!
-//! The operations' own requests and replies come first. The rest of the room goes to the exchanges
+//! The operations' own requests and replies come first, with the service calls that produced the wrong
+//! answer. The rest of the room goes to the exchanges
 //! that score highest: those sent during an operation, containing its key or value, or reaching the
 //! node in question. Each repetition of a kind of message is worth less than the one before.
 
@@ -10,8 +11,8 @@ use std::time::Duration;
 use hubcast::json::Json;
 
 use super::body::mentions;
-use super::{Exchanges, Focus, MAX_MESSAGES};
-use crate::recording::reader::{Party, content};
+use super::{Exchanges, Focus, Key, MAX_MESSAGES, key_of};
+use crate::recording::reader::{Operation, Party, content};
 
 /// How long after its reply a node's messages still count as part of an operation.
 const GRACE: Duration = Duration::from_millis(20);
@@ -28,24 +29,129 @@ type Kind<'a> = (Option<usize>, Party, &'a str, bool, bool);
 
 struct Candidate<'a> {
     index: usize,
-    /// Its reply, unless that is a bare acknowledgement, which is folded into the request's row.
-    reply: Option<usize>,
     kind: Kind<'a>,
     score: u32,
 }
 
-/// The messages to show: at most [`MAX_MESSAGES`].
-pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeSet<usize> {
-    let own = focus.operations.iter();
-    let own = own.flat_map(|operation| exchanges.of_operation(operation));
-    let required = own.flatten().chain(focus.messages.iter().copied());
-    let mut shown: BTreeSet<usize> = required.take(MAX_MESSAGES).collect();
-    let (Some(&first), Some(&last)) = (shown.first(), shown.last()) else {
-        return shown;
+/// The most service calls that are shown as the source of one answer.
+const MAX_SOURCES: usize = 3;
+
+/// The calls to services that produced an operation's answer, stale ones first. For a read, that is the
+/// last read of each key. For anything else, it is the last call that changed or failed to change a key
+/// in focus, or else the last one.
+fn find_sources(
+    exchanges: &Exchanges<'_>,
+    focus: &Focus<'_>,
+    operation: &Operation<'_>,
+) -> Vec<usize> {
+    let (run, [_, answer]) = (exchanges.run, exchanges.of_operation(operation));
+    let replied = |call: usize| exchanges.reply(call).filter(|reply| Some(*reply) < answer);
+    let calls = ends(exchanges.sent_during(operation, Duration::ZERO))
+        .into_iter()
+        .rev();
+    let calls = calls.filter_map(|call| Some((call, replied(call)?, key_of(run, call)?)));
+    let calls: Vec<_> = calls
+        .filter(|(.., key)| !is_other_key(focus, key))
+        .collect();
+    let is_read = |call: usize| run.messages[call].kind() == "read";
+    let is_telling = |&(call, reply, _): &(usize, usize, Key)| {
+        let bodies = [call, reply].map(|index| run.messages[index].body.load());
+        bodies
+            .iter()
+            .flat_map(content)
+            .any(|(name, value)| name != "key" && mentions(value, &focus.values))
+    };
+    if !["read", "poll", "list_committed_offsets"].contains(&&*operation.kind) {
+        let last = calls
+            .iter()
+            .max_by_key(|each| (!is_read(each.0), is_telling(each), each.0));
+        return Vec::from_iter(last.map(|(call, ..)| *call));
+    }
+    // A node that reads with a `cas` has the answer from there.
+    let has_reads = calls.iter().any(|(call, ..)| is_read(*call));
+    let mut keys = BTreeSet::new();
+    let mut sources: Vec<_> = calls
+        .iter()
+        .filter(|(call, ..)| is_read(*call) || !has_reads)
+        .filter(|(.., key)| keys.insert(key))
+        .collect();
+    sources.sort_by_cached_key(|each| (!run.messages[each.1].is_stale, !is_telling(each)));
+    let count = if focus.keys.is_empty() {
+        MAX_SOURCES
+    } else {
+        1
+    };
+    sources.iter().take(count).map(|(call, ..)| *call).collect()
+}
+
+/// The rows of a message: itself, its reply unless that says nothing, and any write that a mark refers
+/// to.
+fn rows_of(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<usize> {
+    let run = exchanges.run;
+    let is_telling = |reply: &usize| {
+        let reply = &run.messages[*reply];
+        reply.is_stale || content(&reply.body.load()).next().is_some()
+    };
+    let mut rows = Vec::from_iter(
+        [index]
+            .into_iter()
+            .chain(exchanges.reply(index).filter(is_telling)),
+    );
+    if key_of(run, index).is_some_and(|key| is_followed(focus, &key)) {
+        let notes = rows.iter().filter_map(|row| exchanges.ledger().note(*row));
+        rows.extend(Vec::from_iter(notes.filter_map(|note| note.write)));
+    }
+    rows
+}
+
+/// The messages that must be shown, and groups of further ones, most telling first. There are at most
+/// [`MAX_MESSAGES`] in all.
+pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>, Vec<Vec<usize>>) {
+    let own = focus
+        .operations
+        .iter()
+        .flat_map(|operation| exchanges.of_operation(operation));
+    let last = focus.operations.last().into_iter();
+    let sources: Vec<usize> = last
+        .flat_map(|last| find_sources(exchanges, focus, last))
+        .collect();
+    let (first_source, other_sources) = sources.split_at(sources.len().min(1));
+    let mut required = BTreeSet::new();
+    for index in own
+        .flatten()
+        .chain(
+            first_source
+                .iter()
+                .flat_map(|call| rows_of(exchanges, focus, *call)),
+        )
+        .chain(focus.messages.iter().copied())
+    {
+        if required.len() < MAX_MESSAGES {
+            required.insert(index);
+        }
+    }
+    let (mut shown, mut optional) = (required.clone(), Vec::new());
+    let mut add = |rows: Vec<usize>| {
+        let fits =
+            shown.len() + rows.iter().filter(|row| !shown.contains(row)).count() <= MAX_MESSAGES;
+        if fits {
+            shown.extend(&rows);
+            optional.push(rows);
+        }
+        fits
+    };
+    // The calls behind the other operations' answers are the other half of a contradiction.
+    let earlier = focus.operations.iter().rev().skip(1);
+    let earlier = earlier.filter_map(|each| find_sources(exchanges, focus, each).first().copied());
+    for call in earlier.chain(other_sources.iter().copied()) {
+        add(rows_of(exchanges, focus, call));
+    }
+    let (Some(&first), Some(&last)) = (required.first(), required.last()) else {
+        return (required, optional);
     };
     let mut candidates = find_candidates(exchanges, focus, [first, last]);
     let mut repeats: BTreeMap<Kind<'_>, u32> = BTreeMap::new();
-    while shown.len() < MAX_MESSAGES {
+    loop {
         let worth = |each: &Candidate<'_>| each.score / (1 + repeats.get(&each.kind).unwrap_or(&0));
         let best = (0..candidates.len())
             .rev()
@@ -54,13 +160,11 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeSet<usize> {
             break;
         };
         let best = candidates.remove(best);
-        if shown.len() + 1 + usize::from(best.reply.is_some()) <= MAX_MESSAGES {
-            shown.insert(best.index);
-            shown.extend(best.reply);
+        if add(rows_of(exchanges, focus, best.index)) {
             *repeats.entry(best.kind).or_default() += 1;
         }
     }
-    shown
+    (required, optional)
 }
 
 /// Keeps both ends of a long list.
@@ -132,7 +236,8 @@ fn find_candidates<'a>(
     let score = |index: usize| {
         let (message, owner) = (&messages[index], owners.get(&index).copied());
         let body = message.body.load();
-        if is_about_other_key(&body, focus) {
+        let key = key_of(exchanges.run, index);
+        if is_about_other_key(&body, focus) || key.is_some_and(|key| is_other_key(focus, &key)) {
             return None;
         }
         let reply = exchanges.reply(index);
@@ -170,7 +275,6 @@ fn find_candidates<'a>(
         let kind = message.kind();
         is_relevant.then(|| Candidate {
             index,
-            reply: reply.filter(|_| !is_bare(&reply_body)),
             kind: (owner, message.src, kind, is_dropped, is_to_witness),
             score,
         })
@@ -189,4 +293,16 @@ fn is_about_other_key(body: &Json<'_>, focus: &Focus<'_>) -> bool {
     body.get("key").is_some_and(|key| {
         !focus.keys.is_empty() && super::body::has_number(key) && !mentions(key, &focus.keys)
     })
+}
+
+/// Whether a service's key is one that the focus follows, or contains the number of a key in focus.
+pub fn is_followed(focus: &Focus<'_>, key: &Key) -> bool {
+    focus.followed.contains(key) || mentions(&Json::String(key.1.as_str().into()), &focus.keys)
+}
+
+/// Whether a service's key has nothing to do with the focus.
+fn is_other_key(focus: &Focus<'_>, key: &Key) -> bool {
+    let is_numbered = super::body::has_number(&Json::String(key.1.as_str().into()));
+    !is_followed(focus, key)
+        && (!focus.followed.is_empty() || is_numbered && !focus.keys.is_empty())
 }

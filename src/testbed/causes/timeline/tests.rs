@@ -28,7 +28,7 @@ fn shows_at_most_twelve_messages_and_counts_the_rest() {
     let text = timeline.text(200);
     assert!(timeline.rows.len() <= MAX_MESSAGES, "{text}");
     let hidden = 30 - text.matches("n0 -> seq-kv  cas").count();
-    assert!(text.contains(&format!("n0 also sent {hidden} cas messages")));
+    assert!(text.contains(&format!("(not shown: {hidden} cas messages)")));
     assert!(text.contains(&format!("Not shown: {} other messages", 2 * hidden)));
     assert!(text.contains("seq-kv rejected 30 of 30 cas calls (error 22)."));
 }
@@ -73,4 +73,31 @@ fn shows_a_dropped_reply_that_has_no_in_reply_to() {
     sample.drop(21, "n0", "n1", r#""type":"tell""#);
     let text = timeline(sample).text(80);
     assert!(text.contains("n0 -> n1  tell  (DROPPED"), "{text}");
+}
+
+/// The timeline of two adds to n0 that overlap, each of which reads 1 from key 7 and writes to it.
+fn timeline_of_writes(second_reads: &str) -> String {
+    let mut sample = Sample::new(&["n0"]);
+    let (add, read) = (r#""op":"add","delta":1"#, r#""type":"read","key":7"#);
+    let value = |value| format!(r#""type":"read_ok","value":{value}"#);
+    let write = |value| format!(r#""type":"write","key":7,"value":{value}"#);
+    sample.operate([10, 60], (1, "n0"), add, "");
+    sample.operate([11, 70], (2, "n0"), add, "");
+    sample.ask(20, "n0", "lin-kv", read, &value("1"));
+    sample.ask(30, "n0", "lin-kv", &write(2), r#""type":"write_ok""#);
+    sample.ask(40, "n0", "lin-kv", read, &value(second_reads));
+    sample.ask(65, "n0", "lin-kv", &write(3), r#""type":"write_ok""#);
+    timeline(sample).text(200)
+}
+
+#[test]
+fn marks_a_write_over_a_concurrent_requests_value_unless_the_node_has_read_it() {
+    let text = timeline_of_writes("1");
+    let mark = "value=3  (replaces 2, written for a concurrent request)";
+    assert!(text.contains(mark), "{text}");
+    let text = timeline_of_writes("2");
+    assert!(
+        text.contains("value=3") && !text.contains("replaces"),
+        "{text}"
+    );
 }

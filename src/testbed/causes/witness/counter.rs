@@ -1,10 +1,10 @@
 //! The witnesses of `g-counter` and `pn-counter`. An item is an increment's number, counted from 1,
 //! or a node's name, which stands for its last read.
 //!
-//! A wrong sum does not say which increment is missing, so the checker names only the read. The
-//! increments shown with it are those at which the sum first went astray.
+//! A wrong sum does not say which increment is missing, so the checker names only the read. The witness
+//! follows the keys that the sum came from. Unless stale replies account for all of the error, it
+//! adds the increments at which the sum first went astray.
 
-use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use hubcast::json::Json;
 
 use super::{Items, Witness, outcome};
 use crate::causes::replay::find_operation;
-use crate::causes::timeline::Exchanges;
+use crate::causes::timeline::{Exchanges, Focus, Key, key_of};
 use crate::recording::reader::{Operation, Outcome, Party, Recorded, content};
 use crate::workloads::words::duration;
 use crate::workloads::{Contradiction, Problems};
@@ -29,7 +29,6 @@ pub struct Increments<'a> {
     adds: Vec<&'a Operation<'a>>,
     /// The wrong final reads, each with its node, in the checker's order.
     wrong: Vec<(usize, Contradiction)>,
-    stray: OnceCell<Option<Vec<&'a Operation<'a>>>>,
 }
 
 fn delta(add: &Operation<'_>) -> i64 {
@@ -51,7 +50,6 @@ impl<'a> Increments<'a> {
             run,
             adds: sent.filter(|each| each.kind == "add").collect(),
             wrong: wrong.collect(),
-            stray: OnceCell::new(),
         }
     }
 
@@ -71,50 +69,135 @@ impl<'a> Increments<'a> {
         answered.or_else(|| self.reads(node).next_back())
     }
 
-    /// The first acknowledged increment that did not move a number in a service by its delta, after
-    /// the increment that set this number before.
-    fn find_stray_update(&self, exchanges: &Exchanges<'a>) -> Option<Vec<&'a Operation<'a>>> {
+    /// The keys that a read's sum came from. If the node answered from memory, they are all the keys
+    /// that it has read.
+    fn find_keys(&self, exchanges: &Exchanges<'a>, read: &Operation<'_>) -> Vec<Key> {
         let messages = &self.run.messages;
-        let key = |index: usize| Some(messages[index].body.load().get("key")?.to_string());
-        // The increments that were open during each call to a service.
-        let mut calls: BTreeMap<usize, Vec<&Operation<'_>>> = BTreeMap::new();
+        let during = exchanges.sent_during(read, Duration::ZERO).into_iter();
+        let is_read = |call: &usize| messages[*call].kind() == "read";
+        let keys: BTreeSet<Key> = during
+            .filter(is_read)
+            .filter_map(|call| key_of(self.run, call))
+            .collect();
+        if !keys.is_empty() {
+            return keys.into_iter().collect();
+        }
+        let is_own = |call: &usize| Some(messages[*call].src) == read.node.map(Party::Node);
+        let calls = exchanges.ledger().calls.iter();
+        let read =
+            calls.filter(|(_, calls)| calls.iter().any(|call| is_read(call) && is_own(call)));
+        read.map(|(key, _)| key.clone()).collect()
+    }
+
+    /// The node's last read of each followed key before it replied, if that read was stale, and how much
+    /// these reads were behind in total.
+    fn find_stale_reads(&self, exchanges: &Exchanges<'a>, focus: &Focus<'a>) -> (Vec<usize>, i64) {
+        let (messages, ledger, read) =
+            (&self.run.messages, exchanges.ledger(), focus.operations[0]);
+        let number = |index: usize| {
+            let body = messages[index].body.load();
+            body.get("to")
+                .or(body.get("value"))
+                .and_then(Json::as_int)
+                .unwrap_or(0)
+        };
+        let (mut rows, mut lag) = (Vec::new(), 0_i64);
+        for calls in focus
+            .followed
+            .iter()
+            .filter_map(|key| ledger.calls.get(key))
+        {
+            let mut replies = calls
+                .iter()
+                .rev()
+                .filter_map(|&call| Some((call, exchanges.reply(call)?)));
+            let last = replies.find(|&(call, reply)| {
+                messages[call].kind() == "read"
+                    && messages[reply]
+                        .delivery()
+                        .is_some_and(|(node, at)| Some(node) == read.node && Some(at) < read.ended)
+            });
+            if let Some((call, reply)) = last
+                && let Some(write) = ledger.stale.get(&reply).and_then(|note| note.write)
+            {
+                rows.extend([write, call, reply]);
+                lag = lag.saturating_add(number(write).saturating_sub(number(reply)));
+            }
+        }
+        (rows, lag)
+    }
+
+    /// The first update of a followed key that went astray, after the write that it replaced: one that
+    /// overwrote an unseen value, did not move the number by its increment's delta, or failed although
+    /// the increment was acknowledged. Returns the increment, if only one fits, and the calls.
+    fn find_stray_update(
+        &self,
+        exchanges: &Exchanges<'a>,
+        keys: &[Key],
+    ) -> Option<(Option<&'a Operation<'a>>, Vec<usize>)> {
+        let (messages, ledger) = (&self.run.messages, exchanges.ledger());
+        // The increments that were open during each call.
+        let mut owners: BTreeMap<usize, Vec<&Operation<'_>>> = BTreeMap::new();
         for add in &self.adds {
             for index in exchanges.sent_during(add, Duration::ZERO) {
-                if matches!(messages[index].dest, Party::Service(_)) {
-                    calls.entry(index).or_default().push(add);
+                owners.entry(index).or_default().push(add);
+            }
+        }
+        let find_in = |calls: &Vec<usize>| {
+            let mut stored: Option<(i64, usize)> = None;
+            for (position, &call) in calls.iter().enumerate() {
+                if messages[call].kind() == "read" {
+                    continue;
+                }
+                let add = match owners.get(&call).map(Vec::as_slice) {
+                    Some(&[add]) if add.outcome == Outcome::Ok && delta(add) != 0 => Some(add),
+                    _ => None,
+                };
+                let (before, body) = (stored, messages[call].body.load());
+                let is_stray = if exchanges.error(call).is_some() {
+                    add.is_some_and(|add| {
+                        exchanges
+                            .sent_during(add, Duration::ZERO)
+                            .iter()
+                            .all(|later| *later <= call || !calls[position..].contains(later))
+                    })
+                } else {
+                    let new = body.get("to").or(body.get("value")).and_then(Json::as_int);
+                    stored = new.map(|new| (new, call));
+                    let step = before.zip(new).map(|((old, _), new)| new.wrapping_sub(old));
+                    match (add, step) {
+                        (Some(add), Some(step)) => step != delta(add),
+                        _ => ledger.overwrites.contains_key(&call),
+                    }
+                };
+                if is_stray {
+                    // The read that the update was based on.
+                    let is_basis = |read: &&usize| {
+                        messages[**read].kind() == "read"
+                            && messages[**read].src == messages[call].src
+                    };
+                    let basis = calls[..position].iter().rfind(is_basis).copied();
+                    let rows = [
+                        Some(call),
+                        before.map(|(_, write)| write),
+                        basis,
+                        basis.and_then(|read| exchanges.reply(read)),
+                    ];
+                    let error = exchanges
+                        .reply(call)
+                        .filter(|_| exchanges.error(call).is_some());
+                    return Some((
+                        add,
+                        rows.into_iter().flatten().chain(error).collect::<Vec<_>>(),
+                    ));
                 }
             }
-        }
-        let is_read = |index: &usize| messages[*index].kind() == "read";
-        let read_keys: BTreeSet<String> = (0..messages.len())
-            .filter(|index| is_read(index) && matches!(messages[*index].dest, Party::Service(_)))
-            .filter_map(key)
-            .collect();
-        let mut updates: Vec<usize> = calls.keys().copied().filter(|at| !is_read(at)).collect();
-        updates.retain(|&index| exchanges.reply(index).is_some());
-        updates.sort_by_key(|&index| exchanges.reply(index));
-        let mut stored: BTreeMap<String, (i64, &Operation<'_>)> = BTreeMap::new();
-        for index in updates {
-            let Some(key) = key(index).filter(|key| read_keys.contains(key)) else {
-                continue;
-            };
-            let (add, body) = (calls[&index][0], messages[index].body.load());
-            let before = stored.get(&key).copied();
-            let is_stray = if exchanges.error(index).is_some() {
-                exchanges.sent_during(add, Duration::ZERO).last() == Some(&index)
-            } else if let Some(new) = body.get("to").or(body.get("value")).and_then(Json::as_int) {
-                stored.insert(key, (new, add));
-                before.is_some_and(|(old, _)| old.checked_add(delta(add)) != Some(new))
-            } else {
-                false
-            };
-            if is_stray && calls[&index].len() == 1 && add.outcome == Outcome::Ok && delta(add) != 0
-            {
-                let earlier = before.map(|(_, earlier)| earlier);
-                return Some(earlier.into_iter().chain([add]).collect());
-            }
-        }
-        None
+            None
+        };
+        let found = keys
+            .iter()
+            .filter_map(|key| find_in(ledger.calls.get(key)?));
+        found.min_by_key(|(_, rows)| rows[0])
     }
 
     /// An increment from just after the node's last exact read: if possible, one that accounts for
@@ -160,7 +243,7 @@ impl<'a> Increments<'a> {
             witness.focus.messages.push(index);
             if let (Some(request), Some(arrived)) = (exchanges.request(index), message.arrived) {
                 witness.focus.messages.push(request);
-                witness.facts.push(format!(
+                witness.focus.facts.push(format!(
                     "{}'s last reply reached {} {} after the request.",
                     self.run.name(message.src),
                     self.run.name(message.dest),
@@ -230,12 +313,22 @@ impl<'a> Items<'a> for Increments<'a> {
             return Ok(Witness::new(title, summary, vec![read]));
         };
         let mut witness = Witness::of(self.run, title, found);
-        witness.facts = self.describe_sums(node);
-        // Every wrong node has the same stray update, so it is searched for only once.
-        if let Some(adds) = self.stray.get_or_init(|| self.find_stray_update(exchanges)) {
-            // The stray increment goes last, so that its calls get the most room.
-            witness.focus.operations.extend(adds);
+        witness.focus.facts = self.describe_sums(node);
+        let focus = &mut witness.focus;
+        let Some(&read) = focus.operations.first() else {
+            return Ok(witness);
+        };
+        focus.followed = self.find_keys(exchanges, read);
+        let (stale, lag) = self.find_stale_reads(exchanges, focus);
+        let due: i64 = self.acknowledged().map(delta).sum();
+        let is_explained = lag != 0 && sum(read).and_then(|sum| sum.checked_add(lag)) == Some(due);
+        if is_explained {
+            focus.messages = stale;
+        } else if let Some((add, rows)) = self.find_stray_update(exchanges, &focus.followed) {
+            focus.messages = rows;
+            witness.add_context(add);
         } else {
+            focus.messages = stale;
             self.add_last_deliveries(&mut witness, exchanges);
             if let Some(add) = self.find_divergence(node) {
                 witness.add_context(Some(add));

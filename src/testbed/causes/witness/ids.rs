@@ -59,7 +59,7 @@ impl<'a> Items<'a> for Ids<'a> {
             return Ok(Witness::new(title, summary, vec![only]));
         };
         let mut witness = Witness::of(self.run, title, &self.problems.contradictions()[at]);
-        witness.facts = vec![format!("This id was returned {}.", times(count))];
+        witness.focus.facts = vec![format!("This id was returned {}.", times(count))];
         witness.focus.values.push(id.into());
         let Some(&last) = witness.focus.operations.last() else {
             return Ok(witness);
@@ -74,7 +74,7 @@ impl<'a> Items<'a> for Ids<'a> {
         }
         let is_number = matches!(last.answer.get("id"), Some(id) if id.as_str().is_none());
         if is_number && id.parse().is_ok_and(|id: f64| id.abs() > MAX_EXACT_FLOAT) {
-            witness.facts.push(
+            witness.focus.facts.push(
                 "This id is above 2^53, where a 64-bit float cannot hold every integer.".into(),
             );
         }

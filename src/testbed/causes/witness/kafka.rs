@@ -8,11 +8,15 @@ use super::{Items, Witness, outcome, unquoted};
 use crate::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::words::duration;
+use crate::story::KEY;
+use crate::workloads::words::{duration, plural};
 use crate::workloads::{AnomalyKind, Contradiction, Problems};
 
 /// The maximum number of offset ranges that are listed.
 const MAX_RANGES: usize = 6;
+
+/// The item for a commit that a node has forgotten in a story.
+const COMMITTED: &str = "committed";
 
 pub struct Logs<'a> {
     run: &'a Recorded<'a>,
@@ -32,6 +36,27 @@ pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, 
     logs.collect()
 }
 
+/// The first list of committed offsets in a story that is behind an earlier commit, among the nodes
+/// that `are_compared`. Returns the offset, the commit and the list.
+pub fn find_missed_commit<'a>(
+    run: &'a Recorded<'a>,
+    are_compared: impl Fn(Option<usize>, Option<usize>) -> bool,
+) -> Option<(i64, [&'a Operation<'a>; 2])> {
+    let successful = |kind| {
+        let operations = run.operations.iter();
+        operations.filter(move |each| each.kind == kind && each.outcome == Outcome::Ok)
+    };
+    let commits: Vec<_> = successful("commit_offsets").collect();
+    successful("list_committed_offsets").find_map(|list| {
+        let listed = list.answer.get("listed")?.get(KEY).and_then(Json::as_int);
+        commits.iter().rev().find_map(|&commit| {
+            let offset = commit.request.get("offsets")?.get(KEY)?.as_int()?;
+            let is_missed = commit.ended < Some(list.begun) && listed < Some(offset);
+            (is_missed && are_compared(commit.node, list.node)).then_some((offset, [commit, list]))
+        })
+    })
+}
+
 fn message_of(send: &Operation<'_>) -> Option<i64> {
     send.request.get("msg")?.as_int()
 }
@@ -49,6 +74,7 @@ fn rank(found: &Contradiction) -> usize {
         AnomalyKind::TwoOffsets => 3,
         AnomalyKind::SkippedOffset(_) => 4,
         AnomalyKind::LostMessage | AnomalyKind::UnseenMessage => 5,
+        AnomalyKind::UnpolledMessage => 7,
         _ => 6,
     }
 }
@@ -67,7 +93,8 @@ fn describe_offsets(key: &str, sends: &[&Operation<'_>]) -> String {
         });
     let listed: Vec<String> = ranges.by_ref().take(MAX_RANGES).collect();
     let (listed, more) = (listed.join(", "), ranges.next().map_or("", |_| " and more"));
-    format!("Offsets of key {key} in the {count} acknowledged sends: {listed}{more}.")
+    let sends = plural(count, "acknowledged send");
+    format!("Offsets of key {key} in {sends}: {listed}{more}.")
 }
 
 impl<'a> Logs<'a> {
@@ -131,7 +158,9 @@ impl<'a> Items<'a> for Logs<'a> {
             let ids = &found.operations;
             (rank(found), ids.iter().min(), ids.last())
         });
-        found.into_iter().map(|(item, _)| item.clone()).collect()
+        let forgotten = find_missed_commit(self.run, |a, b| a == b).map(|_| COMMITTED.into());
+        let items = found.into_iter().map(|(item, _)| item.clone());
+        items.chain(forgotten).collect()
     }
 
     /// The message of the slowest send.
@@ -143,6 +172,19 @@ impl<'a> Items<'a> for Logs<'a> {
     }
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
+        if item == COMMITTED
+            && let Some((offset, operations)) = find_missed_commit(self.run, |a, b| a == b)
+        {
+            let summary = format!("the node acknowledged offset {offset}, but did not list it");
+            return Ok(Witness {
+                anomaly: Some(AnomalyKind::ForgottenCommit),
+                ..Witness::new(
+                    format!("the commit of key {KEY}"),
+                    summary,
+                    operations.into(),
+                )
+            });
+        }
         if let Some(found) = self.anomalies.get(item)
             && let Some((key, message)) = item.split_once('/')
             && found.kind == AnomalyKind::UnknownMessage
@@ -184,7 +226,7 @@ impl<'a> Items<'a> for Logs<'a> {
             witness.add_context(sends[..at].last().or(sends.get(at + 1)).copied());
         }
         if witness.anomaly.is_some() && sends.iter().any(|send| offset_of(send).is_some()) {
-            witness.facts.push(describe_offsets(key, sends));
+            witness.focus.facts.push(describe_offsets(key, sends));
         }
         let focus = &mut witness.focus;
         let others = focus.operations.iter().filter_map(|each| message_of(each));

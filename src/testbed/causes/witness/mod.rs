@@ -33,8 +33,6 @@ struct Witness<'a> {
     /// The violated rule, or else the outcome, without a full stop.
     summary: String,
     focus: Focus<'a>,
-    /// Sentences that follow from the history alone.
-    facts: Vec<String>,
 }
 
 impl<'a> Witness<'a> {
@@ -105,16 +103,14 @@ impl<'a> Witnesses<'a> {
     }
 
     fn explain(&self, item: &str, witness: Witness<'a>) -> Explanation {
-        let mut explanation = Explanation {
+        Explanation {
             item: item.into(),
             title: witness.title,
             word: witness.focus.values.first().cloned(),
             mistake: witness.anomaly.map(AnomalyKind::term),
             conclusion: format!("{}.", witness.summary),
             ..Explanation::around(&self.exchanges, &witness.focus)
-        };
-        explanation.facts.extend(witness.facts);
-        explanation
+        }
     }
 }
 

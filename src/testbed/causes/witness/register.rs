@@ -83,7 +83,7 @@ impl<'a> Items<'a> for Keys<'a> {
         focus.keys.push(item.into());
         let (count, all) = (focus.operations.len(), plural(all.len(), "operation"));
         let fact = format!("The timeline has {count} of the {all} on key {item}.");
-        witness.facts.push(fact);
+        focus.facts.push(fact);
         Ok(witness)
     }
 }

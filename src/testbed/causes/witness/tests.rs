@@ -70,7 +70,7 @@ fn a_shared_offset_is_shown_with_both_writes() {
         &explanation,
         &["offset 0 of key 7 was assigned twice: to messages 1 and 2."],
     );
-    let expected = ["value=[1]", "value=[2]", "n0 also sent 1 write message"];
+    let expected = ["value=[1]", "value=[2]", "(not shown: 1 write message)"];
     assert_shows(&explanation, &expected);
 }
 

@@ -167,6 +167,11 @@ impl Challenge {
         self.workload() == "broadcast"
     }
 
+    /// Whether the run has more than one node.
+    pub fn has_several_nodes(&self) -> bool {
+        self.value("--node-count") != "1"
+    }
+
     /// Whether the run keeps a core busy. In the others, the nodes mostly sleep.
     pub fn needs_core(&self) -> bool {
         self.value("--node-count") == "25" || self.value("--rate") == "1000"

@@ -8,13 +8,13 @@ use crate::args::{Given, caller};
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, describe_path};
 use crate::run::options::DEFAULT_SEED;
-use crate::run::result::Outcome;
 use crate::store::listing::{Listed, describe_program};
+use crate::workloads::words::list;
 use children::Children;
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge, numbers};
 use schedule::Capacity;
-use summary::Summary;
+pub use summary::Summary;
 
 mod children;
 mod list;
@@ -81,14 +81,29 @@ impl Challenges {
     /// The program for the challenge `id`. `None`: hubcast, or the folder has no program for this
     /// challenge. For `3d` the program is called `3d` or, for example, `3d.py`.
     fn program_for(&self, id: &str) -> Option<PathBuf> {
-        let bin = self.bin.as_deref()?;
-        let Ok(entries) = std::fs::read_dir(bin) else {
-            return Some(bin.to_owned());
+        self.candidates(id).into_iter().next()
+    }
+
+    /// The files that could be the program for a challenge. Source code next to its binary is not.
+    fn candidates(&self, id: &str) -> Vec<PathBuf> {
+        let Some(bin) = self.bin.as_deref() else {
+            return Vec::new();
         };
-        let paths = entries.filter_map(|entry| Some(entry.ok()?.path()));
-        let has_name = |path: &PathBuf| path.file_stem().is_some_and(|stem| stem == id);
-        // If there are several, this is the first one in the order of a listing.
-        paths.filter(has_name).min()
+        let Ok(entries) = std::fs::read_dir(bin) else {
+            return vec![bin.to_owned()];
+        };
+        let mut paths: Vec<PathBuf> = entries
+            .filter_map(|entry| Some(entry.ok()?.path()))
+            .filter(|path| path.file_stem().is_some_and(|stem| stem == id))
+            .collect();
+        paths.sort();
+        let is_program = |path: &PathBuf| job::find_program(Some(path)).is_ok();
+        if paths.iter().any(is_program) {
+            paths.retain(is_program);
+        } else {
+            paths.truncate(1);
+        }
+        paths
     }
 
     /// Whether a run has a program. Only a folder of programs can lack one.
@@ -118,6 +133,15 @@ impl Challenges {
                 describe_path(bin),
                 missing.join(", ")
             )));
+        }
+        for number in numbers(runs.iter().copied()) {
+            if let paths @ [_, _, ..] = &self.candidates(number)[..] {
+                return Err(Failure::usage(format!(
+                    "several programs are named after challenge {number}: {}; keep one, or pass it \
+                     to --bin",
+                    list(paths.iter().map(|path| caller::quote_path(path)))
+                )));
+            }
         }
         runs.iter()
             .try_for_each(|run| job::find_node(&run.options(self)?).map(drop))
@@ -201,32 +225,19 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     }
     let folder = open_folder("challenges", "challenges")?;
     let mut children = Children::new(&folder.path, challenges.runnable().len());
-    let mut pages = Vec::new();
     let link_page = |run: &Challenge, summary: &Summary| {
-        let page = folder.path.join(run.id).join("report.html");
-        if page.exists() {
-            pages.push((page, summary.outcome));
-        }
         let listed = Listed {
             verdict: summary.outcome.label().into(),
             program: describe_program(challenges.program_for(run.number()).as_deref()),
         };
-        folder.link_page(run.id, &listed)
+        folder.link_page(run.id, &listed)?;
+        let page = folder.path.join(run.id).join("report.html");
+        Ok(page.exists().then_some(page))
     };
-    let has_passed = scoreboard::run(challenges, &mut children, link_page, print)?;
-    if has_passed && pages.len() > 1 {
-        let all = caller::is_hubcast()
-            .then(|| crate::store::index_path(&caller::runs_folder()))
-            .flatten()
-            .unwrap_or_else(|| folder.path.join("*/report.html"));
-        print(&format!("reports: {}\n", all.display()));
-        return Ok(true);
-    }
-    for (page, outcome) in pages {
-        if has_passed || outcome != Outcome::Pass {
-            let line = format!("report: {}\n", page.display());
-            print(&job::shorten_paths(&line, &folder.path));
-        }
-    }
-    Ok(has_passed)
+    let print = |text: &str| print(&job::shorten_paths(text, &folder.path));
+    let all_pages = caller::is_hubcast()
+        .then(|| crate::store::index_path(&caller::runs_folder()))
+        .flatten()
+        .unwrap_or_else(|| folder.path.join("*/report.html"));
+    scoreboard::run(challenges, &mut children, link_page, &all_pages, print)
 }

@@ -1,10 +1,13 @@
-//! The scoreboard: a row for each run, then the warnings and the reasons for failures, and the verdict.
+//! The scoreboard: a row for each run, then the evidence for failures, the verdict, and their reasons.
+
+use std::path::{Path, PathBuf};
 
 use super::Challenges;
-use super::list::{Challenge, numbers};
+use super::list::{CHALLENGES, Challenge, numbers};
 use super::schedule::{self, Runner};
 use super::summary::Summary;
 use crate::args::caller;
+use crate::causes::diagram::fill;
 use crate::commands::bin_option;
 use crate::nodes::Failure;
 use crate::run::options::DEFAULT_SEED;
@@ -15,8 +18,8 @@ use crate::terminal::{self, Style, paint};
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 
 /// Carries out the chosen runs with `runner`, and prints the scoreboard with `print`, each row as soon
-/// as it and those above it are final. `finish` gets each final summary. Returns whether all
-/// challenges passed.
+/// as it and those above it are final. `finish` gets each final summary, and returns the run's report
+/// if it has one. `all_reports` leads to all of them. Returns whether all challenges passed.
 ///
 /// # Errors
 ///
@@ -24,54 +27,125 @@ const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 pub fn run(
     challenges: &Challenges,
     runner: &mut impl Runner,
-    mut finish: impl FnMut(&Challenge, &Summary) -> Result<(), Failure>,
+    mut finish: impl FnMut(&Challenge, &Summary) -> Result<Option<PathBuf>, Failure>,
+    all_reports: &Path,
     mut print: impl FnMut(&str),
 ) -> Result<bool, Failure> {
-    print(&row("", "challenge", ["msgs/op", "median", "max"]));
-    let (mut not_passed, mut failed, mut notes) = (Vec::new(), Vec::new(), String::new());
     let runs = challenges.runnable();
+    let has_reply_times = runs.iter().any(|run| !run.is_broadcast());
+    let title = if has_reply_times {
+        "challenge (* reply time)"
+    } else {
+        "challenge"
+    };
+    print(&row("", title, ["msgs/op", "median", "max"]));
+    let mut results = Vec::new();
     schedule::run_all(&runs, challenges.capacity(), runner, |run, summary| {
         print(&result_rows(challenges, run, &summary));
-        notes += &format_notes(run.id, &summary);
-        not_passed.extend((summary.outcome != Outcome::Pass).then_some(run));
-        failed.extend((summary.outcome == Outcome::Fail).then_some(run));
-        finish(run, &summary)
+        results.push((run, finish(run, &summary)?, summary));
+        Ok(())
     })?;
-    notes += &describe_pairs(&runs);
-    let skipped = challenges.without_program();
-    if !skipped.is_empty() {
-        notes += &format!("no program in the directory for {}\n", skipped.join(" "));
+    let (passed, others): (Vec<_>, Vec<_>) = results
+        .iter()
+        .partition(|(.., summary)| summary.outcome == Outcome::Pass);
+    let not_passed = numbers(others.iter().map(|(run, ..)| *run));
+    let mut passing = runs.clone();
+    passing.retain(|run| !not_passed.contains(&run.number()));
+
+    let mut notes: String = passed
+        .iter()
+        .map(|(run, _, summary)| format_notes(run.id, summary))
+        .collect();
+    notes += &(describe_pairs(&runs) + &describe_programs(challenges, &runs));
+    for (run, report, summary) in &others {
+        if others.len() > 1 || !passed.is_empty() && run.number() != passed[0].0.number() {
+            let space = if notes.is_empty() { "" } else { "\n" };
+            notes += &format!(
+                "{space}{} {}\n",
+                paint(summary.outcome.style(), run.id),
+                run.title
+            );
+        }
+        notes += &summary.evidence;
+        notes.extend(
+            report
+                .iter()
+                .map(|path| format!("report: {}\n", path.display())),
+        );
     }
     if !notes.is_empty() {
         print(&format!("\n{notes}"));
     }
-    let (all, not_passed) = (numbers(runs.iter().copied()).len(), numbers(not_passed));
-    let passed = all - not_passed.len();
-    let inconclusive = not_passed.len() - numbers(failed).len();
-    let has_passed = passed == all && all > 0;
+
+    let has_passed = others.is_empty() && !runs.is_empty();
+    let failed = others
+        .iter()
+        .filter(|(.., summary)| summary.outcome == Outcome::Fail);
+    let inconclusive = not_passed.len() - numbers(failed.map(|(run, ..)| *run)).len();
     let verdict = if has_passed {
         Outcome::Pass
     } else {
         Outcome::Fail
     };
-    let mut line = format!(
-        "\n{}: {passed} of {all} passed",
-        paint(verdict.style(), verdict.label())
+    let (label, all) = (
+        paint(verdict.style(), verdict.label()),
+        numbers(runs.iter().copied()).len(),
     );
-    for (count, what) in [(inconclusive, "inconclusive"), (skipped.len(), "left out")] {
+    let mut line = format!("\n{label}: {} of {all} passed", all - not_passed.len());
+    for (count, what) in [
+        (inconclusive, "inconclusive"),
+        (challenges.without_program().len(), "left out"),
+    ] {
         if count > 0 {
             line += &format!(", {count} {what}");
         }
     }
-    print(&(line + "\n"));
-    if !not_passed.is_empty() {
-        let command = rerun_command(challenges, &not_passed);
-        print(&format!("rerun:  {command}\n"));
+    line.push('\n');
+    if has_passed {
+        let reports: Vec<&PathBuf> = passed
+            .iter()
+            .filter_map(|(_, report, _)| report.as_ref())
+            .collect();
+        line += &suggest_torture(challenges, &passing)
+            .unwrap_or_else(|| suggest_next(challenges, &runs));
+        line += &match reports[..] {
+            [] => String::new(),
+            [report] => format!("report: {}\n", report.display()),
+            _ => format!("reports: {}\n", all_reports.display()),
+        };
+    } else {
+        // If everything failed, the command that the user has just typed reruns it.
+        if !passing.is_empty() {
+            print(&suggest_torture(challenges, &passing).unwrap_or_default());
+            print(&format!(
+                "rerun:  {}\n",
+                rerun_command(challenges, &not_passed)
+            ));
+        }
+        line.extend(
+            others
+                .iter()
+                .map(|(run, _, summary)| format_notes(run.id, summary)),
+        );
     }
-    let mut passing = runs;
-    passing.retain(|run| !not_passed.contains(&run.number()));
-    print(&suggest_torture(challenges, &passing));
+    print(&line);
     Ok(has_passed)
+}
+
+/// Names the files that were tested, and the challenges without one, if `--bin` is a directory.
+fn describe_programs(challenges: &Challenges, runs: &[&Challenge]) -> String {
+    if !challenges.bin.as_deref().is_some_and(Path::is_dir) {
+        return String::new();
+    }
+    let programs = numbers(runs.iter().copied())
+        .into_iter()
+        .filter_map(|id| challenges.program_for(id));
+    let programs: Vec<String> = programs.map(|path| caller::quote_path(&path)).collect();
+    let mut text = format!("tested {}", programs.join(", "));
+    if let skipped @ [_, ..] = &challenges.without_program()[..] {
+        text += &format!("; no program in the directory for {}", skipped.join(" "));
+    }
+    fill(&text)
 }
 
 /// Names the runs that have a row each, but count as one challenge in the verdict.
@@ -84,16 +158,12 @@ fn describe_pairs(runs: &[&Challenge]) -> String {
     if pairs.is_empty() {
         return String::new();
     }
-    format!(
-        "counted as one challenge: {}
-",
-        pairs.join("; ")
-    )
+    format!("counted as one challenge: {}\n", pairs.join("; "))
 }
 
 /// The command that runs only these challenges again, with the same settings.
 fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
-    let mut text = caller::adapt_text("./run.sh challenges --only ") + &numbers.join(",");
+    let mut text = caller::adapt_text("./run.sh challenges ") + &numbers.join(" ");
     text += &challenges.run_options();
     if challenges.seed != DEFAULT_SEED {
         text += &format!(" --seed {}", challenges.seed);
@@ -104,19 +174,33 @@ fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
     text + &bin_option(challenges.bin.as_deref())
 }
 
-/// Suggests `torture` for the user's most advanced passing program of each workload.
-fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> String {
+/// Suggests `torture` for the user's most advanced passing program of each workload. Its stories have
+/// several nodes, so a single-node challenge does not count.
+fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> Option<String> {
     let command = |workload: &&str| {
-        let run = passing.iter().rfind(|run| run.workload() == *workload)?;
+        let run = passing
+            .iter()
+            .rfind(|run| run.workload() == *workload && run.has_several_nodes())?;
         let bin = bin_option(Some(&challenges.program_for(run.number())?));
         let torture = caller::adapt_text("./run.sh torture");
         Some(format!("  {torture} -w {workload}{bin}\n"))
     };
     let commands: String = TORTURE_WORKLOADS.iter().filter_map(command).collect();
-    if commands.is_empty() || challenges.virtual_time {
-        return String::new();
+    (!commands.is_empty() && !challenges.virtual_time)
+        .then(|| format!("To look for bugs that the challenges miss, try:\n{commands}"))
+}
+
+/// Suggests the challenge after the last one that the user's node has passed.
+fn suggest_next(challenges: &Challenges, runs: &[&Challenge]) -> String {
+    let last = runs.last().map(|run| run.id);
+    let next = CHALLENGES
+        .iter()
+        .skip_while(|run| Some(run.id) != last)
+        .nth(1);
+    match next.filter(|_| challenges.bin.is_some() && !challenges.virtual_time) {
+        Some(next) => format!("next:   {}\n", rerun_command(challenges, &[next.number()])),
+        None => String::new(),
     }
-    format!("To look for bugs that the challenges miss, try:\n{commands}")
 }
 
 /// The row of a run, followed by its limits if it has any.

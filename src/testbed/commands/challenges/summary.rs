@@ -3,12 +3,20 @@
 use hubcast::json::Json;
 
 use crate::nodes::Failure;
+use crate::run::options::Job;
 use crate::run::result::{Outcome, RunResult, Validity};
 use crate::show::report::Layout;
-use crate::terminal::Style;
+use crate::terminal::{self, Style};
 
 /// The cell of a figure that was not measured.
 const NO_FIGURE: &str = "-";
+
+/// How many lines the evidence and the reasons of a run may take. With the table, the report's path,
+/// the verdict and the shell's prompt, that makes 24.
+const MAX_LINES: usize = 18;
+
+/// The lines that a challenge with limits needs besides: those, and its run under partitions.
+const LIMIT_LINES: usize = 3;
 
 /// The result of one run, ready to print.
 #[derive(Clone, Debug, PartialEq)]
@@ -19,8 +27,10 @@ pub struct Summary {
     pub missed_only_limits: bool,
     /// Messages per operation, and the median and maximum latency with their units.
     pub figures: [String; 3],
-    /// The warnings and, unless the run passed, the reasons, as wrapped plain text.
+    /// The warnings of a run that passed, or else its reasons, as wrapped plain text.
     pub notes: String,
+    /// The evidence for the reasons, as wrapped plain text.
+    pub evidence: String,
 }
 
 impl Summary {
@@ -31,14 +41,27 @@ impl Summary {
             is_colored: false,
             is_verbose: false,
         };
+        let wide = Layout {
+            width: terminal::width(),
+            ..layout
+        };
         let result = match run {
             Ok(result) => result,
             Err(failure) => {
+                // The first line has the reason, and the others quote the node.
+                let (reason, quoted) = failure.text.split_once('\n').unwrap_or((&failure.text, ""));
+                let quoted: Vec<String> = quoted
+                    .lines()
+                    .map(|line| wide.paragraph(2, 4, line))
+                    .collect();
+                let notes = layout.sentence(reason);
+                let room = MAX_LINES.saturating_sub(notes.lines().count());
                 return Summary {
+                    evidence: keep_ends(&quoted.concat(), room),
                     outcome: Outcome::Fail,
                     missed_only_limits: false,
                     figures: [NO_FIGURE; 3].map(String::from),
-                    notes: layout.sentence(&failure.text),
+                    notes,
                 };
             }
         };
@@ -48,17 +71,20 @@ impl Summary {
                 .map(|[_, median, _, _, max]| [median, max].map(|time| format!("{time} ms")))
         } else {
             let times = result.client_latency();
-            times.map(|times| times.map(|time| format!("{:.1} ms", time.as_secs_f64() * 1e3)))
+            times.map(|times| times.map(|time| format!("{:.1} ms*", time.as_secs_f64() * 1e3)))
         };
         let [median, max] = latency.unwrap_or([NO_FIGURE; 2].map(String::from));
         let messages = result.messages_per_op.map(|count| format!("{count:.2}"));
-        let notes = if result.passes() {
-            let warnings = result.warnings().into_iter();
-            warnings
-                .map(|warning| layout.labeled(Style::Warning, "warning", &warning))
-                .collect()
+        let [evidence, notes] = if result.passes() {
+            let label = |warning: &String| layout.labeled(Style::Warning, "warning", warning);
+            [String::new(), result.warnings().iter().map(label).collect()]
         } else {
-            result.verdict_text(layout)
+            let has_limits = matches!(result.options.job, Job::Challenge(id) if id.starts_with("3d") || id.starts_with("3e"));
+            result.brief(
+                wide,
+                layout,
+                MAX_LINES - LIMIT_LINES * usize::from(has_limits),
+            )
         };
         Summary {
             outcome: result.outcome(),
@@ -69,13 +95,21 @@ impl Summary {
                     .any(|check| check.outcome != Outcome::Pass),
             figures: [messages.unwrap_or(NO_FIGURE.into()), median, max],
             notes,
+            evidence,
         }
     }
 
     /// The summary as one line of JSON.
     pub fn encode(&self) -> String {
         let [messages, median, max] = &self.figures;
-        let strings = [self.outcome.label(), messages, median, max, &self.notes];
+        let strings = [
+            self.outcome.label(),
+            messages,
+            median,
+            max,
+            &self.notes,
+            &self.evidence,
+        ];
         let mut fields = vec![Json::Bool(self.missed_only_limits)];
         fields.extend(strings.map(|string| Json::String(string.into())));
         Json::Array(fields).to_string()
@@ -84,7 +118,16 @@ impl Summary {
     /// The inverse of [`Summary::encode`]; `None` for any other line.
     pub fn decode(line: &str) -> Option<Summary> {
         let json = Json::parse(line.as_bytes()).ok()?;
-        let [Json::Bool(missed), label, messages, median, max, notes] = json.as_array()? else {
+        let [
+            Json::Bool(missed),
+            label,
+            messages,
+            median,
+            max,
+            notes,
+            evidence,
+        ] = json.as_array()?
+        else {
             return None;
         };
         let string = |json: &Json<'_>| json.as_str().map(String::from);
@@ -94,6 +137,17 @@ impl Summary {
             missed_only_limits: *missed,
             figures: [string(messages)?, string(median)?, string(max)?],
             notes: string(notes)?,
+            evidence: string(evidence)?,
         })
     }
+}
+
+/// Replaces the middle of a text with dots, so that it has at most this many lines.
+fn keep_ends(text: &str, max: usize) -> String {
+    let mut lines: Vec<&str> = text.lines().collect();
+    if lines.len() > max.max(2) {
+        let kept = max.max(2) - 1;
+        lines.splice(kept.div_ceil(2)..lines.len() - kept / 2, ["  ..."]);
+    }
+    lines.iter().map(|line| format!("{line}\n")).collect()
 }

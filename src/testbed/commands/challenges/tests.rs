@@ -1,3 +1,5 @@
+use std::io::Write;
+use std::os::unix::fs::OpenOptionsExt;
 use std::time::Duration;
 
 use super::*;
@@ -47,7 +49,13 @@ fn play(
     run: impl FnMut(&Options) -> Result<RunResult, Failure>,
 ) -> (String, Vec<Vec<&'static str>>) {
     let (mut text, mut runner) = (String::new(), fake(challenges, run));
-    let has_passed = scoreboard::run(challenges, &mut runner, |_, _| Ok(()), |part| text += part);
+    let has_passed = scoreboard::run(
+        challenges,
+        &mut runner,
+        |_, _| Ok(None),
+        "all".as_ref(),
+        |part| text += part,
+    );
     assert_eq!(
         has_passed.expect("no signal"),
         text.contains("\nPASS: "),
@@ -129,12 +137,12 @@ fn a_challenge_has_the_options_and_the_limits_of_the_series() {
 fn the_scoreboard_has_a_row_for_each_challenge_and_the_reasons_of_all_failures() {
     let text = scoreboard(&Challenges::default(), result);
     for part in [
-        "FAIL          1 echo                            1.25     1.5 ms     7.0 ms\n",
+        "FAIL          1 echo                            1.25    1.5 ms*    7.0 ms*\n",
         "PASS          3d efficient broadcast I          1.25      90 ms     100 ms\n",
         "                 limit                            30     400 ms     600 ms\n",
         "\n1: FAIL: n0 did not answer\n",
         "\nFAIL: 13 of 14 passed\n",
-        "\nrerun:  ./run.sh challenges --only 1\n",
+        "\nrerun:  ./run.sh challenges 1\n",
     ] {
         assert!(text.contains(part), "{part}:\n{text}");
     }
@@ -144,12 +152,15 @@ fn the_scoreboard_has_a_row_for_each_challenge_and_the_reasons_of_all_failures()
 }
 
 #[test]
-fn the_last_line_repeats_only_the_failed_ones_of_the_chosen_challenges() {
+fn the_reason_comes_last_and_only_failed_challenges_are_rerun() {
     let chosen = parse("challenges --only 3d,1,3e --virtual");
     let text = scoreboard(&chosen, result);
     assert!(text.contains("\nFAIL: 2 of 3 passed\n"), "{text}");
-    let (_, command) = text.trim_end().rsplit_once("./run.sh ").expect("a command");
-    assert_eq!(command, "challenges --only 1 --virtual");
+    assert!(text.ends_with("\n1: FAIL: n0 did not answer\n"), "{text}");
+    let mut lines = text.lines();
+    let command = lines.find_map(|line| line.strip_prefix("rerun:  ./run.sh "));
+    let command = command.expect("a command");
+    assert_eq!(command, "challenges 1 --virtual");
     assert!(parse(command).chosen().map(|one| one.id).eq(["1"]));
 }
 
@@ -187,6 +198,37 @@ fn a_challenge_without_a_program_in_the_folder_is_left_out_or_refused_if_it_was_
         let text = scoreboard(&with_folder("--only 3c"), result);
         assert!(text.contains("\nFAIL: 0 of 0 passed"), "{text}");
     });
+}
+
+#[test]
+fn a_directory_names_the_program_that_is_tested_and_rejects_two_for_one_challenge() {
+    in_scratch_folder(|folder| {
+        std::fs::create_dir_all(folder).expect("a directory");
+        let challenges = parse(&format!("challenges 2 --bin {}", folder.display()));
+        let write = |name| {
+            let mut file = std::fs::File::options();
+            let file = file.create(true).write(true).mode(0o755);
+            let mut file = file.open(folder.join(name)).expect("a program");
+            file.write_all(b"#!/bin/sh\n").expect("a script");
+        };
+        write("2.py");
+        let text = scoreboard(&challenges, result);
+        assert!(text.contains("tested ") && text.contains("/2.py"), "{text}");
+        write("2.bak");
+        let error = challenges.check_programs().expect_err("two programs");
+        let text = error.to_string();
+        assert!(text.contains("2.bak") && text.contains("2.py"), "{text}");
+    });
+}
+
+#[test]
+fn a_pass_on_one_node_suggests_the_next_challenge_instead_of_torture() {
+    let text = scoreboard(&parse("challenges 5a --bin node"), result);
+    assert!(!text.contains("torture"), "{text}");
+    assert!(
+        text.contains("./run.sh challenges 5b --bin node\n"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -261,7 +303,7 @@ fn an_inconclusive_run_is_repeated_once_alone_and_shows_its_figures() {
     for part in [
         "\nINCONCLUSIVE  3d efficient broadcast I          1.25     420 ms     752 ms\n",
         "\nFAIL: 1 of 2 passed, 1 inconclusive\n",
-        "challenges --only 3d --jobs 3\n",
+        "challenges 3d --jobs 3\n",
     ] {
         assert!(text.contains(part), "{part}:\n{text}");
     }
@@ -336,7 +378,7 @@ fn the_efficient_challenges_must_also_be_valid_under_partitions() {
     for part in [
         "\n3e-partition: FAIL: ",
         "\nFAIL: 1 of 2 passed\n",
-        " --only 3e --bin",
+        "challenges 3e --bin",
     ] {
         assert!(text.contains(part), "{part}:\n{text}");
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hubcast::workload::Name;
 
-use super::plays::{Finding, MAX_NODES, Player};
+use super::plays::{Finding, MAX_NODES, Player, Symptom};
 use crate::args::caller::{self, quote_path};
 use crate::causes::diagram::fill;
 use crate::commands::{handle_signals, job, print, stories::story_options};
@@ -31,15 +31,18 @@ const MAX_COMMANDS: usize = 32;
 /// What the replays of a failed story showed. The worst verdict comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
-    /// It failed again, in this many replays.
+    /// It gave a wrong answer or failed again, in this many replays.
     Broken(usize),
     /// It did not fail again, and time does not explain why.
     Unconfirmed,
     /// The final reads were right after a longer silence.
     Late,
+    /// Its requests only timed out, and did not without latency.
+    Impatient,
 }
 
-/// Tortures `program`, and prints the report. Returns whether it held up; a late node does.
+/// Tortures `program`, and prints the report. Returns whether it held up; a late or impatient
+/// node does.
 ///
 /// # Errors
 ///
@@ -75,7 +78,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
             fs::write(&file, &story.parsed.text).map_err(with_path(&file))?;
             print(&describe_story(story, &finding, &file, &bin));
             print(&describe_verdict(verdict, story, &finding));
-            Ok(verdict == Verdict::Late)
+            Ok(verdict >= Verdict::Late)
         }
         Ok(None) => {
             let text = format!("{count} stories did not break {bin}");
@@ -104,7 +107,7 @@ fn torture<'a>(
     stories: &'a [BuiltIn],
 ) -> Result<Option<(Verdict, &'a BuiltIn, Finding)>, Failure> {
     let mut findings = player.play_all("running", stories)?.into_iter();
-    let mut failed = Vec::new();
+    let (mut failed, mut warnings) = (Vec::new(), Vec::new());
     print("\n");
     for seeds in stories.chunk_by(|a, b| a.name == b.name) {
         let found: Vec<_> = seeds
@@ -112,6 +115,10 @@ fn torture<'a>(
             .zip(findings.by_ref())
             .filter_map(|(story, finding)| Some((story, finding?)))
             .collect();
+        let (warned, mut found): (Vec<_>, Vec<_>) = found
+            .into_iter()
+            .partition(|(_, finding)| finding.symptom == Symptom::Warning);
+        warnings.extend(warned.into_iter().take(1));
         let mark = paint(Style::Fail, "failed");
         let result = match (found.len(), seeds.len()) {
             (0, _) => paint(Style::Pass, "ok"),
@@ -120,31 +127,45 @@ fn torture<'a>(
         };
         let (name, class) = (seeds[0].name, seeds[0].class());
         print(&format!("  {name:<9}{class:<18}{result}\n"));
+        found.sort_by_key(|(_, finding)| finding.symptom as u8);
         failed.extend(found.into_iter().next());
+    }
+    for (story, finding) in warnings {
+        let text = format!("in '{}', {}", story.name, finding.summary);
+        print(&labeled(Style::Warning, "warning", &text));
     }
     let mut results = Vec::new();
     for (story, finding) in failed {
-        let silence = if finding.may_be_late {
-            LONG_SILENCE
-        } else {
-            SILENCE
+        let (replay, change) = match finding.symptom {
+            Symptom::Incomplete => {
+                let seconds = LONG_SILENCE.as_secs();
+                let change = format!(", with {seconds} s of silence before the final reads");
+                (story.with_silence(LONG_SILENCE), change)
+            }
+            Symptom::Timeouts => (story.without_latency(), ", without latency".into()),
+            _ => (story.clone(), String::new()),
         };
-        let count = count_replays(story);
-        print(&format!(
-            "{}Replaying '{}' {count} times, with {} s of silence before the final reads\n",
+        let (count, space) = (
+            count_replays(story),
             if results.is_empty() { "\n" } else { "" },
-            story.name,
-            silence.as_secs()
+        );
+        print(&format!(
+            "{space}Replaying '{}' {count} times{change}\n",
+            story.name
         ));
-        let replays = player.play_all("replay", &vec![story.with_silence(silence); count])?;
-        let failures = replays.iter().flatten().count();
-        let verdict = match failures {
-            0 if finding.may_be_late => Verdict::Late,
-            0 => Verdict::Unconfirmed,
+        let replays = player.play_all("replay", &vec![replay; count])?;
+        let failures = replays.iter().flatten();
+        let failures = failures
+            .filter(|each| each.symptom != Symptom::Warning)
+            .count();
+        let verdict = match (failures, finding.symptom) {
+            (0, Symptom::Incomplete) => Verdict::Late,
+            (0, Symptom::Timeouts) => Verdict::Impatient,
+            (0, Symptom::Other) => Verdict::Unconfirmed,
             _ => Verdict::Broken(failures),
         };
         results.push((verdict, story, finding));
-        if failures > 0 {
+        if matches!(verdict, Verdict::Broken(_)) {
             break;
         }
     }
@@ -175,14 +196,25 @@ fn describe_story(story: &BuiltIn, finding: &Finding, file: &Path, bin: &str) ->
 
 fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> String {
     let (name, class) = (story.name, story.class());
+    let class = if story.has_fault() && !finding.had_fault {
+        "its fault had no effect"
+    } else {
+        class
+    };
     let what = format!("in '{name}' ({class}), {}", finding.summary);
     let replays = count_replays(story);
     let (short, long) = (SILENCE.as_secs(), LONG_SILENCE.as_secs());
     match verdict {
         Verdict::Broken(count) => {
-            let mut text = format!("{what}. It failed again in {count} of {replays} replays.");
+            let mut text = match count {
+                0 => format!("{what}. All {replays} replays passed, so suspect a race."),
+                _ => format!("{what}. It failed again in {count} of {replays} replays."),
+            };
             let is_slow = story.parsed.latency >= Duration::from_millis(100);
-            if is_slow && story.parsed.workload == Name::Broadcast {
+            if is_slow
+                && story.parsed.workload == Name::Broadcast
+                && finding.symptom == Symptom::Incomplete
+            {
                 text += " This story has 100 ms of latency, which among the challenges only 3d and \
                          3e have.";
             }
@@ -194,6 +226,14 @@ fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> Str
                  short for a busy machine."
             );
             labeled(Style::Warning, "INCONCLUSIVE", &text)
+        }
+        Verdict::Impatient => {
+            let text = format!(
+                "{what}. No answer was wrong, and without the story's {} ms of latency all {replays} \
+                 replays passed. The challenges have none, but a real network needs longer timeouts.",
+                story.parsed.latency.as_millis()
+            );
+            labeled(Style::Warning, "SLOW", &text)
         }
         Verdict::Late => {
             let text = format!(

@@ -7,20 +7,25 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
+use hubcast::json::Json;
+use hubcast::workload::Name;
+
 use crate::causes::diagram::fill;
 use crate::causes::{self, ending};
-use crate::commands::{job, stories::story_options};
+use crate::commands::{job, stories::find_failed_item, stories::story_options};
 use crate::nodes::program::Program;
 use crate::nodes::stalls::suspended_time;
 use crate::nodes::{Failure, signals};
 use crate::recording::cleanup::{self, NodeFiles};
-use crate::recording::reader::Files;
+use crate::recording::reader::{Files, Operation, Recorded};
 use crate::recording::writer::Recording;
 use crate::run::result::RunResult;
 use crate::run::{run, run_virtual};
 use crate::terminal;
 use crate::torture::stories::BuiltIn;
 use crate::transcript::findings;
+use crate::workloads::errors::find_error;
+use crate::workloads::{AnomalyKind, Rule};
 
 /// The most nodes that run at once. Each needs four open files, and macOS allows 256.
 pub const MAX_NODES: usize = 45;
@@ -39,8 +44,24 @@ pub struct Finding {
     pub summary: String,
     /// The trace of a value that went wrong, or the details of a crash. May be empty.
     pub details: String,
-    /// Whether a final read was incomplete, which more time might fix.
-    pub may_be_late: bool,
+    pub symptom: Symptom,
+    /// Whether the story's fault dropped any message.
+    pub had_fault: bool,
+}
+
+/// The worst that a play showed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Symptom {
+    /// An answer that no amount of time can make right.
+    WrongAnswer,
+    /// A final read was incomplete, which more time might fix.
+    Incomplete,
+    /// Only timeouts and indefinite errors, which the story's latency might cause.
+    Timeouts,
+    /// A crash, a definite error, or anything else.
+    Other,
+    /// Something that is allowed, but probably not intended.
+    Warning,
 }
 
 /// Plays stories with one program, each in a new subdirectory of `folder`.
@@ -195,7 +216,8 @@ impl Finding {
         Finding {
             summary: format!("n{} aborted the story", failure.node.unwrap_or_default()),
             details: failure.text.lines().map(wrap).collect(),
-            may_be_late: false,
+            symptom: Symptom::Other,
+            had_fault: true,
         }
     }
 }
@@ -205,12 +227,57 @@ fn check(story: &BuiltIn, result: &RunResult, folder: &Path) -> Result<Option<Fi
     let files = Files::read(folder).map_err(Failure::new)?;
     let run = files.parse();
     let problems = ending::judge(&story.parsed, &run, findings(result)).problems;
+    let had_fault = ending::had_fault(&run);
     if problems.is_empty() {
-        return Ok(None);
+        return Ok(ending::find_stale_commit(&run).map(|summary| Finding {
+            summary,
+            details: String::new(),
+            symptom: Symptom::Warning,
+            had_fault,
+        }));
     }
+    let trace = causes::tell(&run, find_failed_item(result, &run).as_deref());
     Ok(Some(Finding {
         summary: problems.join("; "),
-        details: causes::tell(&run, None).map_or(String::new(), |trace| trace.text(&run)),
-        may_be_late: !ending::find_missing(&run).is_empty(),
+        details: trace.map_or(String::new(), |trace| trace.text(&run)),
+        symptom: find_symptom(story, result, &run),
+        had_fault,
     }))
+}
+
+fn find_symptom(story: &BuiltIn, result: &RunResult, run: &Recorded<'_>) -> Symptom {
+    use AnomalyKind::{LostValue, NothingStable, UnpolledMessage, UnseenMessage, WrongSum};
+    const ABSENCES: [AnomalyKind; 5] = [
+        LostValue,
+        WrongSum,
+        UnseenMessage,
+        UnpolledMessage,
+        NothingStable,
+    ];
+    let is_definite = |operation: &Operation<'_>| {
+        let code = operation.answer.get("code").and_then(Json::as_int);
+        code.and_then(find_error)
+            .is_some_and(|error| error.is_definite)
+    };
+    let has_wrong_read = ending::has_wrong_read(run);
+    if !result
+        .verdict
+        .problems
+        .has_only(&[Rule::Maelstrom], &ABSENCES)
+    {
+        Symptom::WrongAnswer
+    } else if has_wrong_read && ending::may_be_late(&story.parsed, run) {
+        Symptom::Incomplete
+    } else if has_wrong_read {
+        Symptom::WrongAnswer
+    } else if story.parsed.workload == Name::Broadcast
+        || story.parsed.latency.is_zero()
+        || !run.has_server_traffic()
+        || !result.counts.problems.useless_replies().is_empty()
+        || run.operations.iter().any(is_definite)
+    {
+        Symptom::Other
+    } else {
+        Symptom::Timeouts
+    }
 }

@@ -119,16 +119,14 @@ pub fn read_log_since(folder: &Path, node: &str, since: Instant) -> Vec<(Instant
     Excerpt::read(&log_path(folder, node), since, 16 * MIN_SHARE).into_lines()
 }
 
-/// Warnings about the logs of these nodes that are incomplete, on disk or in the report.
+/// Warnings about the logs of these nodes that are incomplete on disk.
 pub fn log_warnings(folder: &Path, nodes: &[String]) -> Vec<String> {
-    let (mut truncated, mut shortened, mut omitted) = (Vec::new(), Vec::new(), 0);
+    let (mut truncated, mut omitted) = (Vec::new(), 0);
     for node in nodes {
         let log = log_path(folder, node);
         if let Some((_, gap)) = read_entries(&log).find(|(_, entry)| entry.omitted > 0) {
             omitted += gap.omitted;
             truncated.push(node);
-        } else if Excerpt::read(&log, Instant::ZERO, share_of(&log)).skipped > 0 {
-            shortened.push(node);
         }
     }
     let mut warnings = Vec::new();
@@ -138,13 +136,6 @@ pub fn log_warnings(folder: &Path, nodes: &[String]) -> Vec<String> {
                 name_some(&truncated),
                 omitted >> 20
             ));
-    }
-    if !shortened.is_empty() {
-        warnings.push(format!(
-            "reports and traces use only the start and the end of the stderr of {}; node-logs/ \
-                 has all of it",
-            name_some(&shortened)
-        ));
     }
     warnings
 }

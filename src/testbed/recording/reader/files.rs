@@ -141,6 +141,11 @@ impl<'a> Recorded<'a> {
                         self.messages[message].arrived.get_or_insert(now);
                     }
                 }
+                Event::Stale { id } => {
+                    if let Some(&message) = by_id.get(&id) {
+                        self.messages[message].is_stale = true;
+                    }
+                }
                 Event::Drop { id, why } => {
                     if let Some(&message) = by_id.get(&id) {
                         self.messages[message].dropped = Some((now, why));
@@ -239,6 +244,7 @@ impl<'a> Recorded<'a> {
             sent: now,
             arrived: None,
             dropped: None,
+            is_stale: false,
         };
         message.arrived = (!message.is_between_servers()).then_some(now);
         Some(message)
@@ -310,15 +316,20 @@ impl<'a> Recorded<'a> {
                     let Some(waiting) = waiting.get_mut(&client) else {
                         continue;
                     };
-                    while let Some(next) =
-                        waiting.pop_if(|next| self.operations[*next].begun.time <= time)
-                    {
+                    // Several operations may begin at one instant, and not all send a request.
+                    let due = waiting.iter().rev().map(|next| &self.operations[*next]);
+                    let due = due.take_while(|each| each.begun.time <= time);
+                    let earlier = due.clone().filter(|each| each.begun.time < time).count();
+                    let own = due
+                        .skip(earlier)
+                        .position(|each| each.kind == message.kind());
+                    let count = earlier + own.map_or(0, |own| own + 1);
+                    for next in waiting.drain(waiting.len() - count..).rev() {
                         present.insert(client, next);
-                        let operation = &mut self.operations[next];
-                        if operation.begun.time == time {
-                            operation.node = Some(node);
-                        }
-                        operation.begun.index = index;
+                        self.operations[next].begun.index = index;
+                    }
+                    if own.is_some() {
+                        self.operations[present[&client]].node = Some(node);
                     }
                 }
                 (Party::Node(_), Party::Client(client)) => {

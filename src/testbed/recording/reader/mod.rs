@@ -60,6 +60,8 @@ pub struct Recorded<'a> {
     pub input_ended: Option<Mark>,
     /// The models that the transactions had to follow, if whoever has read the recording knows them.
     pub consistency: Option<Consistency>,
+    /// How many lines the rows of a timeline should fit, if space is short.
+    pub timeline_lines: Option<usize>,
     /// Whether the end is missing, because the run was longer than its files may be.
     pub is_truncated: bool,
     pub folder: PathBuf,
@@ -83,6 +85,8 @@ pub struct Message<'a> {
     pub arrived: Option<Mark>,
     /// When and why the network dropped it.
     pub dropped: Option<(Mark, DropReason)>,
+    /// Whether it is a reply of `seq-kv` from an old state.
+    pub is_stale: bool,
 }
 
 /// An operation of a client.

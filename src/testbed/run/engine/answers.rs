@@ -194,6 +194,8 @@ impl Engine<'_> {
                 let counts = &mut self.counts.kinds[request.kind];
                 if let Some(why) = refusal(body, self.load.answer_fields(request.kind)) {
                     counts.outcomes.indeterminate += 1;
+                    let reason = || format!("{} {why}", first.node);
+                    counts.refused.get_or_insert_with(reason);
                     self.load.handle_replacement(client);
                     self.handle_refused_reply(now, &first, &why, body)?;
                     self.end_if_final(&first)?;
@@ -208,7 +210,10 @@ impl Engine<'_> {
                 self.end_if_final(&operation)?;
             }
             Request::Further(request, first, _) => {
-                self.counts.kinds[request.kind].outcomes.failed += 1;
+                let counts = &mut self.counts.kinds[request.kind];
+                counts.outcomes.failed += 1;
+                let error = || format!("{} replied with {}", first.node, clip(&body.to_string()));
+                counts.error.get_or_insert_with(error);
                 self.handle_error(now, &first, body)?;
                 self.end_if_final(&first)?;
             }

@@ -32,7 +32,10 @@ impl Engine<'_> {
         }
         let slot = &self.faults.slots[node];
         let (last_line, longest) = (&slot.last_line, slot.longest_line);
-        if failure.kind == FailureKind::Died && !last_line.is_empty() {
+        let unrequested = slot.unrequested_reply.as_ref();
+        if let Some((_, fact)) = unrequested.filter(|(kind, _)| end.contains(kind)) {
+            text += &format!("\n{fact}");
+        } else if failure.kind == FailureKind::Died && !last_line.is_empty() {
             let quoted = clip(String::from_utf8_lossy(last_line).trim_end());
             text += &format!("\nthe last message sent to it was {quoted}");
         }
@@ -59,6 +62,38 @@ impl Engine<'_> {
         Failure { text, ..failure }
     }
 
+    /// Notes a message to another node without a `msg_id`, or a reply to such a message. Maelstrom's Go
+    /// library has no callback for that reply, and exits.
+    pub(super) fn note_unrequested_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
+        let kind = body.get("type").and_then(Json::as_str).unwrap_or_default();
+        let has_id = |name| {
+            body.get(name)
+                .and_then(Json::as_int)
+                .is_some_and(|id| id != 0)
+        };
+        if self.transport.is_service(dest) || has_id("in_reply_to") {
+            return;
+        }
+        let slots = &mut self.faults.slots;
+        match kind.strip_suffix("_ok") {
+            Some(request) if slots[dest].kind_without_id == request => {
+                let (src, name) = (&self.node_ids[src], &self.node_ids[dest]);
+                slots[dest].unrequested_reply.get_or_insert_with(|| {
+                    let (reply, request) = (clip(kind), clip(request));
+                    let fact = format!(
+                        "{src} sent it a `{reply}`, although {name}'s `{request}` had no msg_id and \
+                         so expected no reply"
+                    );
+                    (reply, fact)
+                });
+            }
+            None if body.get("msg_id").is_none() => {
+                kind.clone_into(&mut slots[src].kind_without_id)
+            }
+            _ => {}
+        }
+    }
+
     /// Ends the input of the nodes, and records the answers that they send only then. They had waited in
     /// a buffer. A run in which each request was answered needs no such search.
     pub(super) fn record_late_answers(&mut self) -> io::Result<()> {
@@ -79,8 +114,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Explains problems by the old answers of seq-kv that may have caused them. Old answers
-    /// without a problem become notes.
+    /// Lists the stale replies of seq-kv to nodes that gave a wrong answer. The others become notes.
     pub(super) fn explain_old_answers(&self, verdict: &mut Verdict) {
         let text_of = |value: &Option<Json<'_>>| match value {
             Some(value) => value.to_string(),
@@ -88,15 +122,14 @@ impl Engine<'_> {
         };
         for (name, key, old) in self.transport.services.old_answers().take(MAX_NAMED) {
             let cause = format!(
-                "seq-kv may return stale values: request {} from {name} saw {} as {} when the \
-                 latest value was {}",
-                old.request,
+                "seq-kv may return stale values: {name} last saw {} as {} when the latest value \
+                 was {}",
                 text_of(&old.shown),
                 key_in_words(key),
                 text_of(&old.newest)
             );
             let is_asked_by = |client| self.node_ids[self.clients.node_of(client)] == name;
-            if verdict.problems.add_cause(is_asked_by, &cause) {
+            if verdict.problems.concerns(is_asked_by) {
                 let request = old.request.as_int().map(|id| (name.to_owned(), id));
                 verdict.old_answers.extend(request);
             } else {

@@ -63,6 +63,10 @@ pub struct NodeSlot {
     pub longest_line: usize,
     /// The oldest messages for the node while it is not up.
     kept: Vec<KeptLine>,
+    /// The type of the node's last message to a peer that had no `msg_id`.
+    pub kind_without_id: String,
+    /// The type of the first reply to such a message, and a sentence about it.
+    pub unrequested_reply: Option<(String, String)>,
 }
 
 /// A message for a node that is down or paused.

@@ -43,8 +43,8 @@ use crate::recording::event;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
-use crate::workloads::Load;
 use crate::workloads::transactions::Consistency;
+use crate::workloads::{AnomalyKind, Load};
 use clients::{Clients, Request};
 use events::Event;
 use faults::Faults;
@@ -173,6 +173,11 @@ impl<'a> Engine<'a> {
         self.recording.flush()?;
         let mut verdict = self.load.verdict();
         self.explain_old_answers(&mut verdict);
+        if self.is_story() {
+            verdict
+                .problems
+                .enforce(&[AnomalyKind::UnknownValue, AnomalyKind::ForgottenCommit]);
+        }
         verdict.warnings.extend(self.transport.effects.warnings());
         let options = self.options;
         if options.job == Job::Test

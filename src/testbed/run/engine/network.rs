@@ -1,5 +1,6 @@
 //! Delivers the messages of nodes to other nodes, to services and to clients.
 
+use super::clients::Request;
 use super::events::{Event, Packet};
 use super::inbox::Arrival;
 use super::lines::malformed;
@@ -33,7 +34,16 @@ impl Engine<'_> {
         let sender = json.get("src").and_then(Json::as_str).unwrap_or_default();
         let sender_index = self.transport.find(sender);
         if sender_index.is_none() && self.clients.find(sender).is_none() {
-            return Err(malformed("src must be the name of a node or a client"));
+            let is_early = body.get("in_reply_to").is_none()
+                && self
+                    .clients
+                    .pending_at(src)
+                    .any(|(_, request)| matches!(request, Request::Init));
+            return Err(malformed(if is_early {
+                "it was sent before the reply to init, and src is not the node's name"
+            } else {
+                "src must be the name of a node or a client"
+            }));
         }
         if sender != name {
             let text = format!("{name} sent a message with src set to {sender}");
@@ -45,6 +55,7 @@ impl Engine<'_> {
             let (writer, src) = (src, sender_index.unwrap_or(src));
             self.count_message(now, src, dest, body);
             self.note_misdirected_reply(src, dest, body);
+            self.note_unrequested_reply(writer, dest, body);
             let line = if json.get("id").is_some() {
                 cluster::line(sender, self.transport.name(dest), |out| {
                     write_members(body, out)
@@ -155,9 +166,15 @@ impl Engine<'_> {
             // As in Maelstrom, this is null if the request has no `msg_id`.
             message.value("in_reply_to", body.get("msg_id").unwrap_or(&Json::Null));
         });
+        let is_stale = self.transport.services.was_stale(service, client, body);
         self.log_send(now, &line);
         self.count_message(now, request.dest, request.src, &Json::Null);
-        self.transmit(now, request.src, (request.dest, request.src), line)
+        let id = self.transport.last_id() + 1;
+        self.transmit(now, request.src, (request.dest, request.src), line)?;
+        if is_stale {
+            self.recording.record(now, event::Event::Stale { id })?;
+        }
+        Ok(())
     }
 
     /// Counts a message between servers. As in Maelstrom, services are servers, too.

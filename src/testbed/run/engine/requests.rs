@@ -65,6 +65,7 @@ impl Engine<'_> {
             }
             _ => {
                 counts.outcomes.ok += 1;
+                counts.local += 1;
                 Step::Ok
             }
         };
@@ -252,6 +253,7 @@ impl Engine<'_> {
                 None => self.host.partial_line(node),
             };
             self.note_final_timeout(node, kind, &detail);
+            self.counts.final_timeouts.push([operation.begun.time, now]);
         }
         self.recording
             .record_operation(now, client, Step::Timeout, |_| ())?;

@@ -83,15 +83,11 @@ impl RunResult {
         warnings.extend(causes.map(Cause::to_string));
         warnings.extend(self.describe_slow_clients());
         warnings.extend(self.verdict.warnings.clone());
-        if let [first, more @ ..] = &self.stricter_notes()[..]
-            && !self.fails()
-        {
-            let more = match more.len() {
-                0 => String::new(),
-                count => format!(" (and {count} more, see above)"),
-            };
-            warnings.push(format!("with --strict this run fails: {first}{more}"));
-        }
+        let stricter = self.stricter_notes().into_iter().filter(|_| !self.fails());
+        warnings.extend(stricter.map(|note| match self.options.job {
+            Job::Challenge(_) => format!("Maelstrom does not check this: {note}"),
+            _ => format!("with --strict this run fails: {note}"),
+        }));
         warnings.extend(self.describe_failed_requests());
         warnings.extend(self.describe_harmless_partitions());
         warnings
@@ -119,6 +115,7 @@ impl RunResult {
             (1, _) => "that takes at least two nodes",
             (_, Some(_)) => "try another --nemesis-kind",
             _ if options.job == Job::Test && options.has_seed => "omit --seed to get one that does",
+            _ if matches!(options.job, Job::Challenge(_)) => "try another --seed",
             _ => "try another --seed or a longer --time-limit",
         };
         (has_partitions && self.counts.separations == 0).then(|| {
@@ -152,9 +149,13 @@ impl RunResult {
         let why = match self.counts.timeouts {
             0 => {
                 let median = self.client_latency().map(|[median, _]| median.as_millis());
+                let advice = match self.options.job {
+                    Job::Challenge(_) => "",
+                    _ => ". Use --concurrency 4n for four clients per node",
+                };
                 format!(
                     "each client waits for a reply before its next request, and the median reply \
-                     took {} ms. Use --concurrency 4n for four clients per node",
+                     took {} ms{advice}",
                     median.unwrap_or_default()
                 )
             }

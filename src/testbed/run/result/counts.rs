@@ -58,6 +58,9 @@ pub struct KindCounts {
     pub begun: u64,
     /// Their results.
     pub outcomes: Outcomes,
+    /// How many of the successful ones sent no request. Maelstrom counts them, but they show nothing
+    /// about the node.
+    pub local: u64,
     /// The first reply that Maelstrom refuses, with the reason.
     pub refused: Option<String>,
     /// The first reply that its client could not match with its request, with the reason.
@@ -71,6 +74,14 @@ pub struct KindCounts {
 }
 
 impl KindCounts {
+    /// The results of the operations that a node saw.
+    pub fn sent(&self) -> Outcomes {
+        Outcomes {
+            ok: self.outcomes.ok - self.local,
+            ..self.outcomes
+        }
+    }
+
     /// The latencies of the successful operations, ascending.
     pub fn sorted_latency(&self) -> Vec<Duration> {
         let mut sorted = self.latency.clone();
@@ -124,6 +135,8 @@ pub struct Counts {
     pub ops: u64,
     /// Operations without an answer in time.
     pub timeouts: u64,
+    /// When each final request that timed out began and ended.
+    pub final_timeouts: Vec<[Instant; 2]>,
     /// The operations by kind, in the load's order.
     pub kinds: Vec<KindCounts>,
     /// Messages from and to the clients of the load, `init` and `topology` included.

@@ -53,6 +53,8 @@ pub struct RunResult {
     /// The causes of the problems about items, the most frequent first. There are none if the run is
     /// valid, or if no cause was found.
     pub causes: Vec<Cause>,
+    /// The command that traces the slowest value, if a latency is over its limit.
+    pub trace_command: Option<String>,
     /// What the messages between the nodes were for. Only for somebody's node, with values that are
     /// recognised in the messages.
     pub bill: Option<Bill>,
@@ -92,6 +94,7 @@ impl RunResult {
             validity,
             problems,
             causes: Vec::new(),
+            trace_command: None,
             bill: None,
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),

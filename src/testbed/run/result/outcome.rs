@@ -7,7 +7,7 @@ use super::{Limits, RunResult, Validity, deciding};
 pub enum Outcome {
     /// Valid and within the limits, whether or not the machine stalled.
     Pass,
-    /// Valid but over a limit, and the machine's stalls may be the reason.
+    /// Over a limit or without its final polls, and the machine's stalls may be the reason.
     Inconclusive,
     /// Invalid, or over a limit by more than stalls can explain.
     Fail,
@@ -76,6 +76,9 @@ impl Check {
 impl RunResult {
     /// The verdict on the run.
     pub fn outcome(&self) -> Outcome {
+        if self.is_available() && self.lacks_polls_after_stalls() {
+            return Outcome::Inconclusive;
+        }
         if self.validity != Validity::Valid || !self.is_available() || self.lacks_latency() {
             return Outcome::Fail;
         }
@@ -87,9 +90,9 @@ impl RunResult {
         self.outcome() == Outcome::Pass
     }
 
-    /// Whether the verdict is [`Outcome::Fail`].
+    /// Whether the verdict is [`Outcome::Fail`], or the run is invalid even though stalls may be to blame.
     pub fn fails(&self) -> bool {
-        self.outcome() == Outcome::Fail
+        self.outcome() == Outcome::Fail || self.validity != Validity::Valid
     }
 
     /// Whether a single run exits with status 0. An inconclusive latency does, so that a busy

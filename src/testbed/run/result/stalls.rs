@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
+use hubcast::time::Instant;
+
 use super::{Metric, RunResult, quantiles};
 use crate::nodes::stalls::Stall;
 use crate::run::options::Options;
-use crate::workloads::{StableItem, Verdict};
+use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 
 /// The minimum time after a stall in which values can still be late because of it.
 ///
@@ -68,6 +70,22 @@ impl StallEffect {
 }
 
 impl RunResult {
+    /// Whether the run is invalid only because final polls timed out, each while the machine stalled
+    /// for at least [`MIN_AFTERMATH`] in total.
+    pub(super) fn lacks_polls_after_stalls(&self) -> bool {
+        let has_stalled = |&[begun, ended]: &[Instant; 2]| {
+            let stalls = self.counts.stalls.iter();
+            let during = stalls.filter(|stall| begun < stall.end && stall.start() < ended);
+            during.map(|stall| stall.time).sum::<Duration>() >= MIN_AFTERMATH
+        };
+        let (problems, timeouts) = (&self.verdict.problems, &self.counts.final_timeouts);
+        let rules = Rule::deciding(self.options.is_strict());
+        problems.first(rules).is_some()
+            && problems.has_only(rules, &[AnomalyKind::UnpolledMessage])
+            && !timeouts.is_empty()
+            && timeouts.iter().all(has_stalled)
+    }
+
     /// Whether stalls can explain any latency of this value.
     pub(super) fn may_have_stalled(&self, value: &StableItem) -> bool {
         self.stall_effect.is_some_and(|effect| {

@@ -59,8 +59,8 @@ impl Layout {
         text
     }
 
-    /// Indents one line, and breaks it where it is too long. JSON may break anywhere, other text
-    /// only at spaces, so that paths stay whole.
+    /// Indents one line, and breaks it where it is too long. JSON breaks after a comma if it has
+    /// one, and other text only at spaces, so that paths stay whole.
     fn indent(self, first: usize, rest: usize, mut line: &str) -> String {
         let (mut text, mut indent) = (String::new(), first);
         while let Some((limit, _)) = line
@@ -74,7 +74,7 @@ impl Layout {
             };
             let word = line.find(' ').unwrap_or(line.len());
             let end = space.unwrap_or(if line[..word].contains('"') {
-                limit
+                line[..limit].rfind(',').map_or(limit, |comma| comma + 1)
             } else {
                 word
             });
@@ -139,7 +139,7 @@ mod tests {
     #[test]
     fn quoted_output_wraps_except_for_paths() {
         let text = "n0 died\n  at the end of a long line\n{\"values\":[1,2,3,4,5,6,7]}\nlog: a/very/long/path/to/n0.log";
-        let expected = "n0 died\n    at the end of a\n      long line\n  {\"values\":[1,2,3,4\n    ,5,6,7]}\n  log:\n    a/very/long/path/to/n0.log\n";
+        let expected = "n0 died\n    at the end of a\n      long line\n  {\"values\":[1,2,3,\n    4,5,6,7]}\n  log:\n    a/very/long/path/to/n0.log\n";
         assert_eq!(NARROW.sentence(text), expected);
     }
 

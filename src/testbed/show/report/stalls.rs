@@ -13,6 +13,7 @@ impl RunResult {
     pub fn stall_warning(&self) -> Option<String> {
         let has_long_stall = self.counts.stalls.iter().any(|it| it.time >= LONG_STALL);
         let consequence = match self.outcome() {
+            Outcome::Inconclusive if self.fails() => "a final poll timed out",
             Outcome::Inconclusive => "a limit was exceeded",
             Outcome::Fail if has_long_stall && self.may_fail_by_delay() => "the run failed",
             _ => return None,

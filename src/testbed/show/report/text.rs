@@ -86,7 +86,7 @@ impl RunResult {
     fn summary(&self, layout: Layout) -> String {
         let mut parts = Vec::new();
         for kind in &self.counts.kinds {
-            let outcomes = kind.outcomes;
+            let outcomes = kind.sent();
             if kind.role == Role::Optional || outcomes.all() == 0 {
                 continue;
             }
@@ -127,8 +127,8 @@ impl RunResult {
         }
         notes.extend(self.useless_replies());
         let stricter = self.stricter_notes();
-        // A passing run already has the first one among its warnings.
-        if stricter.len() > 1 || self.fails() {
+        // A passing run has them among its warnings.
+        if self.fails() {
             let label = |note| format!("stricter than Maelstrom: {note}");
             notes.extend(stricter.iter().map(label));
         }

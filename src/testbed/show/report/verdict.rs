@@ -26,12 +26,12 @@ impl RunResult {
     fn reasons(&self) -> (String, Vec<String>) {
         match self.outcome() {
             Outcome::Pass => (self.describe_success(), Vec::new()),
-            Outcome::Inconclusive => {
+            Outcome::Inconclusive if !self.fails() => {
                 let mut parts = self.describe_excesses(Outcome::Inconclusive);
                 parts.push(self.describe_guarantee() + &self.describe_faults());
                 (parts.join("; "), Vec::new())
             }
-            Outcome::Fail => {
+            _ => {
                 let mut failures = self.failures().into_iter();
                 let first = failures.next().unwrap_or("the run is invalid".into());
                 (first, failures.collect())
@@ -66,19 +66,43 @@ impl RunResult {
         text
     }
 
-    /// Why the run failed, one indented paragraph per cause.
+    /// Why the run failed, one indented paragraph per cause, and the commands that trace them.
     fn explanations(&self, layout: Layout) -> String {
-        let indented = |text: &str| layout.paragraph(2, 2, text);
+        let paragraphs = self.paragraphs(layout).join("\n");
+        let commands: String = self.trace_commands().collect();
+        if paragraphs.is_empty() {
+            return commands;
+        }
+        format!("\n{paragraphs}\n{commands}")
+    }
+
+    fn trace_commands(&self) -> impl Iterator<Item = String> {
+        let commands = self.causes.iter().map(|cause| &cause.command);
+        let commands = commands.chain(&self.trace_command);
+        commands.map(|command| format!("trace:  {command}\n"))
+    }
+
+    fn paragraphs(&self, layout: Layout) -> Vec<String> {
         let mut paragraphs: Vec<String> = Vec::new();
-        let (_, headline) = self.ranked_problems();
         for (index, cause) in self.causes.iter().enumerate() {
-            if headline != Some(index) {
-                paragraphs.push(indented(&cause.to_string()));
-            }
+            paragraphs.extend(self.describe_cause(index, layout));
             let timeline = cause.timeline.as_ref();
             let timeline = timeline.map(|timeline| timeline.text(layout.width));
             paragraphs.extend(timeline.filter(|text| !text.is_empty()));
         }
+        paragraphs.extend(self.closing_paragraphs(layout));
+        paragraphs
+    }
+
+    /// A cause as a paragraph, unless the verdict quotes it.
+    fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
+        let (_, quoted) = self.ranked_problems();
+        (quoted != Some(index)).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
+    }
+
+    fn closing_paragraphs(&self, layout: Layout) -> Vec<String> {
+        let indented = |text: &str| layout.paragraph(2, 2, text);
+        let mut paragraphs = Vec::new();
         for disorder in &self.verdict.disorders {
             let text = disorder.text();
             paragraphs.push(text.lines().map(|line| format!("  {line}\n")).collect());
@@ -91,15 +115,54 @@ impl RunResult {
                 "Maelstrom may accept this run, because it only checks the very last read.",
             ));
         }
-        if paragraphs.is_empty() {
-            return String::new();
-        }
-        let commands: String = self
+        paragraphs
+    }
+
+    /// The evidence for a run that did not pass, and its reason, in about `lines` lines together. The
+    /// first timeline always stays whole. Counts and further problems fill the room that is left.
+    pub fn brief(&self, layout: Layout, reason_layout: Layout, lines: usize) -> [String; 2] {
+        let (outcome, (summary, problems)) = (self.outcome(), self.reasons());
+        let mut reason = reason_layout.labeled(outcome.style(), outcome.label(), &summary);
+        let warning = self.stall_warning();
+        let warning = warning.map(|text| layout.labeled(Style::Warning, "warning", &text));
+        let timeline = self
             .causes
-            .iter()
-            .map(|cause| format!("trace:  {}\n", cause.command))
+            .first()
+            .and_then(|cause| cause.timeline.as_ref());
+        let mut evidence: String = timeline
+            .map(|it| it.rows_text(layout.width))
+            .unwrap_or_default();
+        if !self.causes.is_empty() {
+            evidence.extend(self.describe_cause(0, layout));
+        }
+        let end: String = warning
+            .into_iter()
+            .chain(self.trace_commands().take(1))
             .collect();
-        format!("\n{}\n{commands}", paragraphs.join("\n"))
+        let used: usize = [&reason, &evidence, &end]
+            .map(|text| text.lines().count())
+            .iter()
+            .sum();
+        let mut room = lines.saturating_sub(used);
+        let mut fits = |text: &String| {
+            let left = room.checked_sub(text.lines().count());
+            room = left.unwrap_or(room);
+            left.is_some()
+        };
+        let mut facts = timeline
+            .into_iter()
+            .flat_map(|it| it.fact_texts(layout.width));
+        evidence.extend(facts.next().filter(&mut fits));
+        let label = |text: &String| reason_layout.labeled(outcome.style(), "problem", text);
+        reason.extend(problems.iter().map(label).filter(&mut fits));
+        let others = (1..self.causes.len()).filter_map(|index| self.describe_cause(index, layout));
+        let rest = self
+            .closing_paragraphs(layout)
+            .into_iter()
+            .chain(facts)
+            .chain(others);
+        evidence.extend(rest.filter(&mut fits));
+        [evidence + &end, reason]
     }
 
     /// The reasons why the run fails, most important first. Problems that a cause explains are
@@ -129,8 +192,8 @@ impl RunResult {
     }
 
     /// The unexplained problems, with the rule whose witness is shown before the other broken rules.
-    /// Only a problem that may explain them all, such as rejected replies, stays ahead of it. If none
-    /// does, also returns the index of the cause whose rule comes first.
+    /// Only a problem that may explain them all, such as rejected replies, stays ahead of it. Also
+    /// returns the index of the cause whose rule is among them.
     fn ranked_problems(&self) -> (Vec<String>, Option<usize>) {
         let mut problems = self.unexplained_problems();
         let mut causes = self.causes.iter().enumerate();
@@ -150,7 +213,7 @@ impl RunResult {
             .take_while(|each| !broken.contains(each))
             .count();
         problems.insert(at, text);
-        (problems, (at == 0).then_some(index))
+        (problems, Some(index))
     }
 
     /// One sentence for each figure that is over its limit with this outcome.

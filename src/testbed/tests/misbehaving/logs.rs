@@ -50,7 +50,7 @@ const CASES: &[Case] = &[
             Fail,
             "n1",
             "workload kafka",
-            &[" appears twice in key "],
+            &[" has two offsets, "],
         )],
     },
     Case {
@@ -151,7 +151,7 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "workload kafka",
-            &[", but no poll returned it"],
+            &["was acknowledged but never polled"],
         )],
     },
     Case {
@@ -162,7 +162,10 @@ const CASES: &[Case] = &[
             Fail,
             ALL,
             "workload kafka",
-            &[", but no poll returned it"],
+            &[
+                "no commit_offsets succeeded, of *: n* replied with {\"type\":\"error\"",
+                "was acknowledged but never polled",
+            ],
         )],
     },
     Case {

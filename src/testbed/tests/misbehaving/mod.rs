@@ -15,6 +15,7 @@
 //! $ SEEDS=30 cargo test --bin testbed misbehaving
 //! ```
 
+mod agreement;
 mod broadcast;
 mod causes;
 mod counters_and_ids;
@@ -140,6 +141,7 @@ fn run_nodes(
         let recording = Recording::create(folder)?;
         let (result, _) = run(options, &mut nodes, recording, false)?;
         replay::check_recording(options, &result, folder);
+        agreement::check_headline(&result);
         Ok(result)
     })
 }

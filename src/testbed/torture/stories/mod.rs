@@ -36,9 +36,9 @@ pub fn for_workload(workload: Name) -> Vec<BuiltIn> {
     let files: &[(&str, &str)] = match workload {
         Name::Broadcast => files!("broadcast": "one", "twice", "each", "stream", "away", "unheard"),
         Name::GCounter | Name::PnCounter => {
-            files!("counter": "one", "twice", "each", "stream", "away", "unheard")
+            files!("counter": "one", "twice", "each", "after", "stream", "long", "away", "unheard")
         }
-        Name::Kafka => files!("kafka": "one", "twice", "each", "stream"),
+        Name::Kafka => files!("kafka": "one", "twice", "each", "after", "stream", "commit"),
         _ => &[],
     };
     let mut stories = Vec::new();
@@ -80,15 +80,32 @@ impl BuiltIn {
         BuiltIn::parse(self.name, &self.parsed.text.replace(&old, &new))
     }
 
+    /// This story on a network without latency.
+    pub fn without_latency(&self) -> BuiltIn {
+        let setting = format!("\nlatency {}\n", self.parsed.latency.as_millis());
+        BuiltIn::parse(
+            self.name,
+            &self.parsed.text.replace(&setting, "\nlatency 0\n"),
+        )
+    }
+
+    /// Whether the network may drop messages.
+    pub fn has_fault(&self) -> bool {
+        self.fault().is_some()
+    }
+
     /// What the network does to the nodes, in a few words.
     pub fn class(&self) -> &'static str {
+        self.fault().unwrap_or("no fault")
+    }
+
+    fn fault(&self) -> Option<&'static str> {
         let mut actions = self.parsed.actions.iter();
-        let fault = actions.find_map(|(_, action)| match action {
+        actions.find_map(|(_, action)| match action {
             Action::Isolate(_) => Some("partition"),
             Action::Cut(..) => Some("dropped messages"),
             _ => None,
-        });
-        fault.unwrap_or("no fault")
+        })
     }
 }
 
@@ -100,9 +117,9 @@ mod tests {
     fn every_story_expects_all_after_a_silence_that_can_be_extended() {
         for (workload, count) in [
             (Name::Broadcast, 6),
-            (Name::GCounter, 18),
-            (Name::PnCounter, 18),
-            (Name::Kafka, 4),
+            (Name::GCounter, 24),
+            (Name::PnCounter, 24),
+            (Name::Kafka, 6),
         ] {
             let stories = for_workload(workload);
             assert_eq!(stories.len(), count);
@@ -111,6 +128,7 @@ mod tests {
                 assert!(story.parsed.expects_all);
                 assert!(stories[..index].iter().all(|it| it.parsed != story.parsed));
                 assert!(story.parsed.text.lines().all(|line| line.len() <= 78));
+                assert!(story.without_latency().parsed.latency.is_zero());
                 let patient = story.with_silence(6 * SILENCE);
                 for (story, silence) in [(story, SILENCE), (&patient, 6 * SILENCE)] {
                     let [.., (last, _), (end, Action::End)] = &story.parsed.actions[..] else {

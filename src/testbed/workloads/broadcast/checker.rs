@@ -51,8 +51,9 @@ use hubcast::json::Json;
 use hubcast::message::clip;
 
 use super::element::{Element, Fate};
+use crate::workloads::words::times;
 use crate::workloads::{
-    AnomalyKind, Contradiction, Mark, OperationId, Problems, StableItem, Verdict, name_some,
+    AnomalyKind, Contradiction, Mark, OperationId, Problems, Rule, StableItem, Verdict, name_some,
     plural, was_or_were,
 };
 
@@ -129,8 +130,12 @@ impl Set {
         if !values.is_sorted() {
             values.sort_unstable();
         }
-        for pair in values.windows(2).filter(|pair| pair[0] == pair[1]) {
-            let text = format!("a read at {node} returned {} twice", pair[0]);
+        for same in values.chunk_by(i64::eq).filter(|same| same.len() > 1) {
+            let text = format!(
+                "a read at {node} returned {} {}",
+                same[0],
+                times(same.len())
+            );
             self.problems.add_stricter(text);
         }
         values.dedup();
@@ -250,15 +255,13 @@ impl Set {
 
 /// Reports a read with a value that no client sent.
 fn add_unknown(problems: &mut Problems, node: &str, value: impl std::fmt::Display) {
-    problems.add_stricter(format!(
-        "a read at {node} returned {value}, which no client sent"
-    ));
+    let text = format!("a read at {node} returned {value}, which no client sent");
+    problems.add_anomaly(Rule::Stricter, AnomalyKind::UnknownValue, text);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workloads::Rule;
     use crate::workloads::quantile;
 
     fn ms(millis: u64) -> Mark {

@@ -91,7 +91,7 @@ fn an_empty_list_may_be_null_and_all_values_are_integers() {
     }
     let (result, problems) = answer(r#"[["r",1,["x"]]]"#);
     assert_eq!(result, Ok(()));
-    let words = "unknown element: T0 at n0 has a value for key 1 that is not a list of \
+    let words = "not a list: T0 at n0 has a value for key 1 that is not a list of \
                  integers";
     assert_eq!(problems, [words]);
     let (_, problems) = answer(r#"[["r","1",[]]]"#);

@@ -119,6 +119,12 @@ impl Services {
         answers.map(|((client, key), answer)| (client.as_str(), key.as_str(), answer))
     }
 
+    /// Whether the last answer of `service` to this request came from an old state.
+    pub fn was_stale(&self, service: usize, client: &str, body: &Json<'_>) -> bool {
+        let place = || (client.to_owned(), text_of(body, "key"));
+        NAMES[service] == "seq-kv" && self.old_answers.contains_key(&place())
+    }
+
     /// The answer of `service`, an index in [`NAMES`], to a message from `client` with this `body`.
     pub fn answer(&mut self, service: usize, client: &str, body: &Json<'_>) -> Answer {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or_default();

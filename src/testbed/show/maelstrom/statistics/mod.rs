@@ -126,7 +126,7 @@ fn error_type(kind: AnomalyKind) -> Option<&'static str> {
         AnomalyKind::SkippedOffset(Pair::WithinPoll) => ":int-poll-skip",
         AnomalyKind::SkippedOffset(_) => ":poll-skip",
         AnomalyKind::LostMessage => ":lost-write",
-        AnomalyKind::UnseenMessage => UNSEEN,
+        AnomalyKind::UnseenMessage | AnomalyKind::UnpolledMessage => UNSEEN,
         AnomalyKind::WrongOrder(Pair::WithinPoll) => ":int-nonmonotonic-poll",
         AnomalyKind::WrongOrder(Pair::BetweenPolls) => ":nonmonotonic-poll",
         AnomalyKind::WrongOrder(Pair::Sends) => ":nonmonotonic-send",

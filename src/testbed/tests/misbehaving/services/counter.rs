@@ -37,8 +37,9 @@ const CASES: &[Case] = &[
             ALL,
             "workload g-counter --node-count 10 --rate 100",
             &[
-                "'s final read returned *; seq-kv may return stale values: request ",
-                "seq-kv -> n*  read_ok value=",
+                "FAIL: *'s final read returned ",
+                "seq-kv -> n*  read_ok value=*  (stale: * since ",
+                "seq-kv may do this",
             ],
         )],
     },
@@ -66,7 +67,7 @@ const CASES: &[Case] = &[
             &[
                 "'s final read returned ",
                 "seq-kv -> n*  read_ok value=",
-                "n* -> seq-kv  write key=\"sum\" value=",
+                "n* -> seq-kv  write key=\"sum\" value=*  (replaces *, which n* had not read)",
             ],
         )],
     },
@@ -85,6 +86,11 @@ const CASES: &[Case] = &[
 #[test]
 fn solutions_of_challenge_4_get_their_verdicts() {
     check(CASES);
+}
+
+#[test]
+fn a_failure_of_challenge_4_fits_on_one_screen() {
+    crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

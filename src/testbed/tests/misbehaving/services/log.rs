@@ -45,6 +45,7 @@ const CASES: &[Case] = &[
                 "was assigned twice: to messages ",
                 "n0 -> lin-kv  write key=\"log/",
                 "n1 -> lin-kv  write key=\"log/",
+                "(replaces [*, which n* had not read",
             ],
         )],
     },
@@ -53,6 +54,11 @@ const CASES: &[Case] = &[
 #[test]
 fn solutions_of_challenge_5b_get_their_verdicts() {
     check(CASES);
+}
+
+#[test]
+fn a_failure_of_challenge_5b_fits_on_one_screen() {
+    crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
 }
 
 /// The maximum number of entries that a reply to a poll has for each key, if each entry has a key.

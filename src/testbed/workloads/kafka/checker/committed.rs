@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 
 use super::Offsets;
-use crate::workloads::{Mark, Peak, Problems};
+use crate::workloads::{AnomalyKind, Mark, Peak, Problems, Rule};
 
 /// The committed offsets of all keys.
 #[derive(Debug, Default)]
@@ -76,9 +76,8 @@ impl Committed {
         let peak = commits.listed.entry(node.to_owned()).or_default();
         // No offset is below 0, so -1 stands for no offset.
         if let Some(before) = Peak::update(peak, when, offset.unwrap_or(-1)) {
-            problems.add_stricter(format!(
-                "{lists}, but had already acknowledged or listed offset {before}"
-            ));
+            let text = format!("{lists}, but had already acknowledged or listed offset {before}");
+            problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);
         } else if let Some(highest) = commits.acknowledged.filter(|_| is_final)
             && offset < Some(highest)
         {

@@ -21,6 +21,8 @@ pub struct KeyLog {
     /// The last poll from each offset. One that was followed by a poll from the same or a lower offset
     /// is left out.
     polls: BTreeMap<i64, OperationId>,
+    /// The polls that have not succeeded, with the offset that each asked for.
+    open_polls: BTreeMap<OperationId, i64>,
 }
 
 /// The history of one message.
@@ -120,8 +122,14 @@ impl KeyLog {
         *last = begun.max(*last);
     }
 
-    /// A poll has asked for the entries from this offset on.
+    /// A poll begins that asks for the entries from this offset on.
+    pub fn begin_poll(&mut self, from: i64, poll: OperationId) {
+        self.open_polls.insert(poll, from);
+    }
+
+    /// A successful poll has asked for the entries from this offset on.
     pub fn add_request(&mut self, from: i64, poll: OperationId) {
+        self.open_polls.remove(&poll);
         self.polls.split_off(&from);
         self.polls.insert(from, poll);
     }
@@ -141,9 +149,8 @@ impl KeyLog {
         }
         let (send, item) = (sent.sent, item(key, message));
         if let Some((other, first)) = sent.offsets.first() {
-            let text = format!(
-                "message {message} appears twice in key {key}, at offsets {other} and {offset}"
-            );
+            let text =
+                format!("message {message} of key {key} has two offsets, {other} and {offset}");
             let earlier = [send, *first];
             let found =
                 Contradiction::new(&item, AnomalyKind::TwoOffsets, earlier, operation, text);
@@ -153,13 +160,25 @@ impl KeyLog {
         let here = self.entries.entry(offset).or_default();
         here.push(message);
         if let [other, _, ..] = here[..] {
-            let text = format!(
-                "offset {offset} of key {key} was assigned twice: to messages {other} and \
-                         {message}"
-            );
-            let sends = [send, self.send_of(other)];
-            let last = sends[0].max(sends[1]);
-            let found = Contradiction::new(item, AnomalyKind::SharedOffset, sends, last, text);
+            let earlier = &self.messages[&other];
+            let reported = earlier.offsets.iter().find(|(at, _)| *at == offset);
+            let (_, reporter) = *reported.expect("an entry has its offset");
+            let source = |is_send| if is_send { "a send_ok" } else { "a poll" };
+            let text = match (reporter == earlier.sent, operation == send) {
+                (true, true) => format!(
+                    "offset {offset} of key {key} was assigned twice: to messages {other} and \
+                     {message}"
+                ),
+                (first, second) => format!(
+                    "offset {offset} of key {key} has two messages: {other} in {}, and {message} \
+                     in {}",
+                    source(first),
+                    source(second)
+                ),
+            };
+            let earlier = [reporter, send];
+            let found =
+                Contradiction::new(item, AnomalyKind::SharedOffset, earlier, operation, text);
             problems.add_about(found);
         }
     }
@@ -173,6 +192,21 @@ impl KeyLog {
             }
             let offset = sent.offsets[0].0;
             let higher = self.highest_polled.filter(|polled| *polled > offset);
+            let poll = self.polls.range(..=offset).next_back();
+            let failed = self.open_polls.iter().rev();
+            let mut failed = failed.take_while(|(open, _)| Some(*open) > poll.map(|(_, id)| id));
+            if higher.is_none()
+                && let Some((&poll, _)) = failed.find(|(_, from)| **from <= offset)
+            {
+                let text = format!(
+                    "message {message} of key {key} was acknowledged but never polled: the last \
+                     poll that asked for it did not succeed"
+                );
+                let (item, kind) = (item(key, message), AnomalyKind::UnpolledMessage);
+                problems.add_about(Contradiction::new(item, kind, [sent.sent], poll, text));
+                verdict.never_read += 1;
+                continue;
+            }
             // Of a message behind all that polls show, Jepsen says only that it is unseen.
             let kind = higher.map_or(AnomalyKind::UnseenMessage, |_| AnomalyKind::LostMessage);
             let higher = higher.map_or(String::new(), |polled| {
@@ -182,7 +216,6 @@ impl KeyLog {
                 "message {message} is lost: it was acknowledged at offset {offset} of key {key}, \
                  but no poll returned it{higher}"
             );
-            let poll = self.polls.range(..=offset).next_back();
             let poll = poll.filter(|(_, poll)| Some(poll.begun) > sent.known);
             let last = poll.map_or(sent.sent, |(_, poll)| *poll);
             let item = item(key, message);

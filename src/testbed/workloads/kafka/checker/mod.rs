@@ -131,6 +131,13 @@ impl Log {
         ));
     }
 
+    /// A client begins to poll from these offsets.
+    pub fn begin_poll(&mut self, poll: OperationId, requested: &Offsets) {
+        for (&key, &from) in requested {
+            self.keys.entry(key).or_default().begin_poll(from, poll);
+        }
+    }
+
     /// `node` has answered a poll from the offsets in `requested` with the entries in `shown`.
     pub fn handle_poll_ok(
         &mut self,
@@ -173,6 +180,11 @@ impl Log {
     /// [`Log::handle_poll_ok`].
     pub fn handle_final_poll(&mut self, node: &str, shown: &Entries) {
         self.final_polls.add(node, shown);
+    }
+
+    /// A client of `node` has lost its keys during its final polls, because one of them failed.
+    pub fn interrupt_final_polls(&mut self, node: &str) {
+        self.final_polls.interrupt(node);
     }
 
     /// A client begins to commit these offsets.

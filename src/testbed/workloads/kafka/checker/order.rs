@@ -26,8 +26,8 @@ use crate::workloads::{AnomalyKind, Contradiction, OperationId, Pair, Problems};
 /// The last messages of a client, by key.
 #[derive(Debug, Default)]
 pub struct LastMessages {
-    /// The last message of the last poll that showed the key; `None` if it showed no entries.
-    pub polled: BTreeMap<i64, Option<i64>>,
+    /// The last poll that showed the key, with its last message; `None` if it showed no entries.
+    pub polled: BTreeMap<i64, Option<(i64, OperationId)>>,
     /// The last acknowledged message.
     pub sent: BTreeMap<i64, i64>,
 }
@@ -36,12 +36,34 @@ pub struct LastMessages {
 /// end, because some entries are not known earlier.
 #[derive(Debug, Default)]
 pub struct Order {
-    /// Two messages that are compared, the first node or client that had them in this order, and the
-    /// operation that shows it.
-    pairs: BTreeMap<(Pair, i64, i64), (String, OperationId)>,
+    /// Two messages that are compared, and where they first came in this order.
+    pairs: BTreeMap<(Pair, i64, i64), Sighting>,
     /// Answers that do not begin at the offset of their request: the offset of the request, the
     /// first offset of the answer, and the node.
     starts: BTreeSet<(i64, i64, String)>,
+}
+
+/// The operations that showed two messages in some order.
+#[derive(Debug)]
+struct Sighting {
+    /// The node that was polled, or the client that sent them.
+    name: String,
+    operation: OperationId,
+    /// The client's previous poll, if that showed the first message.
+    previous: Option<OperationId>,
+    /// The offset that the poll asked for.
+    from: Option<i64>,
+}
+
+impl Sighting {
+    fn new(name: &str, operation: OperationId) -> Sighting {
+        Sighting {
+            name: name.to_owned(),
+            operation,
+            previous: None,
+            from: None,
+        }
+    }
 }
 
 impl Order {
@@ -49,7 +71,9 @@ impl Order {
     pub fn add_send(&mut self, last: &LastMessages, send: OperationId, key: i64, message: i64) {
         if let Some(&before) = last.sent.get(&key) {
             let name = format!("c{}", send.client);
-            self.add_pair((Pair::Sends, before, message), (&name, send));
+            self.add_pair((Pair::Sends, before, message), || {
+                Sighting::new(&name, send)
+            });
         }
     }
 
@@ -63,26 +87,33 @@ impl Order {
         from: Option<i64>,
         entries: &[(i64, i64)],
     ) {
-        let newest = entries.last().map(|(_, message)| *message);
+        let newest = entries.last().map(|(_, message)| (*message, poll));
         let before = last.polled.insert(key, newest).flatten();
         let Some(&(offset, first)) = entries.first() else {
             return;
         };
         match (before, from) {
-            (Some(before), _) => self.add_pair((Pair::BetweenPolls, before, first), (node, poll)),
+            (Some((before, previous)), _) => {
+                self.add_pair((Pair::BetweenPolls, before, first), || Sighting {
+                    previous: Some(previous),
+                    from,
+                    ..Sighting::new(node, poll)
+                });
+            }
             (None, Some(from)) if from != offset => {
                 self.starts.insert((from, offset, node.to_owned()));
             }
             _ => {}
         }
         for two in entries.windows(2) {
-            self.add_pair((Pair::WithinPoll, two[0].1, two[1].1), (node, poll));
+            self.add_pair((Pair::WithinPoll, two[0].1, two[1].1), || {
+                Sighting::new(node, poll)
+            });
         }
     }
 
-    fn add_pair(&mut self, pair: (Pair, i64, i64), (name, operation): (&str, OperationId)) {
-        let pairs = self.pairs.entry(pair);
-        pairs.or_insert_with(|| (name.to_owned(), operation));
+    fn add_pair(&mut self, pair: (Pair, i64, i64), sighting: impl FnOnce() -> Sighting) {
+        self.pairs.entry(pair).or_insert_with(sighting);
     }
 
     /// Reports anomalies in the log of a key.
@@ -96,7 +127,10 @@ impl Order {
             .collect();
         // A node may skip the same entry within one answer and between two answers.
         let mut skips = BTreeMap::new();
-        for ((pair, first, second), (name, operation)) in &self.pairs {
+        for ((pair, first, second), sighting) in &self.pairs {
+            let Sighting {
+                name, operation, ..
+            } = sighting;
             let (Some(&(first_position, first_offset)), Some(&(second_position, second_offset))) =
                 (positions.get(first), positions.get(second))
             else {
@@ -108,19 +142,28 @@ impl Order {
                         "{name} sent message {first} to key {key} before message {second}, but their \
                          offsets are {first_offset} and {second_offset}"
                     ),
+                    Pair::WithinPoll if first == second => {
+                        format!("a poll at {name} returned message {first} of key {key} twice")
+                    }
                     Pair::WithinPoll => format!(
                         "a poll at {name} returned offset {first_offset} of key {key} before \
                          offset {second_offset}"
                     ),
-                    Pair::BetweenPolls => format!(
-                        "a poll at {name} went back from offset {first_offset} of key {key} to \
-                         {second_offset}"
-                    ),
+                    Pair::BetweenPolls => match sighting.from {
+                        Some(from) if from > second_offset => {
+                            describe_early_start(name, key, from, second_offset)
+                        }
+                        _ => format!(
+                            "a poll at {name} returned offset {second_offset} of key {key}, after \
+                             the client's previous poll had returned offset {first_offset}"
+                        ),
+                    },
                 };
-                let sends = [first, second].map(|message| log.send_of(*message));
+                let first_send = (*pair == Pair::Sends).then(|| log.send_of(*first));
+                let earlier = sighting.previous.or(first_send);
                 let item = item(key, *second);
                 let kind = AnomalyKind::WrongOrder(*pair);
-                problems.add_about(Contradiction::new(item, kind, sends, *operation, text));
+                problems.add_about(Contradiction::new(item, kind, earlier, *operation, text));
             } else if second_position > first_position + 1 && *pair != Pair::Sends {
                 let offsets = (first_offset + 1, second_offset);
                 let skip = find_skip(key, entries, name, offsets);
@@ -134,14 +177,16 @@ impl Order {
         }
         for (from, offset, node) in &self.starts {
             if offset < from {
-                problems.add_stricter(format!(
-                    "a poll at {node} from offset {from} of key {key} went back to {offset}"
-                ));
+                problems.add_stricter(describe_early_start(node, key, *from, *offset));
             } else if let Some((_, text)) = find_skip(key, entries, node, (*from, *offset)) {
                 problems.add_stricter(text);
             }
         }
     }
+}
+
+fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
+    format!("a poll at {node} asked for key {key} from offset {from}, but got offset {first}")
 }
 
 /// The problem of an answer that shows the offset `shown` and no entry from the offset `from` up to

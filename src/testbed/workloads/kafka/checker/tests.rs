@@ -183,7 +183,7 @@ fn one_message_at_two_offsets_is_a_duplicate() {
     let mut log = acknowledged(2);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 11), (2, 10)]);
     poll(&mut log, 110, "n2", 0, &[(0, 10), (1, 11), (2, 10)]);
-    let twice = "message 10 appears twice in key 1, at offsets 0 and 2".to_owned();
+    let twice = "message 10 of key 1 has two offsets, 0 and 2".to_owned();
     let problems = problems(&log);
     assert_eq!(problems.iter().filter(|text| **text == twice).count(), 1);
 }
@@ -197,7 +197,7 @@ fn two_messages_at_one_offset_are_inconsistent_even_at_different_nodes() {
     poll(&mut log, 110, "n2", 0, &[(0, 10), (1, 12)]);
     assert_eq!(
         problems(&log),
-        ["offset 1 of key 1 was assigned twice: to messages 11 and 12"]
+        ["offset 1 of key 1 has two messages: 11 in a poll, and 12 in a poll"]
     );
 }
 
@@ -223,7 +223,7 @@ fn a_client_must_not_get_a_message_twice() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     poll(&mut log, 110, "n1", 2, &THREE[1..]);
-    let back = "a poll at n1 went back from offset 1 of key 1 to 1".to_owned();
+    let back = "a poll at n1 asked for key 1 from offset 2, but got offset 1".to_owned();
     assert_eq!(problems_by_rules(&log), [vec![back], vec![]]);
 }
 
@@ -232,7 +232,7 @@ fn an_answer_that_does_not_begin_at_the_requested_offset_breaks_only_our_own_rul
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 1, &THREE);
     poll(&mut log, 100, "n2", 0, &THREE[1..]);
-    let back = "a poll at n1 from offset 1 of key 1 went back to 0".to_owned();
+    let back = "a poll at n1 asked for key 1 from offset 1, but got offset 0".to_owned();
     let skip =
         "a poll at n2 skipped offset 0 of key 1 (message 10) and returned offset 1".to_owned();
     assert_eq!(problems_by_rules(&log), [vec![], vec![skip, back]]);
@@ -251,7 +251,7 @@ fn after_an_assign_of_other_keys_or_a_replacement_a_client_may_get_messages_agai
     poll(&mut log, 130, "n1", 3, &THREE);
     assert_eq!(
         problems(&log),
-        ["a poll at n1 went back from offset 2 of key 1 to 0"]
+        ["a poll at n1 asked for key 1 from offset 3, but got offset 0"]
     );
 }
 

@@ -118,6 +118,11 @@ fn sent_entry(send: &Operation) -> (i64, i64) {
     (send.id, send.fields[1].1.as_int().unwrap_or_default())
 }
 
+/// The offsets in a poll or a commit.
+fn requested_offsets(operation: &Operation) -> Offsets {
+    read_offsets(&operation.fields[0].1).unwrap_or_default()
+}
+
 /// Raises the offset of `key` to at least `offset`.
 fn raise(offsets: &mut Offsets, key: i64, offset: i64) {
     let last = offsets.entry(key).or_insert(offset);
@@ -165,7 +170,7 @@ impl Kafka {
                 }
             });
         };
-        let from = read_offsets(&operation.fields[0].1).unwrap_or_default();
+        let from = requested_offsets(operation);
         let when = [operation.begun, operation.ended];
         for item in unknown_items(body) {
             self.checker.handle_unknown_item(&operation.node, &item);
@@ -179,6 +184,9 @@ impl Kafka {
         targets.retain(|key, target| highest.get(key).is_none_or(|offset| offset < target));
         if operation.is_final {
             self.checker.handle_final_poll(&operation.node, &shown);
+            if from.is_empty() {
+                self.checker.interrupt_final_polls(&operation.node);
+            }
             return Ok(());
         }
         for (key, offset) in highest {
@@ -277,6 +285,10 @@ impl Load for Kafka {
                 }
                 Some(request_with_offsets(POLL, &offsets))
             }
+            COMMIT => Some(request_with_offsets(
+                COMMIT,
+                &read_offsets(request.get("offsets")?)?,
+            )),
             ASSIGN => Some(list_request(
                 request.get("keys")?.as_array()?.iter().filter_map(int),
             )),
@@ -285,9 +297,16 @@ impl Load for Kafka {
     }
 
     fn handle_begin(&mut self, operation: &Operation) {
-        if operation.kind == SEND {
-            let (key, message) = sent_entry(operation);
-            (self.checker).begin_send(operation.operation_id(), key, message);
+        let id = operation.operation_id();
+        match operation.kind {
+            SEND => {
+                let (key, message) = sent_entry(operation);
+                self.checker.begin_send(id, key, message);
+            }
+            POLL => self.checker.begin_poll(id, &requested_offsets(operation)),
+            // Only a story commits without a poll.
+            COMMIT => self.checker.begin_commit(&requested_offsets(operation)),
+            _ => {}
         }
     }
 
@@ -348,6 +367,12 @@ impl Load for Kafka {
         match operation.kind {
             SEND => self.handle_send_ok(operation, body),
             POLL => self.handle_poll_ok(operation, body),
+            COMMIT => {
+                let (when, node) = ([operation.begun, operation.ended], &operation.node);
+                self.checker
+                    .handle_commit_ok(when, node, &requested_offsets(operation));
+                Ok(())
+            }
             _ => self.handle_assign_ok(operation, body),
         }
     }

@@ -125,10 +125,7 @@ fn a_send_that_is_stored_twice_is_caught() {
             done = true;
         }
     });
-    assert!(
-        problems[0].contains(" appears twice in key "),
-        "{problems:?}"
-    );
+    assert!(problems[0].contains(" has two offsets, "), "{problems:?}");
 }
 
 #[test]

@@ -26,8 +26,7 @@ impl Lists {
                         "T{number} at {node} has a value for key {key} that is not a list of \
                          integers"
                     );
-                    self.anomalies
-                        .add(AnomalyKind::UnknownElement, &[number], text);
+                    self.anomalies.add(AnomalyKind::NotAList, &[number], text);
                 }
                 Step::Append(key, element) => {
                     if self.models.forbids_dirty_reads() && shown.contains(&(*key, *element)) {

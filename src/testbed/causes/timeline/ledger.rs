@@ -1,0 +1,156 @@
+//! What `lin-kv` and `seq-kv` held at each moment, and the calls that deserve a mark because of it.
+//!
+//! The testbed is the service, so it records which replies were stale. The latest values follow
+//! from the successful writes.
+
+use std::collections::BTreeMap;
+
+use hubcast::json::Json;
+use hubcast::time::Instant;
+
+use super::Exchanges;
+use super::body::clip;
+use crate::recording::reader::{Operation, Party, Recorded};
+use crate::workloads::Mark;
+use crate::workloads::words::seconds;
+use crate::world::services::NAMES;
+
+/// How many of a node's latest reads of a key, and of the latest operations, are searched.
+const MAX_SEARCHED: usize = 64;
+
+/// A key of a service: the service's index, and the key as JSON.
+pub type Key = (usize, String);
+
+/// A mark on a message, and the earlier write that it refers to.
+#[derive(Debug)]
+pub struct Note {
+    pub text: String,
+    pub write: Option<usize>,
+}
+
+/// The marks of a run. Messages are indices into [`Recorded::messages`].
+#[derive(Debug, Default)]
+pub struct Ledger {
+    /// The replies from an old state.
+    pub stale: BTreeMap<usize, Note>,
+    /// The writes that replaced a value which their senders had not seen.
+    pub overwrites: BTreeMap<usize, Note>,
+    /// The requests about each key, in the order in which they were served.
+    pub calls: BTreeMap<Key, Vec<usize>>,
+}
+
+/// The history of one key, as far as the marks need it. Values are JSON.
+#[derive(Default)]
+struct Register {
+    /// The latest value, the write that stored it, and since when the key has had that value.
+    latest: Option<(String, usize, Instant)>,
+    /// The values that each node has read, and when they reached it.
+    read: BTreeMap<Party, Vec<(String, Option<Mark>)>>,
+    /// The value that each node wrote last.
+    written: BTreeMap<Party, String>,
+}
+
+/// The key that a message asks a service about.
+pub fn key_of(run: &Recorded<'_>, index: usize) -> Option<Key> {
+    let message = &run.messages[index];
+    let Party::Service(service) = message.dest else {
+        return None;
+    };
+    Some((service, message.body.load().get("key")?.to_string()))
+}
+
+impl Ledger {
+    pub fn new(exchanges: &Exchanges<'_>) -> Ledger {
+        let (run, mut ledger) = (exchanges.run, Ledger::default());
+        let mut registers: BTreeMap<Key, Register> = BTreeMap::new();
+        for (index, reply) in run.messages.iter().enumerate() {
+            let (Party::Service(service), Some(call)) = (reply.src, exchanges.request(index))
+            else {
+                continue;
+            };
+            let (node, body) = (reply.dest, run.messages[call].body.load());
+            let field = |body: &Json<'_>, name| body.get(name).unwrap_or(&Json::Null).to_string();
+            let key = (service, field(&body, "key"));
+            ledger.calls.entry(key.clone()).or_default().push(call);
+            // `lww-kv` has no single latest value.
+            if NAMES[service] == "lww-kv" {
+                continue;
+            }
+            let register = registers.entry(key).or_default();
+            if reply.is_stale
+                && let Some((value, write, since)) = &register.latest
+            {
+                let text = format!("stale: {} since {}", clip(value), seconds(*since));
+                let write = Some(*write);
+                ledger.stale.insert(index, Note { text, write });
+            }
+            let value = match reply.kind() {
+                "read_ok" => {
+                    let reads = register.read.entry(node).or_default();
+                    reads.drain(..reads.len().saturating_sub(MAX_SEARCHED));
+                    reads.push((field(&reply.body.load(), "value"), reply.arrived));
+                    continue;
+                }
+                _ if reply.is_stale => continue,
+                "cas_ok" => field(&body, "to"),
+                "write_ok" => {
+                    let note = register.describe_overwrite(run, call);
+                    ledger.overwrites.extend(note.map(|note| (call, note)));
+                    field(&body, "value")
+                }
+                _ => continue,
+            };
+            register.written.insert(node, value.clone());
+            let unchanged = register.latest.take().filter(|(old, ..)| *old == value);
+            let since = unchanged.map_or(reply.sent.time, |(.., since)| since);
+            register.latest = Some((value, call, since));
+        }
+        ledger
+    }
+
+    /// The mark on a message, if it has one.
+    pub fn note(&self, index: usize) -> Option<&Note> {
+        self.stale.get(&index).or(self.overwrites.get(&index))
+    }
+}
+
+impl Register {
+    /// Says what the write `call` replaces, unless its sender knew.
+    fn describe_overwrite(&self, run: &Recorded<'_>, call: usize) -> Option<Note> {
+        let (old, earlier, _) = self.latest.as_ref()?;
+        let (first, second) = (&run.messages[*earlier], &run.messages[call]);
+        let reads = self.read.get(&second.src).map_or(&[][..], Vec::as_slice);
+        let has_read = reads
+            .iter()
+            .any(|(value, arrived)| value == old && arrived.is_some_and(|at| at < second.sent));
+        let (shown, name) = (clip(old), run.name(second.src));
+        let text = if has_read {
+            return None;
+        } else if self.written.get(&second.src) != Some(old) {
+            format!("replaces {shown}, which {name} had not read")
+        } else if first.src == second.src
+            && !reads.is_empty()
+            && were_concurrent(run, second.src, [first.sent, second.sent])
+        {
+            format!("replaces {shown}, written for a concurrent request")
+        } else {
+            return None;
+        };
+        let write = Some(*earlier);
+        Some(Note { text, write })
+    }
+}
+
+/// Whether a node had two updates in progress at the first moment, and one of them still at the second.
+fn were_concurrent(run: &Recorded<'_>, node: Party, [first, second]: [Mark; 2]) -> bool {
+    let begun = run.operations.partition_point(|each| each.begun < first);
+    let is_open = |each: &Operation<'_>, at| each.ended.is_none_or(|ended| ended > at);
+    let open: Vec<&Operation<'_>> = run.operations[..begun]
+        .iter()
+        .rev()
+        .take(MAX_SEARCHED)
+        .filter(|each| each.node.map(Party::Node) == Some(node) && each.kind != "read")
+        .filter(|each| is_open(each, first))
+        .collect();
+    open.len() > 1 && open.iter().any(|each| is_open(each, second))
+}

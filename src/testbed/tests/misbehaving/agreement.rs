@@ -1,0 +1,81 @@
+//! Checks of what a failed run prints: the timeline shows what the headline says, and both fit on
+//! one screen.
+
+use super::{Case, Fail, Mistake, run_nodes};
+use crate::causes::Cause;
+use crate::commands::challenges::Summary;
+use crate::run::options::Job;
+use crate::run::result::RunResult;
+
+/// The words after which a number names something that a message must contain.
+const NOUNS: [&str; 7] = [
+    "offset", "offsets", "message", "messages", "key", "returned", "value",
+];
+
+/// Checks each cause that has a timeline.
+pub fn check_headline(result: &RunResult) {
+    for cause in &result.causes {
+        let Some(timeline) = cause.timeline.as_ref().filter(|it| !it.rows.is_empty()) else {
+            continue;
+        };
+        let missing = find_unproved(cause, &timeline.text(usize::MAX));
+        let text = timeline.text(200);
+        assert!(missing.is_empty(), "{missing:?} of: {cause}\n{text}");
+        assert!(has_right_total(cause, &timeline.facts), "{cause}\n{text}");
+    }
+}
+
+/// Whether the total in a counter's headline is the sum of the increments that the timeline lists.
+fn has_right_total(cause: &Cause, facts: &[String]) -> bool {
+    let total = cause.why.split_once("increments add up to ");
+    let total = total.and_then(|(_, rest)| rest.trim_end_matches('.').parse::<i64>().ok());
+    let sums = facts
+        .iter()
+        .find(|fact| fact.starts_with("Sum of the increments"));
+    let (Some(total), Some(sums)) = (total, sums.filter(|sums| !sums.contains("..."))) else {
+        return true;
+    };
+    let words = sums.split(['=', ',', '.']);
+    total == words.filter_map(|word| word.parse::<i64>().ok()).sum()
+}
+
+/// The times, nodes and numbers in a cause that its timeline does not show.
+fn find_unproved(cause: &Cause, timeline: &str) -> Vec<String> {
+    let split = |text: &str| -> Vec<String> {
+        let words = text.split(|c: char| !c.is_alphanumeric() && !".-".contains(c));
+        let words = words.map(|word| word.trim_matches('.').to_owned());
+        words.filter(|word| !word.is_empty()).collect()
+    };
+    let (claim, shown) = (split(&cause.why), split(timeline));
+    let is_number = |word: &str| word.parse::<f64>().is_ok();
+    // The path of a value in a set has no message bodies, and a summary of errors has one example.
+    let (has_bodies, is_summary) = (timeline.contains(" -> "), cause.item == "errors");
+    let is_named = |at: usize| {
+        let (word, before) = (&claim[at], at.checked_sub(1).map(|at| claim[at].as_str()));
+        let is_node = word.strip_prefix(['n', 'c']).is_some_and(is_number);
+        let is_time = before == Some("at") && claim.get(at + 1).is_some_and(|unit| unit == "s");
+        let is_content = has_bodies && before.is_some_and(|noun| NOUNS.contains(&noun));
+        is_node && !is_summary || is_number(word) && (is_time || is_content)
+    };
+    let named = (0..claim.len()).filter(|&at| is_named(at));
+    let named = named.map(|at| claim[at].clone());
+    named.filter(|word| !shown.contains(word)).collect()
+}
+
+/// Checks that the failures of these programs, as challenges, leave room for the scoreboard in 80x24.
+pub fn check_fits_one_screen(cases: &'static [Case]) {
+    for case in cases {
+        let Mistake::Program(start) = case.mistake else {
+            continue;
+        };
+        for run in case.runs.iter().filter(|run| run.verdict == Fail) {
+            let mut options = run.options(1);
+            options.job = Job::Challenge("5b");
+            let summary = Summary::new(&run_nodes(&options, start), 76);
+            let text = summary.evidence + &summary.notes;
+            let is_narrow = |line: &str| line.len() <= 80 || line.starts_with("trace: ");
+            assert!(text.lines().count() <= 18, "{text}");
+            assert!(text.lines().all(is_narrow), "{text}");
+        }
+    }
+}
