@@ -244,6 +244,8 @@ impl<'a> Run<'a> {
                     let reason = self.describe_incomplete();
                     return Err(format!("after {time:.1} s without faults {reason}"));
                 }
+                // Voters that have all lost their journals may found a second cluster late.
+                Some(_) if self.has_several_clusters() => (complete, quiet_limit) = (None, None),
                 Some(at)
                     if next > *quiet_limit.get_or_insert_with(|| self.plan.quiet_limit(at)) =>
                 {
