@@ -34,6 +34,7 @@ fn a_node_that_never_retries_is_broken_by_a_story_that_trace_can_replay() {
         "{output}"
     );
     assert!(verdict.ends_with("in 8 of 8 replays."), "{output}");
+    assert!(output.contains(", with 60 s of silence"), "{output}");
     assert!(
         output.contains("  stream   no fault          ok\n"),
         "{output}"
@@ -125,6 +126,7 @@ fn a_crash_breaks_the_simplest_story_and_the_commands_are_quoted() {
         "{stdout}"
     );
     assert!(stdout.contains("oops"), "{stdout}");
+    assert!(stdout.contains("failed (aborted by a node)\n"), "{stdout}");
     assert!(stdout.contains("one.story --bin './my node'\n"), "{stdout}");
 }
 

@@ -52,6 +52,9 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     groups.sort_by_key(|(_, operations)| std::cmp::Reverse(operations.len()));
+    // Replacements are routine, so they only matter if they are the main reason.
+    let main = groups.first()?.0;
+    groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
     let mut facts: Vec<String> = (groups.iter().take(MAX_REASONS))
         .map(|(reason, operations)| describe(run, *reason, operations))
         .collect();

@@ -21,7 +21,7 @@
 //! | [`replay`] | the workload's checker, again on the recorded history |
 //! | [`diagram`], [`text`] | an explanation as text: a space-time diagram with sentences |
 
-mod availability;
+pub mod availability;
 pub mod diagram;
 pub mod ending;
 mod errors;

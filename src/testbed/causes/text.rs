@@ -17,7 +17,7 @@ use crate::workloads::words::{duration, list, seconds};
 const MAX_LANES: usize = 9;
 
 /// The maximum number of a node's log lines with the item. If there are more, the item is a common
-/// word, and only the lines at the time of an event are told.
+/// word, and only the first lines at the time of an event are shown.
 const MAX_LOG_LINES: usize = 6;
 
 /// The maximum length of a log line in an explanation. Unit: characters.
@@ -163,6 +163,7 @@ impl Explanation {
             }
             if log.len() > MAX_LOG_LINES || self.word.is_none() {
                 log.retain(|line| self.has_event(node, line.at));
+                log.truncate(MAX_LOG_LINES);
             }
             lines.extend(log.iter().map(|line| run.describe_log_line(node, line)));
         }

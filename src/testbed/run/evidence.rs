@@ -84,7 +84,7 @@ fn too_few_successes(result: &RunResult) -> Vec<String> {
         .filter(|kind| (kind.sent().ok as f64) < share * kind.sent().all() as f64)
         .map(|kind| {
             format!(
-                "only {} of {} {} requests succeeded, too few to check the node: {}",
+                "{} of {} {} requests succeeded, too few to check the node: {}",
                 kind.sent().ok,
                 kind.sent().all(),
                 kind.name,

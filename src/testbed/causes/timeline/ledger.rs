@@ -85,7 +85,8 @@ impl Ledger {
                 ledger.stale.insert(index, Note { text, write });
             }
             let value = match reply.kind() {
-                "read_ok" => {
+                // An error says that the key has no value yet.
+                _ if run.messages[call].kind() == "read" => {
                     let reads = register.read.entry(node).or_default();
                     reads.drain(..reads.len().saturating_sub(MAX_SEARCHED));
                     reads.push((field(&reply.body.load(), "value"), reply.arrived));

@@ -235,9 +235,11 @@ fn describe_message(
     if message.is_stale || is_followed() {
         notes.extend(note(index));
     }
+    // A service replies at once, so its reply shows when a call arrived.
+    let is_served = matches!(message.dest, Party::Service(_)) && exchanges.reply(index).is_some();
     if let Some((_, reason)) = message.dropped {
         notes.push(format!("DROPPED: {}", reason.name()));
-    } else if message.is_between_servers() {
+    } else if message.is_between_servers() && !is_served {
         match message.arrived {
             Some(at) if at.time - message.sent.time <= SLOW_DELIVERY => {}
             Some(at) => notes.push(format!("arrived at {}", seconds(at.time))),

@@ -83,7 +83,7 @@ fn timeline_of_writes(second_reads: &str) -> String {
     let write = |value| format!(r#""type":"write","key":7,"value":{value}"#);
     sample.operate([10, 60], (1, "n0"), add, "");
     sample.operate([11, 70], (2, "n0"), add, "");
-    sample.ask(20, "n0", "lin-kv", read, &value("1"));
+    sample.ask(20, "n0", "lin-kv", read, r#""type":"error","code":20"#);
     sample.ask(30, "n0", "lin-kv", &write(2), r#""type":"write_ok""#);
     sample.ask(40, "n0", "lin-kv", read, &value(second_reads));
     sample.ask(65, "n0", "lin-kv", &write(3), r#""type":"write_ok""#);

@@ -186,9 +186,15 @@ impl<'a> Increments<'a> {
                     let error = exchanges
                         .reply(call)
                         .filter(|_| exchanges.error(call).is_some());
+                    // If several increments were open, their requests show that they overlap.
+                    let writes = rows[..2].iter().flatten().filter(|_| add.is_none());
+                    let open = writes.filter_map(|write| owners.get(write)).flatten();
+                    let requests = open.filter_map(|add| exchanges.of_operation(add)[0]);
+                    let requests: BTreeSet<usize> = requests.collect();
+                    let rows = rows.into_iter().flatten().chain(error);
                     return Some((
                         add,
-                        rows.into_iter().flatten().chain(error).collect::<Vec<_>>(),
+                        Vec::from_iter(rows.chain(requests.into_iter().take(2))),
                     ));
                 }
             }

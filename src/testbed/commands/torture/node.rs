@@ -126,7 +126,13 @@ fn torture<'a>(
             (count, all) => format!("{mark} with {count} of {all} seeds"),
         };
         let (name, class) = (seeds[0].name, seeds[0].class());
-        print(&format!("  {name:<9}{class:<18}{result}\n"));
+        let has_abort = found.iter().any(|(_, it)| it.symptom == Symptom::Abort);
+        let note = if has_abort {
+            " (aborted by a node)"
+        } else {
+            ""
+        };
+        print(&format!("  {name:<9}{class:<18}{result}{note}\n"));
         found.sort_by_key(|(_, finding)| finding.symptom as u8);
         failed.extend(found.into_iter().next());
     }
@@ -161,7 +167,7 @@ fn torture<'a>(
         let verdict = match (failures, finding.symptom) {
             (0, Symptom::Incomplete) => Verdict::Late,
             (0, Symptom::Timeouts) => Verdict::Impatient,
-            (0, Symptom::Other) => Verdict::Unconfirmed,
+            (0, Symptom::Abort | Symptom::Other) => Verdict::Unconfirmed,
             _ => Verdict::Broken(failures),
         };
         results.push((verdict, story, finding));
@@ -230,7 +236,7 @@ fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> Str
         Verdict::Impatient => {
             let text = format!(
                 "{what}. No answer was wrong, and without the story's {} ms of latency all {replays} \
-                 replays passed. The challenges have none, but a real network needs longer timeouts.",
+                 replays passed. The challenges have no latency, but a real network does.",
                 story.parsed.latency.as_millis()
             );
             labeled(Style::Warning, "SLOW", &text)

@@ -58,7 +58,9 @@ pub enum Symptom {
     Incomplete,
     /// Only timeouts and indefinite errors, which the story's latency might cause.
     Timeouts,
-    /// A crash, a definite error, or anything else.
+    /// A crash, or anything else that ends the story early.
+    Abort,
+    /// A definite error, or anything else.
     Other,
     /// Something that is allowed, but probably not intended.
     Warning,
@@ -216,7 +218,7 @@ impl Finding {
         Finding {
             summary: format!("n{} aborted the story", failure.node.unwrap_or_default()),
             details: failure.text.lines().map(wrap).collect(),
-            symptom: Symptom::Other,
+            symptom: Symptom::Abort,
             had_fault: true,
         }
     }
@@ -260,11 +262,8 @@ fn find_symptom(story: &BuiltIn, result: &RunResult, run: &Recorded<'_>) -> Symp
             .is_some_and(|error| error.is_definite)
     };
     let has_wrong_read = ending::has_wrong_read(run);
-    if !result
-        .verdict
-        .problems
-        .has_only(&[Rule::Maelstrom], &ABSENCES)
-    {
+    let anomalies = result.verdict.problems.anomalies(&[Rule::Maelstrom]);
+    if anomalies.iter().any(|(kind, _)| !ABSENCES.contains(kind)) {
         Symptom::WrongAnswer
     } else if has_wrong_read && ending::may_be_late(&story.parsed, run) {
         Symptom::Incomplete

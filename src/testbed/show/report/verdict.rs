@@ -3,6 +3,7 @@
 use hubcast::workload::Name;
 
 use super::{Layout, millis, percent};
+use crate::causes::availability::ITEM as ERRORS;
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, deciding, limits};
 use crate::terminal::Style;
@@ -132,9 +133,9 @@ impl RunResult {
         let mut evidence: String = timeline
             .map(|it| it.rows_text(layout.width))
             .unwrap_or_default();
-        if !self.causes.is_empty() {
-            evidence.extend(self.describe_cause(0, layout));
-        }
+        // A count of unsuccessful operations says much the same as the reason.
+        let first = self.causes.first().filter(|cause| cause.item != ERRORS);
+        evidence.extend(first.and_then(|_| self.describe_cause(0, layout)));
         let end: String = warning
             .into_iter()
             .chain(self.trace_commands().take(1))
@@ -155,7 +156,8 @@ impl RunResult {
         evidence.extend(facts.next().filter(&mut fits));
         let label = |text: &String| reason_layout.labeled(outcome.style(), "problem", text);
         reason.extend(problems.iter().map(label).filter(&mut fits));
-        let others = (1..self.causes.len()).filter_map(|index| self.describe_cause(index, layout));
+        let others = (usize::from(first.is_some())..self.causes.len())
+            .filter_map(|index| self.describe_cause(index, layout));
         let rest = self
             .closing_paragraphs(layout)
             .into_iter()
