@@ -33,6 +33,7 @@ pages! {
     "10-the-last-seat.md" => the_last_seat
     "11-two-tickets.md" => two_tickets
     "12-break-it-yourself.md" => break_it_yourself
+    "13-somebody-elses-memory.md" => somebody_elses_memory
     "timetable.md" => the_timetable
     "../docs/README.md" => reference
     "../docs/installing.md" => installing

@@ -35,7 +35,8 @@ fn no_command_has_a_comment_behind_it_because_zsh_passes_it_on_as_arguments() {
     }
     assert!(commands > 60, "only {commands} commands");
     let files = ["README.md", "run.sh"].map(String::from);
-    for path in find_files("src").into_iter().chain(files) {
+    let paths = find_files("src").into_iter().chain(files);
+    for path in paths.filter(|path| !path.ends_with(".png")) {
         let text = read(&path);
         let lines = text.lines().filter_map(find_command);
         let lines = lines.filter(|command| has_comment(command));

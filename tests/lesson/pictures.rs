@@ -7,7 +7,7 @@ const PICTURE: &str = "src/lesson/pictures/flooding-and-hubcast.svg";
 
 /// The arguments of `./run.sh` that make the runs, and then the picture.
 const COMMANDS: [&str; 3] = [
-    "efficient --virtual --bin target/release/flood --topology grid --rate 60 --time-limit 2",
+    "efficient --virtual --bin flood --topology grid --rate 60 --time-limit 2",
     "workload broadcast --virtual --rate 60 --time-limit 2",
     "picture target/runs/efficient target/runs/workload-broadcast --title flooding --title hubcast \
      -o target/picture.svg",

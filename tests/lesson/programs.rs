@@ -10,6 +10,7 @@
 //! | `log STORY PROGRAM NODE` | what this node then writes to stderr |
 //! | `break STORY PROGRAM` | what the program of chapter 12 prints about this one |
 //! | `hubcast ARGUMENTS` | what this command prints |
+//! | `excerpt` | code that needs a package, and so is not tested here |
 //!
 //! An output may be an excerpt, with `...` in place of the lines it leaves out. `break` and `hubcast`
 //! marks that run in real time are slow, so only `./run.sh lesson challenges` checks them.
@@ -22,7 +23,7 @@ use std::process::Command;
 use std::sync::{Mutex, OnceLock};
 
 use crate::compare::{Match, Sentence, Tolerance, compare, correct, split};
-use crate::pages::{chapters, code_blocks, find_files, may_refresh, read, root, write};
+use crate::pages::{chapters, code_blocks, find_files, may_refresh, read, reference, root, write};
 use crate::processes::require;
 
 const PROGRAMS: &str = "src/lesson/programs";
@@ -54,11 +55,12 @@ impl Block {
 /// Returns all blocks with a mark.
 fn blocks() -> Vec<Block> {
     let mut blocks = Vec::new();
-    for page in chapters() {
+    for page in [chapters(), reference()].concat() {
         for block in code_blocks(&read(&page)) {
             let mark = block.line_above.strip_prefix("<!-- ");
             let mark = mark.and_then(|mark| mark.strip_suffix(" -->"));
-            let needs_mark = ["python", "js", "go", "text"].contains(&block.language);
+            let needs_mark = page.starts_with("src/lesson")
+                && ["python", "js", "go", "text"].contains(&block.language);
             let place = format!("{page}:{}", block.start);
             assert!(mark.is_some() || !needs_mark, "{place}: no mark above it");
             blocks.extend(mark.map(|mark| Block {

@@ -24,7 +24,9 @@ const FILES: &[(&str, &str)] = files! {
         "06-probes.py" "07-heartbeat.py" "07-hub.py" "07-next.py" "08-journal.py"
         "08-no-fsync.py" "09-list.py" "09-registers.py" "09-set.py" "09-totals.py" "10-clock.py"
         "10-rounds.py" "10-votes.py" "10-window.py" "11-journal.py" "11-log.py" "11-promise.py"
-        "12-break.py" "12-clear.py" "12-give-up.py" "timetable-1-late.py" "timetable-2-both.py"
+        "12-break.py" "12-clear.py" "12-give-up.py" "13-cas.py" "13-counter.go" "13-counter.py"
+        "13-log.go" "13-log.py" "13-reads.py" "13-same.py" "13-write.py"
+        "timetable-1-late.py" "timetable-2-both.py"
         "timetable-3-clock.py" "timetable-4-wrong.py" "timetable-5-next.py"
     ]
     "stories": [
@@ -32,8 +34,8 @@ const FILES: &[(&str, &str)] = files! {
         "coins-forgotten.story" "half-cut.story" "hub-away.story" "hub-dies.story"
         "killed.story" "leader-dies.story" "lost-ack.story" "lost-answer.story" "lost.story"
         "one-way.story" "one.story" "quiet-death.story" "seat-later.story" "seat-restart.story"
-        "seat.story" "second.story" "three.story" "two-logs.story" "two-votes.story"
-        "waking.story"
+        "seat.story" "second.story" "three.story" "three-coins.story" "two-coins.story"
+        "two-logs.story" "two-sends.story" "two-votes.story" "waking.story"
     ]
 };
 

@@ -1,0 +1,3 @@
+nodes 2
+0 add n0 1
+50 add n1 2
