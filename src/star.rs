@@ -30,12 +30,12 @@
 //! - A restarted node comes back empty, and its neighbours do not notice (chapter 8).
 //!
 //! ```text
-//! ./run.sh efficient --bin target/release/star
-//! ./run.sh partition --bin target/release/star --virtual
+//! ./run.sh efficient --bin star
+//! ./run.sh partition --bin star --virtual
 //! ```
 //!
-//! Start with `src/flood.rs`, which is simpler. `src/star.py` is this node in
-//! Python. Afterwards, read the four small modules the star uses: [`message`],
+//! `src/flood.rs` is the naive node that this one improves on, and `src/star.py` is
+//! this node in Python. Afterwards, read the four small modules the star uses: [`message`],
 //! [`json`](hubcast::json), [`stdio`](hubcast::stdio) and [`time`](hubcast::time).
 
 use std::collections::BTreeSet;

@@ -11,8 +11,8 @@
 //!         node.poll_transmit() ... -> one write
 //! ```
 //!
-//! With no deadline pending, the node blocks until input arrives. The lesson shows [how to observe
-//! this](crate::lesson::silence).
+//! With no deadline pending, the node blocks until input arrives. The lesson
+//! [builds such a loop](crate::lesson::silence).
 //!
 //! Polling does not mix with buffered reads. `std::io::Stdin` reads ahead, so poll would report no
 //! input while a message sits in its buffer. This module therefore reads the file descriptor

@@ -67,12 +67,7 @@
 //! **Group commit.** An fsync takes 0.1 to 3 ms on the disk measured, so syncing every message
 //! would limit a node to hundreds or thousands of messages per second. Instead it reads all
 //! available lines, stores their new items in one record, syncs once, and then sends all the
-//! replies ([`Journal::store`]):
-//!
-//! | broadcasts per second through a pipe, median of five | no journal | with a journal |
-//! |---|---|---|
-//! | as many as the pipe holds | 2,500,000 | 1,290,000 |
-//! | one at a time, waiting for each reply | 47,000 | 6,800 |
+//! replies ([`Journal::store`]).
 //!
 //! The higher the load, the more messages share a sync, so a slow disk costs latency rather than
 //! throughput ([how much](crate::lesson::measurements)).
