@@ -71,6 +71,8 @@ pub enum Action {
     /// The network loses a message from the first node to the second: the one with this number, from
     /// now on. The next one has number 1.
     Lose(usize, usize, u64),
+    /// The network drops the next message between these two nodes, whichever way it goes.
+    LoseEither(usize, usize),
     /// This node is cut off from all others.
     Isolate(usize),
     /// Messages from the first node to the second are dropped.
@@ -510,8 +512,10 @@ impl<'a> Words<'a> {
             "lose" => {
                 let src = self.node()?;
                 let dest = self.other_node(src)?;
-                let word = self.rest.next().unwrap_or("1");
-                Action::Lose(src, dest, number("the message number", word, 1, 10_000)?)
+                match self.rest.next().unwrap_or("1") {
+                    "either" => Action::LoseEither(src, dest),
+                    word => Action::Lose(src, dest, number("the message number", word, 1, 10_000)?),
+                }
             }
             "cut" => {
                 let src = self.node()?;

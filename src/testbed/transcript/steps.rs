@@ -14,7 +14,7 @@ impl Tracer<'_> {
             // Stories with other requests have no transcript.
             Action::Add(..) | Action::Read(_) | Action::Txn(..) => return,
             Action::Commit(..) | Action::Committed(_) => return,
-            Action::Lose(..) | Action::End => return,
+            Action::Lose(..) | Action::LoseEither(..) | Action::End => return,
             Action::Isolate(node) => {
                 let words = format!("PARTITION: n{node} is cut off from all other nodes");
                 (*node, words)

@@ -32,6 +32,10 @@ impl Effects {
                     _ => format!("lose n{src} n{dest} {number}"),
                 }
             }
+            Action::LoseEither(one, other) => {
+                (links, countdown) = (vec![(one, other), (other, one)], Some(1));
+                format!("lose n{one} n{other} either")
+            }
             Action::Isolate(node) => format!("cut n{node}"),
             Action::Cut(src, dest) => format!("cut n{src} n{dest}"),
             Action::CutLink(one, other) => format!("cut n{one} n{other} both"),
@@ -52,7 +56,7 @@ impl Effects {
 
     /// Counts a message that is being sent. Returns whether a `lose` drops it.
     pub fn loses(&mut self, src: usize, dest: usize) -> bool {
-        let applies = |each: &Pending| each.links == [(src, dest)];
+        let applies = |each: &Pending| each.links.contains(&(src, dest));
         let is_due = |each: &Pending| applies(each) && each.countdown == Some(1);
         let due = self.0.iter().position(is_due);
         due.map(|index| self.0.remove(index));
