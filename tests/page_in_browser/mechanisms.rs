@@ -5,6 +5,11 @@ use crate::page::Page;
 
 pub fn check_batches(page: &mut Page) {
     page.check(
+        "the slowest value has the same latency in the chart as in the terminal",
+        "const {stable, results} = JSON.parse($('data').textContent), slowest = Math.max(...stable.map(each => each[2]));
+         slowest === 1000 * results.stable_latency_ms.p100 || slowest",
+    );
+    page.check(
         "each of the hub's batches departs in time for the promise",
         "hubcast.departures.length > 50 && hubcast.departures.filter(batch =>
            batch.node !== 0 || !(batch.end >= batch.start && batch.end - batch.start <= 200000))",
@@ -16,7 +21,7 @@ pub fn check_batches(page: &mut Page) {
     page.seek("6e6");
     page.check(
         "the hub's lane shows a batch as a bar with an explanation",
-        "hubcast.diagramMarks.some(mark => /^n0.s batch departs: \\d+ values/.test(mark.hint))",
+        "hubcast.diagramMarks.some(mark => /^n0.s batch is flushed: \\d+ values/.test(mark.hint))",
     );
 }
 

@@ -76,7 +76,7 @@ pub fn check_stepping(page: &mut Page) {
     page.check(
         "the right arrow goes to the next decision, here the departure of the hub's batch",
         "const next = hubcast.departures.find(batch => batch.end > 5e6);
-         hubcast.time === next.end && $('event').textContent.includes('batch departs: ' + next.count)
+         hubcast.time === next.end && $('event').textContent.includes('batch is flushed: ' + next.count)
            || [next.end, hubcast.time, $('event').textContent]",
     );
     page.eval("hubcast.seek(5e6); for (let k = 0; k < 10; k++) $('next').click(); drawn()");

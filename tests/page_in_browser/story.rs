@@ -83,7 +83,7 @@ pub fn check_lost_values(page: &mut Page) {
         "a failed run opens with the story of a lost value, and its cause stands on top",
         "const [cause] = all('#problems .note');
          const shown = [$('captionat'), $('captiontext'), cause].map(each => each.textContent);
-         /^Value \\d+: 1 of \\d+/.test(shown[0]) && /^c\\d+ sends it to n\\d+/.test(shown[1])
+         /^Value \\d+: step 1 of \\d+/.test(shown[0]) && /^c\\d+ sends it to n\\d+/.test(shown[1])
            && /dropped/.test(shown[2]) || shown",
     );
     page.check(

@@ -59,7 +59,7 @@ pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     add(true, "clock", clock.into());
     match (&options.bin, options::node_config(&options.node_args)) {
         (None, Ok(config)) => {
-            add(true, "promised within", millis(config.within));
+            add(true, "latency target", millis(config.within));
             add(true, "hubs", options.hubs().to_string());
         }
         (Some(bin), _) => add(true, "node", bin.display().to_string()),

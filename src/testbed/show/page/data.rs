@@ -34,7 +34,8 @@ pub fn data(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Resul
     let old_answers = old_answers.map(|(node, request)| format!("[{},{request}]", string(node)));
     let stable = result.verdict.stable.iter().take(MAX_STABLE).map(|item| {
         let value = item.value.clamp(-MAX_SAFE, MAX_SAFE);
-        let [known, latency] = [item.known.as_micros().into(), item.latency.as_micros()];
+        // In whole milliseconds like the quantiles, so that the page cannot round differently.
+        let (known, latency) = (item.known.as_micros(), item.latency_ms() * 1000);
         format!("[{value},{known},{latency}]")
     });
     let hubs = options.hubs();

@@ -1,7 +1,7 @@
 // Derives the history of links, batches and suspects from the events, in the order of time.
 
 // The promise: the time within which a value must be on all nodes.
-const promiseSetting = data.settings.find(([name]) => name === 'promised within');
+const promiseSetting = data.settings.find(([name]) => name === 'latency target');
 const promise = promiseSetting ? parseInt(promiseSetting[1], 10) * 1000 : Infinity;
 
 const addNote = (t, node, what, peer, detail = '') =>

@@ -24,7 +24,7 @@ const showTreeLegend = () => {
   const items = marks.map(([mark, text]) => legendItem(mark, text));
   if (!isForeign) {
     const forTalk = [
-      legendItem('ring', 'time until the batch departs'),
+      legendItem('ring', 'time until the batch is flushed'),
       legendItem('stack', `${ITEMS} that wait`),
     ];
     for (const item of forTalk) item.className = 'only-in-talk';
@@ -47,7 +47,7 @@ const showDiagramLegend = () => {
   if (isForeign) return;
   const marks = [];
   if (departures.length)
-    marks.push(['batch', `batch that waits for more ${ITEMS}, until its departure`]);
+    marks.push(['batch', `batch that waits for more ${ITEMS}, until it is flushed`]);
   if (directionsToHub.some(({batches}) => batches.length))
     marks.push(['leaf batch', `${ITEMS} that a leaf holds for the hub\u2019s next batch`]);
   if (slotTimes.some(times => times.length)) marks.push(['slot', 'slot that the hub announced']);
@@ -60,8 +60,8 @@ const showDiagramLegend = () => {
     restarted: 'restart, new incarnation',
     restored: 'restart, new incarnation',
     sync: 'digest (sync)',
-    'promise-broken': 'the promise and the network: batching stops or begins again',
-    'promise-kept': 'the promise and the network: batching stops or begins again',
+    'promise-broken': 'the latency target and the network: batching stops or begins again',
+    'promise-kept': 'the latency target and the network: batching stops or begins again',
     'stand-in': 'backup hub',
   };
   const used = Object.keys(signs).filter(what => notes.some(note => note.what === what));

@@ -64,7 +64,7 @@ const explainFields = (i, from, to) => {
     held: 'How many milliseconds ago that ts arrived. This time is not part of the round trip.',
     waited: `How long the oldest ${ITEM} has waited since it was created, in milliseconds.`,
     need: `A version number. While it is odd, ${from} needs this backup link.`,
-    next: `The next slot: the time until ${from}\u2019s next batch departs, in milliseconds. Items that arrive before are part of this batch.`,
+    next: `The next slot: the time until ${from}\u2019s next batch is flushed, in milliseconds. Items that arrive before are part of this batch.`,
     every: 'The time between two slots after that, in milliseconds.',
     missing: `The gaps in ${to}\u2019s stream, as pairs of first and last number. Later ${ITEMS} have arrived. ${to} retransmits only the missing ones.`,
     probe: `${from} requests an immediate reply. A suspect receives nothing but probes until it replies.`,

@@ -1,7 +1,9 @@
 // The notes: events and decisions of nodes, as badges in the diagram and as sentences. The
 // sentences have the words of `./run.sh trace`.
 
+// The keys come from a node's log, so these tables inherit nothing.
 const NOTE_SIGNS = {
+  __proto__: null,
   suspect: '?',
   healthy: '\u2713',
   restarted: '\u21BB',
@@ -31,11 +33,12 @@ const describeHealthy = ({peers, otherSuspects}, node, names) => {
 // network=402`.
 const comparePromise = detail => {
   const [within, network] = ['within', 'network'].map(name => detail.match(name + '=(\\d+)')?.[1]);
-  return `a round trip takes ${network} ms, and the promise is ${within} ms`;
+  return `a round trip takes ${network} ms, and the latency target is ${within} ms`;
 };
 
 // Returns the sentence of a note, by the name of its log event.
 const NOTE_TEXTS = {
+  __proto__: null,
   suspect: (note, node, peers) => `${node} marks ${peers} as suspect: no reply in time`,
   healthy: describeHealthy,
   'stand-in': (note, node, peers) =>
@@ -104,7 +107,7 @@ const describeBatch = ({node, start, end, count, isForLeaves, isLost}) => {
   const hold = end - start >= 1000 ? ', held for up to ' + formatMillis(end - start) : '';
   const items = plural(count, ITEM) + hold;
   if (isLost) return `${name} is killed, and loses its batch: ${items}`;
-  if (isForLeaves) return `${name}\u2019s batch departs: ${items}`;
+  if (isForLeaves) return `${name}\u2019s batch is flushed: ${items}`;
   return `${name} sends what it held for the hub\u2019s next batch: ${items}`;
 };
 

@@ -73,6 +73,8 @@ const addMessage = (t, id, {src, dest, body}, text) => {
   for (const name of [src, dest])
     if (!isClient(name) && !serverIndices.has(name))
       serverIndices.set(name, data.names.push(name) - 1);
+  // A node can write a client's name into `src`.
+  if (isClient(src) && (isClient(dest) || typeof body.type !== 'string')) return;
   if (isClient(src)) return addRequest(t, src, dest, body, text);
   if (isClient(dest)) return addReply(t, src, dest, body, text);
   const values = body.values ?? [];
@@ -124,7 +126,7 @@ const typeIndex = type => {
 
 const addRequest = (t, src, dest, {type, msg_id: id, message, element}, text) => {
   const index = requests.id.length;
-  waiting.set(src + ' ' + id, index);
+  waiting.set(src + ' ' + JSON.stringify(id), index);
   addEvent(t, REQUEST, index);
   const value = [message, element].find(Number.isInteger) ?? -1;
   const [client, node] = [+src.slice(1), serverIndices.get(dest)];
@@ -145,7 +147,7 @@ const addReply = (t, src, dest, body, text) => {
 // waits.
 const addUselessReply = (t, src, dest, body, text) => {
   const request = requests.client.lastIndexOf(+dest.slice(1));
-  if (waiting.get(dest + ' ' + requests.id[request]) !== request) return;
+  if (waiting.get(dest + ' ' + JSON.stringify(requests.id[request])) !== request) return;
   requests.answer[request] = text;
   const isKnown = mistakes.some(each => requests.type[each[3]] === requests.type[request]);
   const mistake = `${src} answers ${dest} without in_reply_to: ${clip(JSON.stringify(body))}`;

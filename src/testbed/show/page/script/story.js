@@ -56,7 +56,9 @@ const tellStory = item => {
   const {conclusion, sentences: own} = stories.get(item);
   pause();
   state.story = item;
-  state.item = isNumbered ? (itemNumbers.get(item) ?? null) : Number(item);
+  // A story can also be about something that a node returned in place of an integer.
+  const integer = /^-?\d+$/.test(item) ? Number(item) : null;
+  state.item = isNumbered ? (itemNumbers.get(item) ?? null) : integer;
   sentences = own.map(([t, node, line, isArrival, text]) => {
     const message = messagesByLine.get(line) ?? -1;
     return [Math.min(t, END), node, message, isArrival, text];

@@ -33,7 +33,7 @@ const writePresentEvent = () => {
     return setText('captiontext', sentence + '.');
   }
   const [t, , , , storyText] = sentences[state.sentence];
-  const place = `${state.sentence + 1} of ${sentences.length}, ${formatSeconds(t)}`;
+  const place = `step ${state.sentence + 1} of ${sentences.length}, ${formatSeconds(t)}`;
   setText('captionat', `${capitalize(stories.get(state.story).title)}: ${place}`);
   setText('captiontext', storyText + (/[.!?]$/.test(storyText) ? '' : '.'));
 };

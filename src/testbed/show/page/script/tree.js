@@ -252,7 +252,7 @@ const numberAtNode = (node, arrival) => {
   const {t, arrived} = tree;
   if (isForeign) {
     const read = readAt(node, t);
-    return read ? `${read.shown}/${read.of}` : '';
+    return read?.shown || read?.of ? `${read.shown}/${read.of}` : '';
   }
   if (arrived) return arrival ? '+' + Math.round((arrival[1] - arrived[0][1]) / 1000) : '';
   const missing = upperBound(firstTimes, t) - upperBound(storeTimes[node], t);
@@ -431,8 +431,15 @@ const drawRequests = () => {
   c.globalAlpha = 1;
 };
 
-// Writes the partition into the left corner, and the hub's batch or the picked item into the right
-// one. On a telephone, one text is below the other.
+// Returns the lines that explain the numbers beside the nodes. A picked item has its own.
+const explainNumbers = () => {
+  if (!isForeign) return tree.arrived ? [] : [`\u2212N: ${ITEMS} that`, 'the node is missing'];
+  const hasReads = reads.some(list => list.length);
+  return hasReads ? ['N/M: the last read returned', `N of the M ${ITEMS} sent`] : [];
+};
+
+// Writes the partition and the key to the numbers into the left corner, and the hub's batch or the
+// picked item into the right one. On a telephone, one text is below the other.
 const drawCorners = () => {
   const {c, width, isNarrow, cut, arrived} = tree;
   const [right, top] = [isNarrow ? 2 : width - 2, cut && isNarrow ? (isTalk ? 38 : 34) : 16];
@@ -442,12 +449,17 @@ const drawCorners = () => {
     c.fillStyle = colours.cut;
     c.fillText('Partition: ' + cut.kind, 2, 16);
   }
+  if (!isNarrow && !isTalk) {
+    setFont(c, textSize(12));
+    c.fillStyle = colours.soft;
+    explainNumbers().forEach((line, row) => c.fillText(line, 2, (cut ? 34 : 16) + 16 * row));
+  }
   if (!isNarrow) c.textAlign = 'right';
   state.hub = '';
   if (arrivals.has(state.item)) {
     setFont(c, textSize(13), 600);
     c.fillStyle = colours.delta;
-    c.fillText(`${ITEM} ${state.item}: ${arrived.length} of ${serverCount}`, right, top);
+    c.fillText(`${ITEM} ${state.item}: on ${arrived.length} of ${plural(serverCount, 'node')}`, right, top);
     setFont(c, textSize(12));
     c.fillStyle = colours.soft;
     const start = isNumbered ? '+ ms since its first message' : '+ ms since its client sent it';
@@ -468,5 +480,5 @@ const describeHub = () => {
   const batch = batchAt(directionsToLeaves[root].batches, state.t);
   if (!batch) return `${name} has no batch`;
   const rest = formatMillis(Math.round((batch.end - state.t) / 1000) * 1000);
-  return `${name}\u2019s batch ${batch.isLost ? 'will be lost' : 'departs'} in ${rest}`;
+  return `${name}\u2019s batch ${batch.isLost ? 'will be lost' : 'is flushed'} in ${rest}`;
 };
