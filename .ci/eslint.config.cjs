@@ -29,8 +29,12 @@ module.exports = [
     return {
       files: [file],
       languageOptions: {globals: Object.fromEntries(shared.map(name => [name, 'writable']))},
-      // Another script may be the one that uses a top-level name.
-      rules: {'no-unused-vars': ['error', {vars: 'local'}]},
+      rules: {
+        // Another script may be the one that uses a top-level name.
+        'no-unused-vars': ['error', {vars: 'local'}],
+        // A node's output must never be parsed as markup.
+        'no-restricted-properties': ['error', ...['innerHTML', 'outerHTML', 'insertAdjacentHTML'].map(property => ({property}))],
+      },
     };
   }),
 ];

@@ -25,8 +25,11 @@ struct Game {
 
 impl Game {
     fn start(name: &str, args: &str) -> Game {
-        let folder = empty_folder(name);
-        let mut command = testbed(&folder, &format!("play {args}"));
+        Game::spawn(testbed(&empty_folder(name), &format!("play {args}")))
+    }
+
+    fn spawn(mut command: Command) -> Game {
+        let folder = command.get_current_dir().expect("a directory").to_owned();
         let mut server = command.stdout(Stdio::piped()).spawn().expect("a server");
         let mut first = String::new();
         let mut stdout = BufReader::new(server.stdout.take().expect("a pipe"));
@@ -495,4 +498,89 @@ fn a_users_own_node_runs_while_a_person_acts_and_ctrl_c_ends_it() {
     let pids = std::fs::read_to_string(folder.join("pids")).expect("a list");
     assert!(pids.lines().count() >= 6, "{pids}");
     pids.lines().for_each(wait_for_exit);
+}
+
+/// The command that plays a story with a node that never replies to a broadcast. Once its stdin
+/// closes, the node takes a while to exit.
+fn mute_node_command(name: &str, story: &str) -> Command {
+    let folder = empty_folder(name);
+    let cases = r#"*'"topology"'*) body='"type":"topology_ok"' ;; *) continue ;;"#;
+    write_script(&folder.join("node.sh"), &(shell_node(cases) + "\nsleep 5"));
+    std::fs::write(folder.join("my.story"), story).expect("a file");
+    testbed(&folder, "play --bin ./node.sh --story my.story")
+}
+
+#[test]
+fn every_request_is_sent_or_rejected_with_a_reason() {
+    let steps = (1..=120).map(|value| format!("0 broadcast n1 {value}\n"));
+    let story = "nodes 2\n".to_owned() + &steps.collect::<String>();
+    let game = Game::spawn(mute_node_command("busy", &story));
+    game.wait(|state| state.contains(r#""message":120"#));
+    // The clients wait five seconds for a reply.
+    let rejected = (121..200).find_map(|value| {
+        let step = format!("broadcast n1 {value}");
+        game.act("now", &step, &story).err()
+    });
+    let rejected = rejected.expect("an error");
+    assert!(rejected.contains("waiting for n1 to reply"), "{rejected}");
+}
+
+#[test]
+fn a_page_that_missed_a_restart_gets_no_half_line() {
+    let story = "nodes 2\n0 broadcast n1 11\n";
+    let game = Game::spawn(mute_node_command("restart", story));
+    game.wait(|state| state.contains(r#""message":11"#));
+    game.ask("POST /story", story);
+    game.wait(|state| state.contains(r#""run":2"#) && state.contains(r#""message":11"#));
+    let news = game.ask("GET /lines/7/0/1", "");
+    assert_eq!(int(&news, "run"), Some(2));
+    assert_eq!(news.get("lines"), Some(&Json::Array(Vec::new())));
+}
+
+#[test]
+fn ctrl_c_ends_a_session_quietly_even_if_the_nodes_linger() {
+    let mut command = mute_node_command("quiet-end", "nodes 2\n0 broadcast n1 11\n");
+    command.stderr(Stdio::piped());
+    let mut game = Game::spawn(command);
+    game.wait(|state| state.contains(r#""message":11"#));
+    let mut stderr = game.server.stderr.take().expect("a pipe");
+    drop(game);
+    assert_eq!(std::io::read_to_string(&mut stderr).expect("text"), "");
+}
+
+#[test]
+fn lose_either_drops_one_message_whichever_way_it_goes() {
+    let game = Game::start("either", "");
+    for (node, missing) in [("n0", "n1"), ("n1", "n0")] {
+        let story = format!("nodes 2\nexpect all\n0 lose n0 n1 either\n0 broadcast {node} 11\n");
+        let (output, _) = game.trace(&story, "--bin flood");
+        let verdict = format!("FAIL: {missing} is missing 11\n");
+        assert!(output.contains(&verdict), "{output}");
+        let (output, status) = game.trace(&story, "");
+        assert_eq!(status, Some(0), "{output}");
+    }
+}
+
+#[test]
+fn every_example_for_a_users_node_is_a_story_of_its_workload() {
+    let node = empty_folder("examples-node").join("node.sh");
+    write_node(&node, 0);
+    let parser = Game::start("examples-parser", "");
+    for workload in ["broadcast", "g-counter", "pn-counter", "kafka"] {
+        let args = format!("--bin {} -w {workload}", node.display());
+        let game = Game::start("examples", &args);
+        let page = game.send("GET /", &format!("Host: {}\r\n", game.address), "");
+        let (_, data) = page.split_once("application/json\">").expect("data");
+        let (data, _) = data.split_once("</script>").expect("an end");
+        let data = Json::parse(data.as_bytes()).expect("JSON");
+        let examples = data.get("examples").and_then(Json::as_array);
+        assert!(examples.is_some_and(|all| all.len() >= 3), "{workload}");
+        for example in examples.unwrap_or_default() {
+            let story = example.as_array().and_then(|pair| pair[1].as_str());
+            let answer = parser.ask("POST /story", story.expect("a story"));
+            let parsed = answer.get("parsed").expect("a valid story");
+            assert_eq!(word(parsed, "workload"), workload);
+            assert_ne!(word(parsed, "about"), "", "{example}");
+        }
+    }
 }

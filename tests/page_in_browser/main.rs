@@ -6,10 +6,12 @@
 //! browser, so `cargo test` ignores it by default.
 
 mod contrast;
+mod malformed;
 mod mechanisms;
 mod page;
 mod picking;
 mod play;
+mod play_by_mouse;
 mod remote;
 mod replay;
 mod story;
@@ -55,6 +57,30 @@ fn a_person_can_play_in_a_browser() {
     check_play_with_own_counter(&mut page);
     page.open("story", "trace");
     check_story(&mut page);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_suits_a_node_with_a_one_second_timeout() {
+    let (_lock, mut page) = start_browser();
+    play_by_mouse::check_retrying_node(&mut page);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn play_is_legible_in_a_small_window() {
+    let (_lock, mut page) = start_browser();
+    play_by_mouse::check_layout(&mut page);
+    page.finish();
+}
+
+#[test]
+#[ignore = "needs a browser: ./run.sh test-page"]
+fn whatever_a_node_sends_stays_text_on_every_page() {
+    let (_lock, mut page) = start_browser();
+    malformed::check_pages(&mut page);
     page.finish();
 }
 

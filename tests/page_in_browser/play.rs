@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
+use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command, Stdio};
 
 use hubcast::json::Json;
@@ -9,12 +10,12 @@ use hubcast::json::Json;
 use crate::page::{FOLDER, NARROW, Page, WIDE};
 
 /// A running game, which ends when this is dropped.
-struct Game(Child);
+pub struct Game(Child);
 
 impl Game {
     /// Leaves the page before the server stops. Otherwise its polls would fail, and the errors would
     /// count against the next page.
-    fn close(self, page: &mut Page) {
+    pub fn close(self, page: &mut Page) {
         page.call("Page.navigate", r#"{"url":"about:blank"}"#);
         page.eval("until(() => location.href === 'about:blank')");
         page.check_console();
@@ -37,8 +38,16 @@ fn testbed(args: &str) -> Command {
     command
 }
 
+/// Writes an executable into the directory of the screenshots, and returns its path.
+pub fn write_node(name: &str, source: &str) -> String {
+    let path = format!("{FOLDER}/{name}");
+    fs::write(&path, source).expect("a file");
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("an executable");
+    path
+}
+
 /// Starts a game, and opens its page.
-fn open_game(page: &mut Page, args: &str) -> Game {
+pub fn open_game(page: &mut Page, args: &str) -> Game {
     let mut command = testbed(&format!("play {args}"));
     let mut server = command.stdout(Stdio::piped()).spawn().expect("a server");
     let mut stdout = BufReader::new(server.stdout.take().expect("a pipe"));
@@ -116,7 +125,7 @@ fn check_reload(page: &mut Page, name: &str) {
 }
 
 /// Opens the story with this title from the menu, and pauses at a moment, which is an expression.
-fn open_example(page: &mut Page, title: &str, moment: &str) {
+pub fn open_example(page: &mut Page, title: &str, moment: &str) {
     page.eval(&format!(
         "choose('examples', all('#examples option').find(each => each.text === '{title}').value);
          changes.then(() => goTo({moment})).then(drawn)"
@@ -159,7 +168,7 @@ fn check_protocol(page: &mut Page) {
     page.check(
         "play: the new leader is marked, with its term and commit point",
         "const texts = ['node-1', 'status-1'].map(id => $(id).textContent);
-         /leader/.test(texts[0]) && texts[1] === 'term 1, commit 4' || texts",
+         /leader/.test(texts[0]) && texts[1] === 'term 1, commit 5' || texts",
     );
     check_narrow(page, "play-log-narrow");
 }
@@ -211,6 +220,7 @@ pub fn check_play(page: &mut Page) {
         "PASS: all running nodes have all values",
     );
 
+    page.eval("choose('linktool', 'cut')");
     page.click("link-3-4");
     page.check(
         "play: a click cuts a link",
@@ -254,10 +264,7 @@ pub fn check_play(page: &mut Page) {
 
 /// A game with a user's own node, which sends each value only once.
 pub fn check_play_with_own_node(page: &mut Page) {
-    let node = format!("{FOLDER}/forgetful.py");
-    fs::write(&node, NODE).expect("a file");
-    let made = Command::new("chmod").args(["+x", &node]).status();
-    assert!(made.expect("a status").success());
+    let node = write_node("forgetful.py", NODE);
     // The messages are slow enough for the clicks of this test on a busy machine.
     let story = format!("{FOLDER}/slow.story");
     fs::write(&story, "nodes 5\nlatency 2000\n").expect("a file");
@@ -318,10 +325,7 @@ pub fn check_play_with_own_node(page: &mut Page) {
 
 /// A game with a user's own counter, and the page that it saves.
 pub fn check_play_with_own_counter(page: &mut Page) {
-    let node = format!("{FOLDER}/counter.py");
-    fs::write(&node, COUNTER).expect("a file");
-    let made = Command::new("chmod").args(["+x", &node]).status();
-    assert!(made.expect("a status").success());
+    let node = write_node("counter.py", COUNTER);
     let story = format!("{FOLDER}/counter.story");
     fs::write(&story, "workload g-counter\nnodes 3\nlatency 2000\n").expect("a file");
     let game = open_game(page, &format!("--bin {node} --story {story}"));
@@ -365,10 +369,7 @@ pub fn check_play_with_own_counter(page: &mut Page) {
 
 /// A session with a counter that uses `seq-kv`, retransmits quickly, and never answers a read.
 fn check_play_with_service(page: &mut Page) {
-    let node = format!("{FOLDER}/hasty.py");
-    fs::write(&node, HASTY).expect("a file");
-    let made = Command::new("chmod").args(["+x", &node]).status();
-    assert!(made.expect("a status").success());
+    let node = write_node("hasty.py", HASTY);
     let game = open_game(page, &format!("--bin {node} -w g-counter"));
     page.click("node-1");
     page.check(
@@ -378,11 +379,16 @@ fn check_play_with_service(page: &mut Page) {
     );
     page.check(
         "play: a retransmission within the slow round trip is explained",
-        "$('slow').checkVisibility() && /n1 retransmitted.*round trip takes 2000 ms/.test($('slow').textContent)",
+        "$('slow').checkVisibility() && /n1 retransmitted.*round trip takes 800 ms/.test($('slow').textContent)",
     );
     page.check(
         "play: unanswered reads are reported",
         "until(() => $('silent').textContent).then(text => /n4 have not answered any read/.test(text) || text)",
+    );
+    page.check(
+        "play: each node has a link to seq-kv, and unused links between nodes are hidden",
+        "const shown = all('.link').filter(each => getComputedStyle(each).display !== 'none').map(each => each.id).sort().join(' ');
+         shown === 'link-0-1 link-0-99 link-1-99 link-2-99 link-3-99 link-4-99' || shown",
     );
     check_narrow(page, "play-service-narrow");
     game.close(page);

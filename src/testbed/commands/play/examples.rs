@@ -5,10 +5,11 @@ use hubcast::workload::Name;
 use crate::nodes::program::{Kind, Program};
 use crate::show::page::string;
 
-/// Pairs a title with the text of a story file, whose path is relative to the repository's root.
+/// Pairs a title with the text of a story file, whose path is relative to the repository's root. The
+/// page explains a story with its opening comment, so a file without one needs an `about`.
 macro_rules! example {
-    ($title:literal, $path:literal) => {
-        ($title, include_str!(concat!("../../../../", $path)))
+    ($title:literal, $path:literal $(, $about:literal)?) => {
+        ($title, concat!($("# ", $about, "\n",)? include_str!(concat!("../../../../", $path))))
     };
 }
 
@@ -23,24 +24,93 @@ const FOR_HUBCAST: &[(&str, &str)] = &[
 ];
 
 /// The lesson's stories, which suit any broadcast node.
-const FOR_ANY_NODE: &[(&str, &str)] = &[
-    example!("One value", "src/lesson/stories/one.story"),
-    example!("A batch", "src/lesson/stories/bus.story"),
-    example!("A lost message", "src/lesson/stories/lost.story"),
-    example!("A partition", "src/lesson/stories/away.story"),
-    example!("The hub dies", "src/lesson/stories/hub-dies.story"),
+const FOR_BROADCAST: &[(&str, &str)] = &[
+    example!(
+        "One value",
+        "src/lesson/stories/one.story",
+        "One value on its way to all nodes."
+    ),
+    example!(
+        "A batch",
+        "src/lesson/stories/bus.story",
+        "Three values in quick succession. Does your node send them together?"
+    ),
+    example!(
+        "A lost message",
+        "src/lesson/stories/lost.story",
+        "The first message from n1 to n0 is dropped. Does your node retry?"
+    ),
+    example!(
+        "A partition",
+        "src/lesson/stories/away.story",
+        "n2 is cut off for five seconds, and misses four values. Does it catch up?"
+    ),
+    example!(
+        "The hub dies",
+        "src/lesson/stories/hub-dies.story",
+        "n0 is dead from the start. Does the value find a way around it?"
+    ),
+];
+
+/// Stories for any counter, whether it gossips or uses a service.
+const FOR_COUNTER: &[(&str, &str)] = &[
+    (
+        "One increment",
+        "# One increment, which every node should come to see.\nnodes 3\n0 add n1 1\n",
+    ),
+    (
+        "A race",
+        "# Two nodes add at the same moment. Do both increments count?\nnodes 3\n0 add n1 1\n0 add n2 2\n",
+    ),
+    (
+        "A partition",
+        "# n2 is cut off from the other nodes while both sides add.\nnodes 3\n\
+         0 cut n2\n0 add n1 1\n500 add n2 2\n3000 heal\n",
+    ),
+];
+
+/// Stories for any log.
+const FOR_LOG: &[(&str, &str)] = &[
+    (
+        "One message",
+        "# One message, which every node should come to see.\nnodes 3\n0 send n1 11\n",
+    ),
+    (
+        "A race",
+        "# Two nodes append at the same moment. Do the messages get different offsets?\nnodes 3\n\
+         0 send n1 11\n0 send n2 12\n",
+    ),
+    (
+        "A partition",
+        "# n2 is cut off from the other nodes while both sides append.\nnodes 3\n\
+         0 cut n2\n0 send n1 11\n500 send n2 12\n3000 heal\n",
+    ),
 ];
 
 /// Returns the stories that suit a program for this workload, as a JSON array of titles and texts.
 pub fn as_json(program: Option<&Program>, workload: Name) -> String {
     let examples = match (program.map(|program| program.kind), workload) {
         (None | Some(Kind::Hubcast), _) => FOR_HUBCAST,
-        (_, Name::Broadcast) => FOR_ANY_NODE,
+        (_, Name::Broadcast) => FOR_BROADCAST,
+        (_, Name::GCounter | Name::PnCounter) => FOR_COUNTER,
+        (_, Name::Kafka) => FOR_LOG,
         _ => &[],
+    };
+    // Increments alone would make it a story for `g-counter`.
+    let setting = if workload == Name::PnCounter && examples == FOR_COUNTER {
+        "workload pn-counter\n"
+    } else {
+        ""
     };
     let pairs: Vec<String> = examples
         .iter()
-        .map(|(title, text)| format!("[{},{}]", string(title), string(text)))
+        .map(|(title, text)| {
+            format!(
+                "[{},{}]",
+                string(title),
+                string(&format!("{setting}{text}"))
+            )
+        })
         .collect();
     format!("[{}]", pairs.join(","))
 }

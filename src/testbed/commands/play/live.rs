@@ -10,8 +10,8 @@ use hubcast::time::Instant;
 
 use super::story::Sent;
 use super::{parse_story, read_loss, story, string};
+use crate::commands::job;
 use crate::commands::stories::story_options;
-use crate::commands::{handle_signals, job};
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, FailureKind, cluster, locked, read_log_since, signals};
 use crate::recording::cleanup::NodeFiles;
@@ -29,6 +29,10 @@ const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
 /// How long a healthy node may take to answer a read. It may ask a service first.
 const READ_TIME: Duration = Duration::from_secs(4);
 
+/// How many requests may wait for one node, unless the story needs more. One further client reads for
+/// "why?", which the page recognises by this number (`CLIENTS` in `clients.js`).
+const CLIENTS: usize = 100;
+
 /// How long an order may take. The nodes may still start.
 const PATIENCE: Duration = Duration::from_secs(15);
 
@@ -38,7 +42,7 @@ struct Shared {
     /// When the run began on the machine's clock.
     began: Option<std::time::Instant>,
     /// How many runs there were.
-    runs: usize,
+    runs: u64,
     /// Whether the last run has ended. Until then it takes orders, as soon as its nodes are ready.
     has_ended: bool,
     /// Why the run has ended.
@@ -134,16 +138,22 @@ impl Live {
         Ok(())
     }
 
-    /// The recording from a byte on, and the logs of the nodes after a time: `700/1200000`.
+    /// The recording from a byte on, and the logs of the nodes after a time. `700/1200000/2` names the
+    /// byte, the time and the run. A byte of another run's recording is meaningless, and gets no lines.
     pub fn lines(&self, place: &str) -> String {
-        let (first, time) = place.split_once('/').unwrap_or((place, ""));
-        let (first, time) = (first.parse().unwrap_or(0), time.parse().unwrap_or(0));
-        let (now, runs, failure) = {
-            let shared = locked(&self.shared);
-            let now = shared.began.map_or(Duration::ZERO, |began| began.elapsed());
-            (now.as_micros(), shared.runs, string(&shared.failure))
+        let mut numbers = place.split('/').map(|number| number.parse::<u64>().ok());
+        let [first, time, run] = [(); 3].map(|()| numbers.next().flatten());
+        let (first, time) = (first.unwrap_or(0), time.unwrap_or(0));
+        // The lock keeps the next run from replacing the recording meanwhile.
+        let shared = locked(&self.shared);
+        let now = shared.began.map_or(0, |began| began.elapsed().as_micros());
+        let (runs, failure) = (shared.runs, string(&shared.failure));
+        let (next, lines) = if run.is_none_or(|run| run == runs) {
+            self.read_recording(first)
+        } else {
+            (0, Vec::new())
         };
-        let (next, lines) = self.read_recording(first);
+        drop(shared);
         let lines = lines.join(",");
         let logs = self.logs(time);
         format!(
@@ -181,10 +191,14 @@ impl Live {
 
     /// Runs one story after the other, each with new processes.
     pub fn run(&self, story: &str, program: &Program, orders: &Orders) -> Result<(), Failure> {
-        handle_signals();
+        // Ctrl-C is the normal way to end a session, so there is nothing to report.
+        signals::store_signals_with_watchdog(|_| NodeFiles::finish_all());
         let mut story = story.to_owned();
         loop {
             let ended = self.run_once(&story, program, orders).err();
+            if signals::signal_received().is_some() {
+                return Ok(());
+            }
             let failure = ended.unwrap_or(Failure::new("a session cannot last longer than a day"));
             self.end_run(failure, orders);
             story = loop {
@@ -220,18 +234,18 @@ impl Live {
         let options = story_options(&parsed, Some(program), &self.folder);
         let mut options = options.map_err(Failure::new)?;
         options.time_limit = MAX_TIME;
-        options.concurrency = Concurrency::EachNode(9);
+        let needed = options.clients() / options.nodes;
+        options.concurrency = Concurrency::EachNode(needed.max(CLIENTS) + 1);
+        let mut shared = locked(&self.shared);
         let mut recording = Recording::create(&self.folder)?;
         recording.has_values = true;
         let path = std::path::absolute(&**program)?;
         let _node_files = NodeFiles::watch(&self.folder);
         let mut nodes = job::start_nodes(&options, &path, &self.folder)?;
-        {
-            let mut shared = locked(&self.shared);
-            shared.began = Some(std::time::Instant::now());
-            shared.runs += 1;
-            shared.failure.clear();
-        }
+        shared.began = Some(std::time::Instant::now());
+        shared.runs += 1;
+        shared.failure.clear();
+        drop(shared);
         let ended = run_live(&options, &mut nodes, recording, orders);
         nodes.stop();
         ended

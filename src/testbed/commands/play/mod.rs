@@ -12,7 +12,7 @@
 //! | `POST /step` | adds a step to a story, and carries it out |
 //! | `POST /page` | a standalone page with the story's recording |
 //! | `GET /why/12` | what became of the value 12 by the end of the recording |
-//! | `GET /lines/700/1200000` | with processes: the recording from byte 700, and the logs after 1.2 s |
+//! | `GET /lines/700/1200000/2` | with processes: run 2's recording from byte 700, and the logs after 1.2 s |
 //!
 //! The first line of a `/step` has its time in microseconds, or `now`, and the step, such as `cut n3`.
 //! `lose 17` drops the message with that `id` in the recording. The story follows. The response has the
@@ -51,8 +51,9 @@ pub use page::saved_page;
 /// The story of a new game.
 const BEGIN: &str = "nodes 5\n";
 
-/// The same for processes. People need time to see a message, and to lose it.
-const BEGIN_LIVE: &str = "nodes 5\nlatency 1000\n";
+/// The same for processes. Messages are as slow as they can be while a round trip still fits into
+/// the common timeout of one second.
+const BEGIN_LIVE: &str = "nodes 5\nlatency 400\n";
 
 /// The options of `play`.
 #[derive(Clone, Debug, Default)]

@@ -51,7 +51,12 @@ impl Engine<'_> {
             let at = (now - self.load_start).saturating_sub(self.options.warm_up);
             let mut answered = Ok(at);
             match order {
-                Order::Step(action) => self.perform(now, at, action)?,
+                Order::Step(action) => {
+                    match action.asked_node().map(|node| self.find_free_client(node)) {
+                        Some(Err(reason)) => answered = Err(reason),
+                        _ => self.perform(now, at, action)?,
+                    }
+                }
                 Order::Lose(id) if !self.lose(now, id)? => {
                     answered = Err("the message has already arrived".into());
                 }

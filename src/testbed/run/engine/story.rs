@@ -21,10 +21,8 @@ impl Engine<'_> {
         let nodes = self.node_ids.len();
         self.transport.effects.add(at, &action, nodes);
         if let Some(node) = action.asked_node() {
-            return match self.clients.free_client_of(node) {
-                Some(client) => self.send_step(client, &action),
-                None => Ok(()),
-            };
+            let client = self.find_free_client(node).map_err(Failure::new)?;
+            return self.send_step(client, &action);
         }
         match action {
             Action::Cut(..) => self.change_cuts(now, Kind::OneWay, &action),
@@ -42,6 +40,14 @@ impl Engine<'_> {
             }
             _ => Ok(()),
         }
+    }
+
+    /// Returns a client that can send a request to this node, or the reason why there is none.
+    pub(super) fn find_free_client(&self, node: usize) -> Result<usize, String> {
+        self.clients.free_client_of(node).ok_or_else(|| {
+            let count = self.clients.pending_at(node).count();
+            format!("cannot send the request: all {count} clients are waiting for n{node} to reply")
+        })
     }
 
     /// A client sends the request of a step.

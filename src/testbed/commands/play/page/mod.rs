@@ -24,6 +24,7 @@ const SCRIPTS: &[&str] = &[
     include_str!("script/clients.js"),
     include_str!("script/protocol.js"),
     include_str!("script/actions.js"),
+    include_str!("script/layout.js"),
     include_str!("script/graph.js"),
     include_str!("script/table.js"),
     include_str!("script/timeline.js"),
@@ -112,17 +113,18 @@ pub fn story_as_json(story: &Story) -> String {
     let (mut steps, mut captions) = (Vec::new(), Vec::new());
     let mut highest = story.values().fold(10, i64::max);
     for (at, action) in &story.actions {
-        steps.push(string(match action {
-            Action::Lose(..) => "lose",
-            Action::Kill(_) => "kill",
-            Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => "cut",
-            _ => "other",
-        }));
+        let at = (*at - Instant::ZERO).as_millis();
+        let (kind, link) = match action {
+            Action::Lose(..) => ("lose", String::new()),
+            Action::LoseEither(a, b) => ("lose", format!(r#","link":[{a},{b}]"#)),
+            Action::Kill(_) => ("kill", String::new()),
+            Action::Isolate(_) | Action::Cut(..) | Action::CutLink(..) => ("cut", String::new()),
+            Action::End => ("end", String::new()),
+            _ => ("other", String::new()),
+        };
+        steps.push(format!(r#"{{"at":{at},"kind":"{kind}"{link}}}"#));
         match action {
-            Action::Say(text) => {
-                let at = (*at - Instant::ZERO).as_millis();
-                captions.push(format!("[{at},{}]", string(text)));
-            }
+            Action::Say(text) => captions.push(format!("[{at},{}]", string(text))),
             Action::Txn(_, parts) => {
                 let written = parts.iter().filter_map(|(_, value)| *value);
                 highest = written.fold(highest, i64::max);
@@ -131,8 +133,9 @@ pub fn story_as_json(story: &Story) -> String {
         }
     }
     format!(
-        r#"{{"text":{},"nodes":{},"workload":"{}","latency":{},"nextValue":{},"steps":[{}],"captions":[{}]}}"#,
+        r#"{{"text":{},"about":{},"nodes":{},"workload":"{}","latency":{},"nextValue":{},"steps":[{}],"captions":[{}]}}"#,
         string(&story.text),
+        string(&opening_comment(&story.text)),
         story.nodes,
         story.workload.name(),
         story.latency.as_millis(),
@@ -140,4 +143,16 @@ pub fn story_as_json(story: &Story) -> String {
         steps.join(","),
         captions.join(","),
     )
+}
+
+/// The first block of comment lines in a story's settings, as one paragraph.
+fn opening_comment(text: &str) -> String {
+    let lines: Vec<&str> = text
+        .lines()
+        .map(str::trim)
+        .take_while(|line| !line.starts_with(|first: char| first.is_ascii_digit()))
+        .skip_while(|line| !line.starts_with('#'))
+        .map_while(|line| Some(line.strip_prefix('#')?.trim()))
+        .collect();
+    lines.join(" ")
 }

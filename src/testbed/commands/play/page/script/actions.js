@@ -19,8 +19,7 @@ const change = (path, body) => (changes = changes.then(async () => {
   if (versions.at(-1) !== story.text) versions.push(story.text);
   closeDetails();
   if (recording) loadRun(recording);
-  // Processes cannot be rewound, so the server has restarted them.
-  if (recording === null) [isFollowing, shownEvent] = [true, null];
+  if (recording === null) awaitRestart();
   return true;
 }));
 
@@ -28,7 +27,9 @@ const change = (path, body) => (changes = changes.then(async () => {
 const submit = text => change('story', () => text);
 /** @type {(text: string) => Promise<void>} Plays a story from its beginning. */
 const openStory = async text => {
-  if (await submit(text) && !DATA.isLive) [t, isPlaying, stepEnd] = [0, true, null];
+  if (!await submit(text)) return;
+  editor.scrollTop = 0;
+  playFromStart();
 };
 
 /** @type {(step: () => string) => Promise<void>} Adds a step at the time on screen, and discards all later ones. */
@@ -37,9 +38,12 @@ const act = async step => {
     showError(`This page is a recording. To continue the story, run: ${DATA.command.replace(/ trace( (?!-)|(?= |$))/, (_, space) => (space ? ' play --story ' : ' play'))}`);
     return;
   }
-  const [wasFollowing, at] = [isFollowing, t];
+  const [wasFollowing, at] = [isFollowing || isUpToDate(), t];
   const isDone = await change('step', () => `${wasFollowing ? 'now' : Math.round(at * 1000)} ${step()}\n${editor.value}`);
-  if (isDone && !wasFollowing) t = Math.max(t, Math.ceil(at - 0.0001) + 0.001);
+  if (!isDone) return;
+  editor.scrollTop = editor.scrollHeight;
+  if (wasFollowing) follow();
+  else t = Math.max(t, Math.ceil(at - 0.0001) + 0.001);
 };
 
 /** @type {() => [string, (node: number) => string]} What clicking a node does, in words and as a step. */
@@ -55,10 +59,8 @@ const giveValue = node => act(() => clickAction()[1](node));
 const readFrom = node => act(() => (isTxn() ? `txn n${node} r 1` : `read n${node}`));
 /** @type {(node: number) => unknown} */
 const toggleNode = node => act(() => `${isDownAt(node, t) ? 'start' : 'kill'} n${node}`);
-/** @type {(a: number, b: number) => unknown} */
-const toggleLink = (a, b) => act(() => (isCutAt(a, b, t) ? `heal n${a} n${b}` : `cut n${a} n${b} both`));
 /** @type {(node: number) => unknown} */
-const toggleLinks = node => act(() => `${hasCutLink(node, t) ? 'heal' : 'cut'} n${node}`);
+const toggleLinks = node => act(() => `${isCutOff(node, t) ? 'heal' : 'cut'} n${node}`);
 
 /** @type {(message: Message) => boolean} */
 const canDrop = message => !DATA.run && !isDropped(message) && Math.max(message.from, message.to) < SERVICE;
@@ -69,3 +71,18 @@ const drop = message => {
 };
 /** @type {(message: Message) => unknown} A click drops a moving message, and inspects a paused one. */
 const pressMessage = message => ((isPlaying || isFollowing) && canDrop(message) ? drop(message) : inspect(message));
+
+/**
+ * Heals a cut link. Otherwise cuts it, or drops the first message that it can still catch. So a click
+ * that narrowly misses a message has the same effect as a hit.
+ * @type {(a: number, b: number) => unknown}
+ */
+const pressLink = (a, b) => {
+  if (isCutAt(a, b, t)) return act(() => `heal n${a} n${b}`);
+  if (linkTool.value === 'cut') return act(() => `cut n${a} n${b} both`);
+  const deadline = isFollowing ? t + 2 * LIVE_DELAY : t;
+  const message = run.messages.find(each =>
+    linkId(each.from, each.to) === linkId(a, b) && each.sent <= t && each.sent + run.latency > deadline && canDrop(each));
+  if (message) return drop(message);
+  return isArmedAt(linkId(a, b), t) || act(() => `lose n${a} n${b} either`);
+};

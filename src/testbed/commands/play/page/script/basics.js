@@ -4,11 +4,13 @@
 /**
  * @typedef {object} Story A story as the server parsed it.
  * @property {string} text
+ * @property {string} about Its opening comment.
  * @property {number} nodes
  * @property {string} workload
  * @property {number} latency
  * @property {number} nextValue A value that the story has not used.
- * @property {string[]} steps The kinds of its steps: `lose`, `kill`, `cut` or `other`.
+ * @property {{at: number, kind: 'lose' | 'kill' | 'cut' | 'end' | 'other', link?: number[]}[]} steps
+ *   Only `lose ... either` has a `link`.
  * @property {[number, string][]} captions The time and text of each `say`.
  *
  * @typedef {object} Recording
@@ -36,6 +38,7 @@ const DATA = JSON.parse($('data').textContent ?? '');
 const editor = /** @type {HTMLTextAreaElement} */ ($('story'));
 const slider = /** @type {HTMLInputElement} */ ($('time'));
 const speedMenu = /** @type {HTMLSelectElement} */ ($('speed'));
+const linkTool = /** @type {HTMLSelectElement} */ ($('linktool'));
 const stderrToggle = /** @type {HTMLInputElement} */ ($('stderr'));
 const isHubcast = DATA.program === 'hubcast';
 
@@ -55,17 +58,23 @@ let hasEnded = false;
  */
 let shownEvent = null;
 
-/** @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node | string)[]) => SVGElement} */
-const draw = (tag, attributes = {}, ...children) => {
-  const element = document.createElementNS('http://www.w3.org/2000/svg', tag);
+/**
+ * The page builds all its elements this way and never parses markup, so a node's output stays text.
+ * @type {<E extends Element>(element: E, attributes: Record<string, string | number>, children: (Node | string)[]) => E}
+ */
+const fill = (element, attributes, children) => {
   for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, String(value));
   element.append(...children);
   return element;
 };
+/** @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node | string)[]) => SVGElement} */
+const draw = (tag, attributes = {}, ...children) => fill(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
+/** @type {(tag: string, attributes?: Record<string, string | number>, ...children: (Node | string)[]) => HTMLElement} */
+const html = (tag, attributes = {}, ...children) => fill(document.createElement(tag), attributes, children);
 
 /**
  * Makes a shape a button, for the keyboard and screen readers too.
- * @type {(element: SVGElement, name: string, action: (() => unknown) | null) => SVGElement}
+ * @type {(element: SVGElement, name: string, action: ((event: MouseEvent) => unknown) | null) => SVGElement}
  */
 const makeButton = (element, name, action) => {
   element.setAttribute('role', 'button');

@@ -7,26 +7,50 @@
  * @property {string} kind
  * @property {any} value What it gives the node.
  * @property {number} delta
- * @property {any[]} txn
+ * @property {any[][]} txn
  * @property {number} confirmed When the node acknowledged it; `Infinity` until then.
  * @property {number} [offset]
  */
 
-/** @type {(txn: any[], isReply?: boolean) => string} */
-const describeTxn = (txn, isReply) =>
-  txn.map(([kind, key, value]) => (kind === 'w' ? `w ${key} ${value}` : isReply ? `r ${key}: ${value ?? 'nothing'}` : `r ${key}`)).join(', ');
+/** How many clients of each node send the user's requests. The next one reads for "why?". */
+const CLIENTS = 100;
+
+/** @type {(txn: any[][], isReply?: boolean) => string} */
+const describeTxn = (txn, isReply) => txn.map(([kind, key, value]) => {
+  if (kind === 'w') return `w ${asText(key)} ${asText(value)}`;
+  return isReply ? `r ${asText(key)}: ${asText(value ?? undefined)}` : `r ${asText(key)}`;
+}).join(', ');
 
 /**
- * For each type of request, its label and its sentence.
- * @type {Record<string, (body: any, node: number) => [any, string]>}
+ * Returns the label and the sentence of a story's request, and nothing for any other message. A node
+ * can send one in a client's name.
+ * @type {(body: any, node: number) => [any, string] | undefined}
  */
-const REQUESTS = {
-  broadcast: (body, node) => [body.message, `a client sends n${node} the value ${body.message}`],
-  send: (body, node) => [body.msg, `a client sends n${node} the message ${body.msg}`],
-  add: (body, node) => [body.delta < 0 ? String(body.delta) : `+${body.delta}`, `a client adds ${body.delta} at n${node}`],
-  txn: (body, node) => [describeTxn(body.txn), `a client sends n${node} the transaction ${describeTxn(body.txn)}`],
-  read: (_, node) => ['?', `a client reads from n${node}`],
-  poll: (_, node) => ['?', `a client reads the log from n${node}`],
+const describeRequest = ({type, message, msg, delta, txn}, node) => {
+  if (type === 'broadcast' && Number.isInteger(message)) return [message, `a client sends n${node} the value ${message}`];
+  if (type === 'send' && Number.isInteger(msg)) return [msg, `a client sends n${node} the message ${msg}`];
+  if (type === 'add' && Number.isInteger(delta)) return [delta < 0 ? String(delta) : `+${delta}`, `a client adds ${delta} at n${node}`];
+  if (type === 'txn' && isListOfLists(txn)) return [describeTxn(txn), `a client sends n${node} the transaction ${describeTxn(txn)}`];
+  if (type === 'read') return ['?', `a client reads from n${node}`];
+  return type === 'poll' ? ['?', `a client reads the log from n${node}`] : undefined;
+};
+
+/**
+ * Returns what a reply to this kind of request says beyond ok, or nothing if its shape is wrong.
+ * @type {(request: ClientRequest, body: any) => string | undefined}
+ */
+const describeReply = ({kind, value}, body) => {
+  if (body.type === 'error') return ` with an error: ${asText(body.text ?? body.code)}`;
+  if (body.type !== `${kind}_ok`) return undefined;
+  if (kind === 'broadcast' || kind === 'add') return '';
+  if (kind === 'send') return Number.isInteger(body.offset) ? ` that ${value} has offset ${body.offset}` : undefined;
+  if (kind === 'txn' && isListOfLists(body.txn)) return `: ${describeTxn(body.txn, true)}`;
+  if (isCounter()) return Number.isInteger(body.value) ? `: ${body.value}` : undefined;
+  if (kind === 'read' && Array.isArray(body.messages)) return `: ${asText(body.messages.map(asText).join(' ')) || 'no values'}`;
+  const logs = kind === 'poll' && body.msgs instanceof Object ? Object.values(body.msgs).map(log => log ?? []) : undefined;
+  if (logs?.every(isListOfLists)) return `: ${logs.flat().map(each => asText(each[1])).join(' ') || 'no messages'}`;
+  // The recording replaces a long list with its length.
+  return Number.isInteger(body.count) ? `: ${plural(body.count, 'item')}` : undefined;
 };
 
 /** @type {(request: ClientRequest) => boolean} */
@@ -34,14 +58,13 @@ const isValueRequest = ({kind}) => kind === 'broadcast' || kind === 'send';
 
 /** @type {(at: number, client: number, node: number, body: any) => void} */
 const addRequest = (at, client, node, body) => {
-  // Each node's ninth client reads for "why?".
-  if (!REQUESTS[body.type] || client >= 8 * run.nodes) return;
+  const [value, words] = describeRequest(body, node) ?? [];
+  if (!words || (value === '?' && client >= CLIENTS * run.nodes)) return;
   run.lastInput[node] = at;
-  const [value, words] = REQUESTS[body.type](body, node);
-  const request = {t: at, node, value, kind: body.type, delta: body.delta ?? 0, txn: body.txn, confirmed: Infinity};
+  const request = {t: at, node, value, kind: body.type, delta: body.type === 'add' ? body.delta : 0, txn: body.type === 'txn' ? body.txn : [], confirmed: Infinity};
   run.requests.push(request);
   inferValues(at, node, body);
-  run.waiting.set(`${client} ${body.msg_id}`, request);
+  run.waiting.set(`${client} ${asText(body.msg_id)}`, request);
   tell(at, words);
 };
 
@@ -59,28 +82,23 @@ const inferValues = (at, node, body) => {
 };
 
 /**
- * A reply gets a sentence only if it says more than ok.
+ * A reply gets a sentence only if it says more than ok. A malformed one is quoted.
  * @type {(at: number, client: number, node: number, body: any) => void}
  */
 const addReply = (at, client, node, body) => {
-  if (Number.isInteger(body.value)) run.values[node].push({t: at, values: [body.value]});
-  const request = run.waiting.get(`${client} ${body.in_reply_to}`);
+  if (isCounter() && Number.isInteger(body.value)) run.values[node].push({t: at, values: [body.value]});
+  const key = `${client} ${asText(body.in_reply_to)}`;
+  const request = run.waiting.get(key);
   if (!request) return;
-  run.waiting.delete(`${client} ${body.in_reply_to}`);
-  if (body.type === 'error') {
-    tell(at, `n${node} replies with an error: ${body.text ?? body.code}`);
-    return;
-  }
-  [request.confirmed, request.offset] = [at, body.offset];
-  if (body.txn) {
-    request.txn = body.txn;
-    const known = new Map(valuesAt(node, at).values.map(each => /** @type {[string, string]} */ (String(each).split('='))));
-    for (const [, key, value] of body.txn) if (value !== null) known.set(String(key), value);
-    run.values[node].push({t: at, values: [...known].map(each => each.join('='))});
-    tell(at, `n${node} replies: ${describeTxn(body.txn, true)}`);
-  }
-  if (body.value !== undefined) tell(at, `n${node} replies: ${body.value}`);
-  if (body.messages) tell(at, `n${node} replies: ${body.messages.join(' ') || 'no values'}`);
-  if (body.msgs) tell(at, `n${node} replies: ${Object.values(body.msgs).flat().map(each => each[1]).join(' ') || 'no messages'}`);
-  if (body.offset !== undefined) tell(at, `n${node} replies that ${request.value} has offset ${body.offset}`);
+  run.waiting.delete(key);
+  const words = describeReply(request, body) ?? ` in an unexpected format: ${asText(body)}`;
+  if (words) tell(at, `n${node} replies${words}`);
+  if (body.type === 'error') return;
+  request.confirmed = at;
+  if (request.kind === 'send' && Number.isInteger(body.offset)) request.offset = body.offset;
+  if (request.kind !== 'txn' || !isListOfLists(body.txn)) return;
+  request.txn = body.txn;
+  const known = new Map(valuesAt(node, at).values.map(each => /** @type {[string, string]} */ (each.split('='))));
+  for (const [, name, value] of request.txn) if (value !== null) known.set(asText(name), asText(value));
+  run.values[node].push({t: at, values: [...known].map(each => each.join('='))});
 };

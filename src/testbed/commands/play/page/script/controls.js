@@ -49,6 +49,8 @@ const setUpPlayback = () => {
   $('play').onclick = togglePlaying;
   $('step').onclick = stepForward;
   $('back').onclick = stepBack;
+  $('now').onclick = follow;
+  linkTool.onchange = () => linkTool.blur();
   $('first').onclick = () => goTo(0);
   $('present').onclick = () => setPresenting();
   $('close').onclick = closeDetails;

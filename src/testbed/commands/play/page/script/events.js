@@ -34,21 +34,28 @@ const drawEvents = () => {
 
 /** What to try next, by the kind of step that it adds. */
 const HINTS = [
-  ['lose', 'Send another value, and click a message in flight to drop it.'],
+  ['lose', 'Click a link to drop its next message, then click a node.'],
   ['kill', 'Try killing a node.'],
-  ['cut', 'Click a link to cut it, and again to heal it.'],
+  ['cut', 'Try cutting a node off.'],
 ];
+
+const describeQuiet = () => {
+  const armed = [...$('links').children].find(link => isArmedAt(link.id, t));
+  if (armed) return `The next message between ${listOf(endsOf(armed).map(nameOf))} will be dropped. Click a node to ${clickAction()[0]}.`;
+  return `All is quiet. ${HINTS.find(([kind]) => !story.steps.some(step => step.kind === kind))?.[1] ?? 'What next?'}`;
+};
 
 /** @type {() => {words: string, message?: Message}} */
 const findHeadline = () => {
   if (hasEnded) return {words: 'The run has ended. Fix your program, then click Rerun.'};
   if (!story.steps.length) return {words: `Click a node to ${clickAction()[0]}.`};
-  if (t >= run.end && !isFollowing && !DATA.run && shownEvent === null) {
+  if (isFollowing && (isQuiet() || !run.sentences.length)) return {words: isRestarting ? 'Restarting your nodes\u2026' : describeQuiet()};
+  if (t >= run.end && !isFollowing && !(DATA.isLive && isPlaying) && !DATA.run && shownEvent === null) {
     // The recording stops after a while even if the nodes keep trying.
     const isBusy = run.messages.some(each => each.sent > run.end - 4000 && (each.fate === 'partition' || each.fate === ''));
     if (DATA.isLive) return {words: 'Paused. Your nodes are still running.'};
     if (isBusy) return {words: 'The recording stops here. Heal the partition or restart the dead node to continue.'};
-    return {words: `All is quiet. ${HINTS.find(([step]) => !story.steps.includes(step))?.[1] ?? 'What next?'}`};
+    return {words: describeQuiet()};
   }
   const sentences = run.sentences.slice(0, currentEvent() + 1);
   // While the story plays, its last caption stays.
@@ -61,13 +68,15 @@ const drawHeadline = () => {
   // A screen reader cannot keep up while the story plays.
   $('say').ariaLive = isPlaying || isFollowing ? 'off' : 'polite';
   setText($('say'), words);
+  setText($('about'), story.about);
   $('inspect').style.visibility = message ? 'visible' : 'hidden';
   $('inspect').onclick = () => message && inspect(message);
 };
 
+const isPollOverdue = () => DATA.isLive && !isTxn() && liveNow() > POLL_PATIENCE;
+
 const drawNotes = () => {
-  const isPolled = DATA.isLive && !isTxn() && t > POLL_PATIENCE;
-  const silent = allNodes().filter(node => isPolled && !run.responsive.has(node) && !isDownAt(node, t));
+  const silent = allNodes().filter(node => isPollOverdue() && !run.responsive.has(node) && !isDownAt(node, t));
   setText($('silent'), silent.length ? `${listOf(silent.map(nameOf))} ${silent.length > 1 ? 'have' : 'has'} not answered any read, so the page cannot show what is stored there.` : '');
   const {premature} = run;
   $('slow').hidden = !premature || premature.sent > t || run.latency <= 100;

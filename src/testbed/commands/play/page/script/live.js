@@ -4,9 +4,36 @@
 let clockOffset = -Infinity;
 /** How far the page has read: the run's number, a byte of its recording, and a time in its logs. */
 let cursor = {run: 0, bytes: 0, logTime: 0};
+/** Whether that run belongs to an earlier story. */
+let isRestarting = false;
 
-/** The current time of the story, slightly delayed so that its events have arrived. */
-const liveNow = () => performance.now() + clockOffset - run.zero - 80;
+/** How far the page lags behind the nodes, so that their events have arrived. */
+const LIVE_DELAY = 80;
+/** How long a silence must last to count as one. A node may be waiting a second to retry. */
+const QUIET_TIME = 1500;
+
+/** The current time of the story. */
+const liveNow = () => performance.now() + clockOffset - run.zero - LIVE_DELAY;
+/** @type {(time: number) => number} The time of the story's last step by then. */
+const lastStepBy = time => story.steps.findLast(({at, kind}) => at <= time && kind !== 'end')?.at ?? 0;
+/** The moment that a live page shows. It stops shortly after the last event, to keep that in view. */
+const liveMoment = () => Math.max(0, Math.min(liveNow(), Math.max(run.end, lastStepBy(liveNow())) + 3.5 * run.latency));
+/** Whether the story has no more steps, and the nodes have fallen silent. */
+const isQuiet = () => liveNow() > Math.max(lastStepBy(Infinity), run.end + Math.max(QUIET_TIME, run.latency));
+/** Whether nothing has happened since the time on screen, so that acting then is the same as acting now. */
+const isUpToDate = () => DATA.isLive && !hasEnded && !isRestarting && t >= Math.max(run.end, lastStepBy(Infinity)) && liveNow() > t;
+
+/** Shows the nodes as they are now. */
+const follow = () => {
+  [isFollowing, shownEvent, stepEnd] = [true, null, null];
+};
+
+/** Processes cannot be rewound, so the server restarts them after a change to the past. */
+const awaitRestart = () => {
+  isRestarting = true;
+  resetRun();
+  follow();
+};
 
 /**
  * Whether a line of stderr only repeats a message, as Maelstrom's libraries do for each one.
@@ -17,7 +44,7 @@ const isEcho = text => /^[\d\s/:.,TZ[\]-]*(n\d+:? )?((received|recv|got|sent|sen
 /** @type {(answer: any) => void} */
 const addNews = ({now, lines, next, logs, failure}) => {
   clockOffset = Math.max(clockOffset, now / 1000 - performance.now());
-  addLines(lines);
+  if (!isRestarting) addLines(lines);
   if (lines.length) sortByTime(run.sentences);
   cursor.bytes = next;
   for (const [at, node, text] of logs) {
@@ -34,13 +61,13 @@ const addNews = ({now, lines, next, logs, failure}) => {
 };
 
 const poll = async () => {
-  const answer = await ask(`lines/${cursor.bytes}/${cursor.logTime}`);
+  const answer = await ask(`lines/${cursor.bytes}/${cursor.logTime}/${cursor.run}`);
   if (answer.error) showError(answer.error);
   else if (answer.run === cursor.run) addNews(answer);
   else {
     // The new run belongs to the story of the last change.
     await changes;
-    [cursor, clockOffset, hasEnded] = [{run: answer.run, bytes: 0, logTime: 0}, -Infinity, false];
+    [cursor, clockOffset, hasEnded, isRestarting] = [{run: answer.run, bytes: 0, logTime: 0}, -Infinity, false, false];
     resetRun();
     showError();
   }

@@ -10,11 +10,12 @@ const isFinished = () => t >= run.end && story.steps.length > 0 && !isFollowing 
 /** @type {unknown[]} What the page was last drawn from. */
 let drawnState = [];
 const drawAll = () => {
-  const state = [t, run, run.end, run.logs.length, story, shownEvent, isPlaying, isFollowing, hasEnded, stderrToggle.checked, $('lanes').clientWidth];
+  const state = [t, run, run.end, run.logs.length, story, shownEvent, isPlaying, isFollowing, hasEnded, isQuiet(), isPollOverdue(), run.responsive.size, run.service, run.topology, stderrToggle.checked, $('lanes').clientWidth];
   if (state.every((each, index) => each === drawnState[index])) return;
   drawnState = state;
   layOut();
   drawMessages();
+  drawLinks();
   drawNodes();
   drawTable();
   drawEvents();
@@ -23,6 +24,8 @@ const drawAll = () => {
   drawNotes();
   setText($('clock'), `${seconds(t)}, ${plural(run.messages.filter(each => each.sent <= t).length, 'message')}`);
   setText($('play'), isFinished() ? 'Replay' : isPlaying || isFollowing ? 'Pause' : 'Play');
+  $('speedlabel').hidden = isFollowing;
+  $('now').hidden = !DATA.isLive || isFollowing || hasEnded;
   slider.max = String(Math.max(run.end, 1));
   if (document.activeElement !== slider) slider.value = String(t);
 };
@@ -38,18 +41,27 @@ const advance = elapsed => {
   if (stepEnd !== null) speed = Math.max(speed, (stepEnd - t) / 150, 0.002);
   t = Math.min(t + elapsed * speed, stepEnd ?? run.end, Math.max(run.end, t));
   if (stepEnd !== null && t >= stepEnd) stepEnd = null;
-  if (DATA.isLive && isPlaying && !hasEnded && t >= run.end) isFollowing = true;
+  // Slow playback also catches up with the nodes between two of their events.
+  if (DATA.isLive && isPlaying && !hasEnded && t >= run.end && (speedMenu.value === '1' || isQuiet())) follow();
 };
 
 /** @type {(now: number) => void} */
 const animate = now => {
   const elapsed = Math.max(0, Math.min(100, now - lastFrame));
   lastFrame = now;
-  if (isFollowing) t = Math.max(0, liveNow());
+  if (isFollowing) t = liveMoment();
   else if (!story.steps.length) t = 0;
   else if (stepEnd !== null || isPlaying) advance(elapsed);
   drawAll();
   requestAnimationFrame(animate);
+};
+
+/** Plays the story from its beginning. Processes are shown live only if their messages are slow enough to watch. */
+const playFromStart = () => {
+  [t, isPlaying, stepEnd] = [0, true, null];
+  if (!DATA.isLive) return;
+  isFollowing = story.latency >= 400 || !story.steps.length;
+  speedMenu.value = isFollowing ? '1' : '0.1';
 };
 
 /** @type {(at: number) => void} Goes to a moment and pauses. */
@@ -82,5 +94,6 @@ const stepToCaption = isForward => {
 const togglePlaying = () => {
   [shownEvent, stepEnd] = [null, null];
   if (isFinished()) [t, isPlaying] = [0, true];
+  else if (!isPlaying && !isFollowing && isUpToDate()) follow();
   else [isPlaying, isFollowing] = [!isPlaying && !isFollowing, false];
 };

@@ -30,6 +30,9 @@ const indexOf = name => (/^n\d+$/.test(name) ? Number(name.slice(1)) : /^\w+-(kv
 /** @type {(node: number) => string} */
 const nameOf = node => (node === SERVICE ? run.service : `n${node}`);
 
+/** @type {(a: number, b: number) => string} */
+const linkId = (a, b) => `link-${Math.min(a, b)}-${Math.max(a, b)}`;
+
 class Run {
   nodes = story.nodes;
   workload = story.workload;
@@ -75,6 +78,8 @@ class Run {
   sentences = [];
   /** @type {Sentence[]} What the nodes wrote to stderr. */
   logs = [];
+  /** @type {Set<string> | undefined} The links of the topology that the nodes were given. */
+  topology;
   /** @type {Map<string, number>} When each link first carried a message. */
   used = new Map();
 }
@@ -94,6 +99,15 @@ const cutsAt = time => run.cuts.findLast(each => each.t <= time)?.pairs ?? [];
 const isCutAt = (a, b, time) => cutsAt(time).some(pair => pair === `${a},${b}` || pair === `${b},${a}`);
 /** @type {(node: number, time: number) => boolean} */
 const hasCutLink = (node, time) => cutsAt(time).some(pair => pair.split(',').includes(String(node)));
+/** @type {(node: number, time: number) => boolean} */
+const isCutOff = (node, time) => allNodes().every(other => other === node || isCutAt(node, other, time));
+/** @type {(id: string, time: number) => boolean} Whether a link is set to drop its next message. */
+const isArmedAt = (id, time) => {
+  const step = story.steps.findLast(({at, link}) => link && at <= time + 1 && linkId(link[0], link[1]) === id);
+  // A step's time is rounded up to a whole millisecond.
+  return step !== undefined && !run.messages.some(({from, to, sent, fate}) =>
+    fate === 'loss' && sent > step.at - 1 && sent <= time && linkId(from, to) === id);
+};
 /** @type {(message: Message) => boolean} */
 const isDropped = ({fate}) => fate !== '' && fate !== 'arrived';
 /** @type {(message: Message, time: number) => boolean} Whether it waits for a node that is down. */
@@ -111,16 +125,16 @@ const addMessage = (at, id, from, to, body) => {
   const payload = payloadOf(body);
   const [label, phrase] = describeBody(body, payload);
   /** @type {Message} */
-  const message = {id, from, to, body, payload, label, phrase, sent: at, end: Infinity, fate: ''};
+  const message = {id, from, to, body, payload, label: clip(label, 24), phrase, sent: at, end: Infinity, fate: ''};
   if (payload.length && Math.max(from, to) < SERVICE && body.in_reply_to === undefined) {
-    const content = `${from} ${to} ${body.type} ${phrase}`;
+    const content = `${from} ${to} ${asText(body.type)} ${phrase}`;
     message.original = run.byContent.get(content);
     run.byContent.set(content, message);
     if (isPremature(message)) run.premature ??= message;
   }
   run.messages.push(message);
   run.byId.set(id, message);
-  const link = `link-${Math.min(from, to)}-${Math.max(from, to)}`;
+  const link = linkId(from, to);
   if (!run.used.has(link)) run.used.set(link, at);
   tell(at, describeSending(message), message);
 };
@@ -129,16 +143,17 @@ const addMessage = (at, id, from, to, body) => {
 const addSend = (at, {id, message: {src, dest, body}}) => {
   const [from, to] = [indexOf(src), indexOf(dest)];
   if (from === SERVICE || to === SERVICE) {
+    run.service ||= from === SERVICE ? src : dest;
     // A node may also call a service because the page polls it, which is not part of the story.
-    const isReply = from === SERVICE && run.asked.delete(`${dest} ${body.in_reply_to}`);
+    const isReply = from === SERVICE && run.asked.delete(`${dest} ${asText(body.in_reply_to)}`);
     if (!isReply && ![...run.waiting.values()].some(each => each.node === from)) return false;
-    if (!isReply) run.asked.add(`${src} ${body.msg_id}`);
+    if (!isReply) run.asked.add(`${src} ${asText(body.msg_id)}`);
     run.service = from === SERVICE ? src : dest;
   }
   if (from >= 0 && to >= 0) addMessage(at, id, from, to, body);
   else if (run.isOver) return false;
-  else if (src.startsWith('c')) addRequest(at, Number(src.slice(1)), to, body);
-  else if (dest.startsWith('c')) addReply(at, Number(dest.slice(1)), from, body);
+  else if (to >= 0) addRequest(at, Number(src.slice(1)), to, body);
+  else if (from >= 0 && from !== SERVICE) addReply(at, Number(dest.slice(1)), from, body);
   else return false;
   return true;
 };
@@ -152,10 +167,17 @@ const addSnapshot = (at, {node, values}) => {
   run.values[node].push({t: at - run.lastInput[node] < 250 ? run.lastInput[node] : at, values});
 };
 
+/** @type {(topology: Record<string, string[]>) => Set<string>} */
+const linksOf = topology =>
+  new Set(Object.entries(topology).flatMap(([node, others]) => others.map(other => linkId(indexOf(node), indexOf(other)))));
+
 /** @type {(lines: any[]) => void} */
 const addLines = lines => {
   for (const event of lines) {
     if (event.event === 'unpolled') run.isInferred = true;
+    // Only the first one is sure to come from the testbed.
+    if (!run.topology && run.workload === 'broadcast' && event.message?.body.type === 'topology' && event.message.src === 'c0')
+      run.topology = linksOf(event.message.body.topology);
     if (event.event === 'begin') run.zero = event.t / 1000;
     const at = Math.round(event.t - run.zero * 1000) / 1000;
     // A warm cluster gets its first values before the story begins.

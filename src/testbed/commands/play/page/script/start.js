@@ -12,7 +12,8 @@ const resumeSession = () => {
     window.onpagehide = () => sessionStorage.setItem('hubcast-play', JSON.stringify({versions, t, isPlaying}));
     if (saved?.versions.at(-1) !== story.text) return;
     versions = saved.versions;
-    if (!DATA.isLive) ({t, isPlaying} = saved);
+    if (DATA.isLive) follow();
+    else ({t, isPlaying} = saved);
   } catch {
     // Without storage, the story plays from its beginning.
   }
@@ -34,8 +35,8 @@ const start = async () => {
     followLink();
   } else {
     setUpEditing();
+    playFromStart();
     resumeSession();
-    if (DATA.isLive) speedMenu.value = '1';
     await (DATA.isLive ? poll() : submit(story.text));
   }
   animate(performance.now());

@@ -19,7 +19,9 @@ const drawTimeline = () => {
   const x = at => GUTTER + 6 + (width * (at - start)) / span;
   /** @type {(node: number) => number} */
   const y = node => 2 + gap * (Math.min(node, run.nodes) + 0.5);
-  const parts = lanes.map(node => `<path class="lane${isDownAt(node, t) ? ' down' : ''}" d="M${GUTTER} ${y(node)}H${right}"/>`);
+  /** @type {(kind: string, d: string) => SVGElement} */
+  const path = (kind, d) => draw('path', {class: kind, d});
+  const parts = lanes.map(node => path(isDownAt(node, t) ? 'lane down' : 'lane', `M${GUTTER} ${y(node)}H${right}`));
 
   const visible = run.messages.filter(each => each.sent <= t && each.sent + run.latency >= start).slice(-MAX_LINES);
   for (const message of visible) {
@@ -28,25 +30,25 @@ const drawTimeline = () => {
     const share = Math.min(1, (t - sent) / duration);
     const tip = `${x(sent + duration * share)} ${y(from) + (y(to) - y(from)) * share}`;
     const isLost = isDropped(message) && end <= t;
-    parts.push(`<path class="${isLost ? 'lost dashed' : colourOf(message)}" d="M${x(sent)} ${y(from)}L${tip}"/>`);
+    parts.push(path(isLost ? 'lost dashed' : colourOf(message), `M${x(sent)} ${y(from)}L${tip}`));
     // The cross is on the lane of the node that missed the message.
-    if (isLost && share === 1) parts.push(`<path class="lost cross" d="M${tip}m-4 -4l8 8m0 -8l-8 8"/>`);
+    if (isLost && share === 1) parts.push(path('lost cross', `M${tip}m-4 -4l8 8m0 -8l-8 8`));
   }
-  for (const {t: at, node} of run.requests) if (at >= start && at <= t) parts.push(`<circle r="4.5" cx="${x(at)}" cy="${y(node)}"/>`);
-  parts.push(`<path class="now" d="M${x(t)} 0V${bottom}"/>`);
+  for (const {t: at, node} of run.requests) if (at >= start && at <= t) parts.push(draw('circle', {r: 4.5, cx: x(at), cy: y(node)}));
+  parts.push(path('now', `M${x(t)} 0V${bottom}`));
 
   // The names cover the messages that were sent before the window.
-  parts.push(`<rect width="${GUTTER}" height="${bottom}"/>`);
+  parts.push(draw('rect', {width: GUTTER, height: bottom}));
   for (const node of lanes.filter((_, index) => index % Math.ceil(12 / gap) === 0))
-    parts.push(`<text y="${y(node)}">${node === SERVICE ? run.service.replace(/.*-/, '') : `n${node}`}</text>`);
+    parts.push(draw('text', {y: y(node)}, nameOf(node).replace(/.*-/, '')));
 
   const least = (span * 70) / width;
   const power = 10 ** Math.floor(Math.log10(least));
   const step = power * ([1, 2, 5].find(factor => factor * power >= least) ?? 10);
   for (let at = Math.ceil(start / step) * step; x(at) < right - 18; at += step)
-    parts.unshift(`<path class="lane" d="M${x(at)} 0V${bottom + 3}"/><text class="tick" x="${x(at)}" y="${bottom + 12}">${Number((at / 1000).toFixed(3))} s</text>`);
+    parts.unshift(path('lane', `M${x(at)} 0V${bottom + 3}`), draw('text', {class: 'tick', x: x(at), y: bottom + 12}, `${Number((at / 1000).toFixed(3))} s`));
   $('lanes').style.height = `${bottom + 22}px`;
-  $('lanes').innerHTML = parts.join('');
+  $('lanes').replaceChildren(...parts);
 };
 
 /** @type {(event: MouseEvent) => void} */

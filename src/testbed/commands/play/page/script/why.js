@@ -14,6 +14,13 @@ const describeAttempts = (messages, node, what) => {
     + (earlier ? ` ${plural(earlier, 'earlier one')} ${earlier === 1 ? 'was' : 'were'} dropped.` : '');
 };
 
+/** The faults that keep values from spreading at the time on screen, each as a sentence. */
+const describeFaults = () => allNodes().flatMap(node => {
+  const name = node === 0 && hasHub() ? 'The hub, n0,' : `n${node}`;
+  if (isDownAt(node, t)) return [`${name} has been down since ${seconds(lastKill(node, t))}.`];
+  return isCutOff(node, t) ? [`${name} is cut off.`] : [];
+}).slice(0, 4);
+
 /** @type {(value: number) => number[]} The running nodes that do not have a value. */
 const findMissing = value => allNodes().filter(node => !isDownAt(node, t) && !valuesAt(node, t).values.includes(value));
 
@@ -36,9 +43,9 @@ const explainValue = value => {
     else if (!wasLost) unsent.push(`n${node}`);
   }
   reasons.splice(4);
-  if (unsent.length) reasons.push(`No message to ${listOf(unsent)} has listed it yet.`);
+  if (unsent.length) reasons.push(`No message has carried it to ${listOf(unsent)} yet.`);
   const holders = findNodeStates().flatMap(({batch}, node) => (batch.includes(value) ? [`n${node} is holding it for its next batch.`] : []));
-  return [`${value} is missing from ${listOf(missing.map(nameOf))}.`, ...reasons, ...holders].join(' ');
+  return [`${value} is missing from ${listOf(missing.map(nameOf))}.`, ...describeFaults(), ...reasons, ...holders].join(' ');
 };
 
 /** @type {(node: number) => string} */
@@ -46,8 +53,8 @@ const explainSum = node => {
   const since = run.requests.findLast(each => each.kind === 'add' && each.confirmed <= t)?.t ?? 0;
   const attempts = run.messages.filter(each => each.to === node && each.sent >= since && each.sent <= t && each.payload.length);
   const killed = lastKill(node, t) < 0 ? '' : ` It was killed at ${seconds(lastKill(node, t))}.`;
-  return `n${node} has ${valuesAt(node, t).values[0] ?? 0} instead of ${expectedSum()}.${killed}`
-    + ` The last increment was at ${seconds(since)}. ${describeAttempts(attempts, node, 'an update')}`;
+  return [`n${node} has ${valuesAt(node, t).values[0] ?? 0} instead of ${expectedSum()}.${killed}`, ...describeFaults(),
+    `The last increment was at ${seconds(since)}.`, describeAttempts(attempts, node, 'an update')].join(' ');
 };
 
 /** @type {(request: ClientRequest) => string} */
@@ -66,9 +73,10 @@ const explain = async item => {
   /** @type {(node: number) => boolean} */
   const isPending = node => isHubcast || hasCutLink(node, t) || run.messages.some(each => each.to === node && each.payload.length && each.end > t);
   if ((t < run.end && !isFollowing) || missing.some(isPending)) return soFar;
-  if (DATA.whys) return DATA.whys[item] ?? soFar;
-  const {text} = await ask(`why/${item}`);
-  return text ?? soFar;
+  const faults = missing.length ? describeFaults() : [];
+  /** @type {string | undefined} */
+  const text = DATA.whys ? DATA.whys[item] : (await ask(`why/${item}`)).text;
+  return text?.replace(/\.?(?=\n\n|$)/, end => (faults.length ? `. ${faults.join(' ')}` : end)) ?? soFar;
 };
 
 /** Counts what the details have shown, so that a slow answer cannot replace a newer one. */

@@ -1,5 +1,15 @@
 // Turns messages into short labels and plain sentences.
 
+/** @type {(text: string, length: number) => string} */
+const clip = (text, length) => (text.length > length ? `${text.slice(0, length - 1)}\u2026` : text);
+/**
+ * Any field of a node's message can hold any JSON, so it must pass through here to be shown.
+ * @type {(value: unknown) => string}
+ */
+const asText = value => clip(typeof value === 'string' ? value : JSON.stringify(value) ?? 'nothing', 200);
+/** @type {(value: unknown) => value is any[][]} */
+const isListOfLists = value => Array.isArray(value) && value.every(Array.isArray);
+
 /** @type {(at: number) => string} */
 const seconds = at => `${(at / 1000).toFixed(3)}\u00a0s`;
 /** @type {(count: number, noun: string) => string} */
@@ -52,8 +62,8 @@ const describeLogItem = item => {
  * @type {(body: any, payload: (string | number)[]) => [string, string]}
  */
 const describeBody = (body, payload) => {
-  const short = abbreviate(payload);
-  if (!isHubcast) return payload.length ? [short, `${short} in a \u201c${body.type}\u201d message`] : [String(body.type), `a \u201c${body.type}\u201d message`];
+  const [short, type] = [asText(abbreviate(payload)), asText(body.type)];
+  if (!isHubcast) return payload.length ? [short, `${short} in a \u201c${type}\u201d message`] : [type, `a \u201c${type}\u201d message`];
   if (body.type === 'sync') return ['digest', 'a digest'];
   if (run.workload === 'kafka' && body.values?.length) {
     const items = /** @type {any[]} */ (body.values).map(describeLogItem);

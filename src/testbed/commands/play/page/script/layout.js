@@ -1,0 +1,113 @@
+// Places the nodes, their buttons and their links. The origin is the centre of the graph.
+
+const narrowScreen = matchMedia('(max-width: 600px)');
+const nodeScale = () => Math.min(1, (narrowScreen.matches ? 8 : 9) / (run.nodes + 3));
+/** On the ring, a node's outer side is free of links. But a big ring leaves no room for a hub's messages. */
+const isHubCentred = () => hasHub() && run.nodes > 7;
+
+/** @type {number[][]} The position of each node. */
+let places = [];
+/** @type {(node: number) => number[]} */
+const place = node => places[node] ?? [0, 0];
+
+/** @type {(width: number, height: number) => number[][]} Spreads the nodes on a ring that fills these half-extents. */
+const arrange = (width, height) => {
+  const count = run.nodes - Number(isHubCentred());
+  const turn = isHubCentred() ? 0.5 : count % 2 ? 0 : -0.5;
+  const angles = Array.from({length: count}, (_, index) => (2 * Math.PI * (index + turn)) / count);
+  const points = angles.map(angle => [Math.sin(angle), -Math.cos(angle)]);
+  const [maxX, maxY] = [0, 1].map(axis => Math.max(0.1, ...points.map(point => Math.abs(point[axis]))));
+  const ring = points.map(([x, y]) => [(x * width) / maxX, (y * height) / maxY]);
+  return isHubCentred() ? [[0, 0], ...ring] : ring;
+};
+
+/**
+ * The control point of a link's curve. A link between two leaves bends around the hub.
+ * @type {(a: number, b: number) => number[]}
+ */
+const bendOf = (a, b) => {
+  const [[x1, y1], [x2, y2]] = [place(Math.min(a, b)), place(Math.max(a, b))];
+  const [x, y, length] = [(x1 + x2) / 2, (y1 + y2) / 2, Math.hypot(x2 - x1, y2 - y1) || 1];
+  const [normalX, normalY] = [(y1 - y2) / length, (x2 - x1) / length];
+  const distance = x * normalX + y * normalY;
+  const detour = isHubCentred() && a && b && a !== b && Math.max(a, b) < SERVICE ? Math.max(0, 85 * nodeScale() - Math.abs(distance)) * (distance > 1 ? 2 : -2) : 0;
+  return [x + normalX * detour, y + normalY * detour];
+};
+
+/** @type {(node: number) => number} How far a node's buttons move outwards, if links pass above and below it. */
+const shiftOf = node => (run.nodes > 5 && Math.abs(place(node)[1]) < 40 ? 45 * Math.sign(place(node)[0]) : 0);
+
+/** @type {(link: Element) => [number, number]} */
+const endsOf = link => /** @type {[number, number]} */ (link.id.split('-').slice(1).map(Number));
+
+/**
+ * Links are easy to hit, so several can lie under the pointer. The keyboard has no pointer.
+ * @type {(event: MouseEvent) => [number, number] | undefined}
+ */
+const findNearestLink = ({clientX, clientY, detail}) => {
+  const paths = /** @type {SVGPathElement[]} */ (document.elementsFromPoint(clientX, clientY).filter(each => detail && each.matches('.link .hit')));
+  /** @type {(path: SVGPathElement) => number} */
+  const distanceTo = path => Math.min(...Array.from({length: 200}, (_, step) => {
+    const {x, y} = path.getPointAtLength((path.getTotalLength() * step) / 200).matrixTransform(path.getScreenCTM() ?? undefined);
+    return Math.hypot(x - clientX, y - clientY);
+  }));
+  const link = paths.sort((a, b) => distanceTo(a) - distanceTo(b))[0]?.parentElement;
+  return link ? endsOf(link) : undefined;
+};
+
+/** @type {(a: number, b: number) => void} */
+const addLink = (a, b) => {
+  const d = `M${place(a)}Q${bendOf(a, b)} ${place(b)}`;
+  const link = draw('g', {class: 'link', id: linkId(a, b)}, draw('path', {class: 'line', d}));
+  if (b !== SERVICE) {
+    link.append(draw('path', {class: 'hit', d}));
+    makeButton(link, `the link between n${a} and n${b}`, event => pressLink(...(findNearestLink(event) ?? [a, b])));
+  }
+  // The hub's links come last, so they are on top.
+  $('links').prepend(link);
+};
+
+/** @type {(node: number) => void} */
+const addNode = node => {
+  const [x, y] = place(node);
+  const transform = `translate(${x} ${y}) scale(${nodeScale()})`;
+  // The buttons and the status face outwards, away from the links.
+  const isLow = y > 1;
+  const group = draw('g', {class: 'node', id: `node-${node}`, transform},
+    draw('circle', {class: 'body', r: 48}), draw('text', {class: 'name', y: -16}, `n${node}`),
+    ...[3, 20, 36].map(y => draw('text', {class: 'has', y})),
+    draw('g', {class: 'role'}, draw('rect', {y: -58, height: 20, rx: 10}), draw('text', {y: -43})));
+  $('nodes').append(makeButton(group, `n${node}: ${clickAction()[0]}${node < 10 ? ` (key ${node})` : ''}`, () => giveValue(node)));
+  $('labels').append(draw('g', {class: 'status', id: `status-${node}`, transform}, ...(isLow ? [104, 121] : [-102, -119]).map(y => draw('text', {x: shiftOf(node), y}))));
+  /** @type {[string, string, () => unknown][]} */
+  const tools = [['kill', `kill or restart n${node}`, () => toggleNode(node)], ['cut', `cut n${node} off, or heal its links`, () => toggleLinks(node)]];
+  // Broadcast nodes show their values anyway.
+  if (run.workload !== 'broadcast') tools.push(['read', `read from n${node}`, () => readFrom(node)]);
+  for (const [index, [name, title, action]] of tools.entries()) {
+    const offset = `translate(${shiftOf(node) + (index - (tools.length - 1) / 2) * 57} ${isLow ? 70 : -78})`;
+    const tool = draw('g', {class: 'tool', id: `${name}-${node}`, transform: `${transform} ${offset}`},
+      draw('rect', {x: -27, y: -17, width: 54, height: 34, rx: 7}), draw('text', {y: 5}, name));
+    $('nodes').append(makeButton(tool, title, action));
+  }
+};
+
+let layout = '';
+const layOut = () => {
+  const wanted = [run.nodes, run.workload, run.service, narrowScreen.matches].join();
+  if (layout === wanted) return;
+  layout = wanted;
+  const [width, height] = narrowScreen.matches ? [140, run.nodes > 3 ? 190 : 130] : [310, run.nodes > 7 ? 210 : run.nodes > 4 ? 130 : 105];
+  places = arrange(width, height);
+  const heights = places.map(([, y]) => y);
+  // Only hubcast's nodes have a second line of status.
+  const margin = (isHubcast ? 136 : 119) * nodeScale();
+  const [top, bottom] = [Math.min(...heights) - margin, Math.max(...heights) + margin];
+  const side = width + 88 + Math.max(...allNodes().map(shiftOf));
+  $('svg').setAttribute('viewBox', `${-side} ${top} ${2 * side} ${bottom - top}`);
+  for (const id of ['links', 'nodes', 'labels']) $(id).replaceChildren();
+  const servers = run.service ? [...allNodes(), SERVICE] : allNodes();
+  for (const a of allNodes()) for (const b of servers.slice(a + 1)) addLink(a, b);
+  allNodes().forEach(addNode);
+  if (run.service) $('nodes').append(draw('g', {id: 'service', class: 'node'}, draw('circle', {class: 'body', r: 38}), draw('text', {y: 5}, run.service)));
+  $('legend').dataset.shows = [DATA.program, run.workload === 'kafka' ? 'log' : 'gossip'].join(' ');
+};

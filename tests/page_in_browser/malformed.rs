@@ -1,0 +1,91 @@
+//! Whatever a node sends stays text and breaks no page: the playground, the report and the list of runs.
+
+use std::fs;
+use std::process::Command;
+
+use crate::page::{FOLDER, Page, WIDE};
+use crate::play::{open_game, write_node};
+
+/// The list of runs shows nothing that a node sent, but it does show the program's name.
+const NAME: &str = "<img>.py";
+
+/// Visits every event of a story, and opens every message and every "why?".
+const TOUR_OF_STORY: &str = "(async () => {
+  for (let index = 0; index < run.sentences.length; index++) {
+    showEvent(index);
+    if (index % 10 === 0 || !run.sentences[index].message) drawAll();
+  }
+  run.messages.forEach(inspect);
+  goTo(run.end);
+  await drawn();
+  for (const button of all('[data-why]')) await showWhy(button.dataset.why);
+  return run.messages.length >= 12 && run.requests.length >= 24 || [run.messages.length, run.requests.length];
+})()";
+
+/// Does the same in a report.
+const TOUR_OF_REPORT: &str = "(async () => {
+  hubcast.seek(0);
+  for (let step = 0; step < 60; step++) { $('step').click(); await frame(); }
+  for (let message = 0; message < hubcast.messageCount; message++) hubcast.pickMessage(message);
+  for (const button of all('#problems button, #notes button')) { button.click(); await frame(); }
+  return hubcast.messageCount > 0;
+})()";
+
+fn open_file(page: &mut Page, path: &str) {
+    let url = format!("file://{FOLDER}/{path}");
+    page.call("Page.navigate", &format!(r#"{{"url":"{url}"}}"#));
+    page.eval(&format!(
+        "until(() => location.href.endsWith('{path}') && document.readyState === 'complete')"
+    ));
+}
+
+fn check_page(page: &mut Page, name: &str, tour: &str) {
+    page.check(&format!("{name}: the page works"), tour);
+    page.check(
+        &format!("{name}: no markup became an element, and nothing overflows"),
+        "!document.querySelector('img, .injected') && document.documentElement.scrollWidth <= innerWidth",
+    );
+    page.check_console();
+}
+
+pub fn check_pages(page: &mut Page) {
+    page.call("Emulation.setDeviceMetricsOverride", WIDE);
+    let source = include_str!("malformed_node.py");
+    let node = write_node(NAME, source);
+    for (workload, step) in [
+        ("broadcast", "broadcast NODE VALUE"),
+        ("g-counter", "add NODE VALUE"),
+        ("kafka", "send NODE VALUE"),
+        ("txn-rw-register", "txn NODE r 1 w 1 VALUE"),
+    ] {
+        let mut story = "nodes 2\nlatency 10\n".to_owned();
+        for value in 1..=24 {
+            let step = step.replace("NODE", &format!("n{}", value % 2));
+            let step = step.replace("VALUE", &value.to_string());
+            story += &format!("{} {step}\n", value * 10);
+        }
+        if workload != "txn-rw-register" {
+            story += &"300 read n1\n".repeat(12);
+        }
+        fs::write(format!("{FOLDER}/malformed.story"), story).expect("a file");
+        let game = open_game(page, &format!("--bin {node} --story malformed.story"));
+        page.eval("until(() => run.requests.length >= 24 && liveNow() > 1000)");
+        check_page(page, &format!("play, {workload}"), TOUR_OF_STORY);
+        game.close(page);
+
+        let options = "--node-count 2 --time-limit 1 --rate 60 --quiet 0";
+        let command = format!("test -w {workload} --bin {node} {options}");
+        let output = Command::new(env!("CARGO_BIN_EXE_hubcast"))
+            .args(command.split_whitespace())
+            .current_dir(FOLDER)
+            .env_remove("RUN_SH")
+            .output()
+            .expect("a run");
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        open_file(page, &format!("store/{workload}/latest/report.html"));
+        check_page(page, &format!("report, {workload}"), TOUR_OF_REPORT);
+    }
+    open_file(page, "store/index.html");
+    let has_name = "document.body.textContent.includes('<img>.py')";
+    check_page(page, "list of runs", has_name);
+}
