@@ -90,6 +90,11 @@ pub fn check_layout(page: &mut Page) {
         page.check(&format!("{nodes} nodes: nothing covers a link"), OVERLAPS);
     }
 
+    page.check(
+        "the newest of many values is in view",
+        "submit(Array.from({length: 12}, (_, value) => `0 broadcast n1 ${value}`).join('\\n')).then(() => goTo(5000)).then(drawn)
+           .then(() => ['#values', '.state'].filter(name => all(name)[0].scrollHeight > all(name)[0].clientHeight))",
+    );
     page.eval("submit('nodes 3\\n0 broadcast n1 11').then(() => goTo(10)).then(drawn)");
     page.click("link-0-1");
     page.check(
