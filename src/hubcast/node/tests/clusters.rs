@@ -142,13 +142,13 @@ fn stale_majority_after_a_resize_stops_every_node() {
                 &Vec::from_iter(journals.iter().map(|j| &j[..])),
             );
             network.run(ms(30_000));
-            for node in 0..5 {
+            for (node, journal) in journals.iter_mut().enumerate() {
                 let reply = read(&mut network, node);
                 assert!(ids.iter().all(|id| reply.contains(id)), "{reply}");
                 let error = network.nodes[node].poll_cluster_error();
                 assert!(matches!(error, Some(ClusterError::Conflict { .. })));
                 assert!(network.disks[node].copies.borrow().is_empty());
-                journals[node] = network.journal(node);
+                *journal = network.journal(node);
             }
         }
         let mut network = start(workload, 5, &[&journals[0], &journals[1], &[], &[], &[]]);

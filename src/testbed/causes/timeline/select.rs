@@ -273,7 +273,7 @@ fn find_candidates<'a>(
             + 10 * u32::from(is_to_witness)
             + 10 * u32::from(is_dropped || exchanges.error(index).is_some());
         let kind = message.kind();
-        is_relevant.then(|| Candidate {
+        is_relevant.then_some(Candidate {
             index,
             kind: (owner, message.src, kind, is_dropped, is_to_witness),
             score,
