@@ -13,6 +13,10 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
     let mut figures = Vec::new();
     for (mark_start, _) in text.match_indices("<!--") {
         let rest = &text[mark_start + 4..];
+        // The marks of code blocks begin with a space.
+        if rest.starts_with(' ') {
+            continue;
+        }
         let (mark, _) = rest.split_once("-->").expect("the end of a mark");
         let before = &text[..mark_start];
         let last_digit = before.rfind(|c: char| c.is_ascii_digit());

@@ -7,7 +7,8 @@ import sys
 MARKUP = '"><img src=data:, class=injected>'
 VALUES = [MARKUP, {"11": True}, None, [[MARKUP, MARKUP, MARKUP]], [None, 7], {"0": [None]}, 1.5, "",
           {"toString": 1}, [{"toString": 1}], [["r", {"toString": 1}, {"toString": 1}]], "__proto__"]
-FIELDS = "messages message msgs msg value values txn offset delta text code count topology".split()
+FIELDS = ["messages", "message", "msgs", "msg", "value", "values", "txn", "offset", "delta", "text",
+          "code", "count", "topology"]
 replies = itertools.cycle(VALUES)
 
 

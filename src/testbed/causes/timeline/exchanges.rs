@@ -11,7 +11,7 @@ use hubcast::time::Instant;
 
 use super::body::clip;
 use super::ledger::Ledger;
-use crate::recording::reader::{Message, Operation, Party, Recorded};
+use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::words::{list, plural};
 use crate::world::services::NAMES;
 
@@ -83,6 +83,25 @@ impl<'a> Exchanges<'a> {
             })
         });
         [request, reply]
+    }
+
+    /// What an unsuccessful operation's client exchanged after the first reply: a poll's commit.
+    pub fn further_messages(&self, operation: &Operation<'_>) -> Vec<usize> {
+        let ([_, Some(reply)], Some(ended)) = (self.of_operation(operation), operation.ended)
+        else {
+            return Vec::new();
+        };
+        if operation.outcome == Outcome::Ok || self.run.messages[reply].kind() != "poll_ok" {
+            return Vec::new();
+        }
+        let client = Party::Client(operation.client);
+        let commit = (reply..self.between(ended.time, ended.time).end)
+            .find(|&index| self.run.messages[index].src == client);
+        Vec::from_iter(
+            commit
+                .into_iter()
+                .chain(commit.and_then(|it| self.reply(it))),
+        )
     }
 
     /// What an operation's node sent to nodes and services, other than replies, from the request

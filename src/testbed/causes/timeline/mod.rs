@@ -213,7 +213,10 @@ fn describe_message(
             let name = operation.request.get("name").and_then(Json::as_str);
             notes.extend(name.map(String::from));
         }
-        if reply == Some(index) && content.get("count").is_some() {
+        if reply == Some(index)
+            && operation.outcome == Outcome::Ok
+            && content.get("count").is_some()
+        {
             // The recording abbreviates long replies, and the history has them in full.
             content = match &operation.shown {
                 Some(shown) => {

@@ -124,6 +124,12 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>,
                 .iter()
                 .flat_map(|call| rows_of(exchanges, focus, *call)),
         )
+        .chain(
+            focus
+                .operations
+                .last()
+                .map_or(Vec::new(), |last| exchanges.further_messages(last)),
+        )
         .chain(focus.messages.iter().copied())
     {
         if required.len() < MAX_MESSAGES {

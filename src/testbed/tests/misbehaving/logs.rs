@@ -165,6 +165,8 @@ const CASES: &[Case] = &[
             &[
                 "no commit_offsets succeeded, of *: n* replied with {\"type\":\"error\"",
                 "was acknowledged but never polled",
+                "c* -> n*  commit_offsets offsets=",
+                "n* -> c*  error code=11",
             ],
         )],
     },

@@ -59,8 +59,10 @@ pub struct OldAnswer {
 pub struct Services {
     lin: Versions,
     seq: Versions,
-    /// The number of the state that each client of `seq-kv` has seen last.
-    seen: BTreeMap<String, u64>,
+    /// The number of the state that each client of `seq-kv` has seen last. Each has its own random
+    /// numbers, so that a story repeats even if two nodes' requests race.
+    seen: BTreeMap<String, (u64, Rng)>,
+    seed: u64,
     /// Whether a client of `seq-kv` never sees an older state than before.
     has_monotonic_reads: bool,
     /// For each client and key of `seq-kv`, the last answer if it was old.
@@ -88,6 +90,7 @@ impl Services {
             lin: Versions::default(),
             seq: Versions::default(),
             seen: BTreeMap::new(),
+            seed,
             has_monotonic_reads: true,
             old_answers: BTreeMap::new(),
             replicas: Default::default(),
@@ -153,12 +156,13 @@ impl Services {
     fn answer_seq_kv(&mut self, client: &str, body: &Json<'_>) -> Answer {
         let newest = self.seq.newest;
         let oldest = newest.saturating_sub(STATES - 1);
-        let seen = self.seen.entry(client.to_owned()).or_default();
+        let create = || (0, Rng::new(self.seed, client));
+        let (seen, rng) = self.seen.entry(client.to_owned()).or_insert_with(create);
         let first = match self.has_monotonic_reads {
             true => (*seen).max(oldest),
             false => *seen,
         };
-        let drawn = first + self.rng.below(newest - first + 1);
+        let drawn = first + rng.below(newest - first + 1);
         // A number that is too old leads to another state of the ring.
         let state = newest - (newest - drawn) % STATES;
         let key = text_of(body, "key");

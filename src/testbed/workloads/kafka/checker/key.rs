@@ -200,7 +200,7 @@ impl KeyLog {
             {
                 let text = format!(
                     "message {message} of key {key} was acknowledged but never polled: the last \
-                     poll that asked for it did not succeed"
+                     poll that asked for it, or that poll's commit, did not succeed"
                 );
                 let (item, kind) = (item(key, message), AnomalyKind::UnpolledMessage);
                 problems.add_about(Contradiction::new(item, kind, [sent.sent], poll, text));
