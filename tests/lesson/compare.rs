@@ -150,7 +150,7 @@ fn similarity(one: &str, other: &str) -> usize {
 }
 
 fn without_punctuation(word: &str) -> &str {
-    word.trim_matches([',', '.', ':', ';', '(', ')'])
+    word.trim_matches([',', '.', ':', ';', '(', ')', '*'])
 }
 
 fn number(word: &str) -> Option<f64> {
