@@ -17,7 +17,7 @@ mod replay;
 mod story;
 mod strange;
 mod talk;
-#[path = "../../src/test_size.rs"]
+#[path = "../support/size.rs"]
 mod test_size;
 
 use std::fs;

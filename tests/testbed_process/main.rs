@@ -1,6 +1,6 @@
 //! Tests of the program `testbed`, called as a user calls it.
 
-#[path = "../../src/test_size.rs"]
+#[path = "../support/size.rs"]
 mod test_size;
 
 mod explanations;

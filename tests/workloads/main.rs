@@ -11,9 +11,9 @@ mod log;
 mod memory_disk;
 use hubcast::journal::Disk;
 mod refused_requests;
-#[path = "../../src/test_random.rs"]
+#[path = "../support/random.rs"]
 mod test_random;
-#[path = "../../src/test_size.rs"]
+#[path = "../support/size.rs"]
 mod test_size;
 mod transactions;
 
