@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::event::Level;
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::{Pace, whole};
-use crate::workload;
+use crate::item::Name;
 
 /// The node's options, as `hubcast help node` prints them.
 pub const HELP: &str = include_str!("usage.txt");
@@ -36,7 +36,7 @@ pub const MAX_HUBS: usize = 100_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
     /// The workload that the node runs.
-    pub workload: workload::Name,
+    pub workload: Name,
     /// The latency target: how soon a value must reach all nodes on a healthy network.
     ///
     /// The default is 400 ms. With 25 nodes and 100 ms per message, the median latency is then
@@ -62,7 +62,7 @@ pub struct Config {
 impl Default for Config {
     fn default() -> Config {
         Config {
-            workload: workload::Name::Broadcast,
+            workload: Name::Broadcast,
             within: Duration::from_millis(400),
             pace: BatchMode::Cheaper,
             epoch: 1,
@@ -151,9 +151,7 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
             "--hubs" => {
                 config.hubs = Some(parse_integer(option, value()?, 1, MAX_HUBS as u64)? as usize);
             }
-            "--workload" | "-w" => {
-                config.workload = parse_choice(option, value()?, &workload::Name::ALL)?
-            }
+            "--workload" | "-w" => config.workload = parse_choice(option, value()?, &Name::ALL)?,
             "--data-dir" => match value()? {
                 // This would create a directory named `~`, which is dangerous to delete.
                 folder if folder == "~" || folder.starts_with("~/") => {
@@ -259,7 +257,7 @@ mod tests {
     fn each_option_changes_its_setting() {
         let line = "--workload echo --within-ms 1 --pace lazy --hubs 5 --data-dir data --log debug";
         let config = Config {
-            workload: workload::Name::Echo,
+            workload: Name::Echo,
             within: Duration::from_millis(1),
             pace: BatchMode::Lazy,
             data_dir: Some(PathBuf::from("data")),

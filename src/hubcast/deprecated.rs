@@ -10,6 +10,8 @@ use std::time::Duration;
 use crate::config::{Config, UsageError};
 use crate::gossip::Gossip;
 use crate::gossip::timetable::{Announcement, ChildrenSchedule, Network, ParentSchedule};
+use crate::item::verbatim::Verbatim;
+use crate::item::{Effects, Item};
 use crate::journal::Header;
 use crate::json::{Json, Object};
 use crate::link::{Link, ResendCause, RoundTrip, Segment};
@@ -17,8 +19,7 @@ use crate::message::Refusal;
 use crate::node::AnyNode;
 use crate::stdio::Lines;
 use crate::time::Instant;
-use crate::workload::verbatim::Verbatim;
-use crate::workload::{Effects, Item, Workload};
+use crate::workload::Workload;
 
 /// The former name of [`BatchMode`](crate::config::BatchMode).
 #[deprecated(note = "use `config::BatchMode`")]
@@ -94,7 +95,7 @@ pub fn short_form<W: Workload>(
 
 /// The former name of [`NodeInfo`](crate::workload::NodeInfo).
 #[deprecated(note = "use `workload::NodeInfo`")]
-pub type Place = crate::workload::NodeInfo;
+pub type Place = crate::item::NodeInfo;
 
 /// The former name of [`ReservedUntil`](crate::workload::unique_ids::ReservedUntil).
 #[deprecated(note = "use `workload::unique_ids::ReservedUntil`")]

@@ -8,6 +8,7 @@ pub mod consensus;
 mod deprecated;
 pub mod event;
 pub mod gossip;
+pub mod item;
 pub mod journal;
 pub mod limits;
 pub mod link;

@@ -30,9 +30,9 @@
 
 use super::neighbours::Neighbours;
 use crate::event::{Event, Events, SyncCause};
+use crate::item::Item;
 use crate::link::{self, Segment};
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The purpose of the link to a neighbour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

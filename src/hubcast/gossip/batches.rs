@@ -11,9 +11,9 @@ use super::timetable::{Announcement, ChildrenSchedule, Network, ParentSchedule};
 use super::{Delivery, as_millis};
 use crate::config::{BatchMode, Config};
 use crate::event::{Direction, Event, Events};
+use crate::item::Item;
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The `waited` field of items that are sent again.
 ///

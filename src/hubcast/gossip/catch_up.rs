@@ -18,9 +18,9 @@ use std::time::Duration;
 
 use super::neighbours::Neighbours;
 use crate::event::SyncCause;
+use crate::item::Item;
 use crate::link::Link;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The minimum time between the start of a node and its greetings.
 ///

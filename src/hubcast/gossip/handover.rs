@@ -11,9 +11,9 @@
 use std::time::Duration;
 
 use super::neighbours::Neighbours;
+use crate::item::Item;
 use crate::link::{self, Link, Segment};
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// How much less than the latency target an unmeasured round trip may take. With the default target,
 /// waiting for all of it would leave no margin for a failover within 3 s.

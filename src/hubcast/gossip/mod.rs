@@ -65,10 +65,10 @@ use crate::config::Config;
 use crate::event::{Event, Events, SyncCause};
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Came;
+use crate::item::{Item, Route};
 use crate::limits::{Limit, Limits};
 use crate::link::{self, Link, LinkError, Segment};
 use crate::time::Instant;
-use crate::workload::{Item, Route};
 use backup_hub::{BackupHubs, BackupLink, LinkKind};
 use batches::Batches;
 use catch_up::CatchUp;

@@ -14,10 +14,10 @@ use super::backup_hub::{BackupLink, LinkKind};
 use super::tree;
 use crate::config::Config;
 use crate::event::SyncCause;
+use crate::item::{Item, Route};
 use crate::limits::Limits;
 use crate::link::{self, Link};
 use crate::time::Instant;
-use crate::workload::{Item, Route};
 
 /// A node to which this one has a link.
 #[derive(Clone, Debug)]

@@ -18,9 +18,9 @@ use std::time::Duration;
 use super::as_millis;
 use super::neighbours::Neighbours;
 use crate::event::{Awaited, Event, Events};
+use crate::item::Item;
 use crate::link::{self, ResendCause};
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The shortest interval at which a hub with suspect neighbours probes one of them.
 ///

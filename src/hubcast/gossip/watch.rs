@@ -21,9 +21,9 @@ use std::collections::BTreeSet;
 use super::backup_hub::BackupHubs;
 use super::neighbours::{Neighbour, Neighbours};
 use super::recovery::Suspects;
+use crate::item::Item;
 use crate::link::Segment;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The maximum number of neighbours that watch over a node.
 ///

@@ -129,7 +129,6 @@
 //! carries them out. The binary's disk uses real files. The testbed's is in memory and can crash
 //! between any two operations.
 
-mod crc32;
 #[cfg(test)]
 pub(crate) mod memory_disk;
 mod reader;
@@ -144,8 +143,8 @@ use std::io;
 pub use crate::hubcast::deprecated::{
     Damage, Found, LEAST_LONG, short_form, snapshot_records, write_head, write_header,
 };
+pub use crate::item::crc32;
 use crate::workload::Workload;
-pub use crc32::crc32;
 use reader::Reader;
 pub use reader::{CorruptRecord, RecoveredState};
 use records::sync_marker;

@@ -13,8 +13,9 @@ use super::records::{
 };
 use crate::cluster::ClusterId;
 use crate::consensus::min_voters;
+use crate::item::{Item, Name};
 use crate::json::Json;
-use crate::workload::{Item, Name, Workload};
+use crate::workload::Workload;
 
 /// The state that a journal restores.
 #[derive(Clone, Debug, Default)]

@@ -4,8 +4,9 @@ use std::borrow::Borrow;
 
 use super::crc32;
 use crate::cluster::Member;
+use crate::item::{Item, Name};
 use crate::json::{self, Json, Object};
-use crate::workload::{Item, Name, Workload};
+use crate::workload::Workload;
 
 /// The version of the format. The header of a journal contains it.
 pub(super) const VERSION: i64 = 6;

@@ -5,8 +5,8 @@ use super::records::{
     VERSION_WITHOUT_MARKERS, write_record,
 };
 use super::*;
+use crate::item::Name;
 use crate::json;
-use crate::workload::Name;
 use crate::workload::broadcast::Broadcast;
 
 /// The header of the journal of `node`, whose workload is broadcast.

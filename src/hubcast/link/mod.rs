@@ -134,9 +134,9 @@ use std::time::Duration;
 
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::{INITIAL, Marks, News, raised};
+use crate::item::Item;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
-use crate::workload::Item;
 use anti_entropy::{Addressee, SyncRequest};
 use incoming::Incoming;
 pub use incoming::Range;

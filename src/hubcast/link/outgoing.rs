@@ -12,9 +12,9 @@
 use std::collections::VecDeque;
 
 use super::MAX_ITEMS;
+use crate::item::Item;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The approximate length of an item in bytes: its [weight](Item::weight), plus a guess at the
 /// fixed part. Items without weight are mostly integers.

@@ -8,10 +8,10 @@
 //! {"type":"sync","epoch":17,"peer":0,"offset":0,"ack":0,"ts":1000213,"held":0,"probe":true,"have":[[0,812],[815,900]]}
 //! ```
 
+use crate::item::{Item, read_numbers, write_numbers};
 use crate::json::{Json, Object};
 use crate::link::{MAX_EPOCH, Range};
 use crate::message::Fields;
-use crate::workload::{Item, read_numbers, write_numbers};
 
 /// A message between two neighbours: a delta (with items), an ack or a digest.
 ///

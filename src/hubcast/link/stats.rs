@@ -1,8 +1,8 @@
 //! The counters of a link, and a summary of its state.
 
 use super::{Link, Segment};
+use crate::item::Item;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The counters of one link, since the start of the process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

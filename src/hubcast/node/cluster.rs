@@ -9,11 +9,12 @@ use std::io;
 use super::Node;
 use crate::cluster::{Census, Claim, ClusterError, ClusterId, Inquiry, Member, Verdict};
 use crate::consensus::MAX_VOTERS;
+use crate::item::Effects;
 use crate::journal::{self, Journal};
 use crate::json::{self, Json, Object};
 use crate::message::{self, ErrorCode, Fields, Message, Refusal};
 use crate::time::Instant;
-use crate::workload::{Effects, Workload};
+use crate::workload::Workload;
 
 /// Adds the cluster's ID to a message for another node.
 pub(super) fn write_cluster(workload: &impl Workload, body: &mut Object<'_>) {

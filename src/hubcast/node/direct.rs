@@ -8,10 +8,11 @@
 //! items, whose senders retry what matters.
 
 use super::{Node, write_cluster};
+use crate::item::{Effects, Item};
 use crate::limits::Limit;
 use crate::message::{self, Message, Refusal};
 use crate::time::Instant;
-use crate::workload::{Effects, Item, Workload};
+use crate::workload::Workload;
 
 impl<W: Workload> Node<W> {
     /// Sends an item straight to the node at `position`. A working link to it is cheaper, because

@@ -4,10 +4,11 @@ use super::Node;
 use crate::consensus::MAX_VOTERS;
 use crate::event::{self, Event};
 use crate::gossip::Gossip;
+use crate::item::{Effects, NodeInfo};
 use crate::json::Json;
 use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
-use crate::workload::{self, Effects, NodeInfo, Workload};
+use crate::workload::{self, Workload};
 
 impl<W: Workload> Node<W> {
     /// The error for a message of type `kind` that arrives before `init`.

@@ -24,13 +24,14 @@ use crate::cluster::{Census, ClusterError, ClusterId, Verdict};
 use crate::config::Config;
 use crate::event::{self, Event, Events};
 use crate::gossip::Gossip;
+use crate::item::{Digest, Effects, Item, NodeInfo, Route};
 use crate::journal::{self, Disk, Header, Journal, RecoveredState};
 use crate::json::{self, Json};
 use crate::limits::Limits;
 use crate::link::{self, Link, LinkState, LinkStats, Segment};
 use crate::message::{self, BYTE_ORDER_MARK, Message, Refusal};
 use crate::time::Instant;
-use crate::workload::{Digest, Effects, Item, NodeInfo, Route, Workload, echo};
+use crate::workload::{Workload, echo};
 
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::node;

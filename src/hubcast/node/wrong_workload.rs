@@ -5,8 +5,10 @@
 //! apart.
 
 use super::Node;
+use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
+use crate::workload::Workload;
 use crate::workload::broadcast::{Broadcast, GSet};
 use crate::workload::counter::{GCounter, PnCounter};
 use crate::workload::echo::Echo;
@@ -15,7 +17,6 @@ use crate::workload::list_append::TxnListAppend;
 use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
-use crate::workload::{Name, Workload};
 
 impl<W: Workload> Node<W> {
     /// Rejects a `read` of a key in a workload without keys, which would otherwise succeed.

@@ -19,11 +19,12 @@
 //! A `message` that is not an integer is refused. Maelstrom sends none, and only integers can be
 //! stored as ranges: a million of them in a few bytes.
 
+use crate::item::interval_set::IntervalSet;
+use crate::item::{Effects, Ranges, Run};
 use crate::limits::{Limit, Limits};
 use crate::message::{Message, Refusal};
-use crate::workload::interval_set::IntervalSet;
 use crate::workload::listing::Listing;
-use crate::workload::{self, Effects, Ranges, Run, Workload};
+use crate::workload::{self, Workload};
 
 /// The set of all values that the node has received. With `G_SET` it answers the requests of
 /// `g-set`, otherwise those of `broadcast`.

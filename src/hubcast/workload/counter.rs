@@ -18,10 +18,11 @@
 
 use std::collections::BTreeMap;
 
+use crate::item::{Effects, Item, NodeInfo, read_numbers, write_numbers};
 use crate::json::Json;
 use crate::message::{Message, Refusal};
 use crate::time::Instant;
-use crate::workload::{self, Effects, Item, NodeInfo, Workload};
+use crate::workload::{self, Workload};
 
 /// The maximum of each sum of one incarnation.
 ///
@@ -74,11 +75,11 @@ impl Item for Sums {
     fn write(&self, out: &mut Vec<u8>) {
         let Incarnation { node, epoch } = self.owner;
         let Totals { added, subtracted } = self.totals;
-        workload::write_numbers(&[node, epoch, added, subtracted], out);
+        write_numbers(&[node, epoch, added, subtracted], out);
     }
 
     fn read(json: &Json<'_>) -> Option<Sums> {
-        let [node, epoch, added, subtracted] = workload::read_numbers(json)?;
+        let [node, epoch, added, subtracted] = read_numbers(json)?;
         (added.max(subtracted) <= MAX_SUM).then_some(Sums {
             owner: Incarnation { node, epoch },
             totals: Totals { added, subtracted },

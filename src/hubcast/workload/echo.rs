@@ -1,8 +1,9 @@
 //! Echo: challenge 1, and the smallest workload.
 
+use crate::item::{Effects, Item};
 use crate::json::Json;
 use crate::message::{Message, Refusal};
-use crate::workload::{self, Effects, Item, Workload};
+use crate::workload::{self, Workload};
 
 /// A workload without requests of its own, because every node answers `echo`.
 #[derive(Clone, Debug, Default)]

@@ -5,8 +5,8 @@
 
 use std::collections::VecDeque;
 
+use crate::item::interval_set::IntervalSet;
 use crate::json::encode_int;
-use crate::workload::interval_set::IntervalSet;
 
 /// The length from which on a reply is sent in parts, and the length of these.
 ///
@@ -84,12 +84,13 @@ impl Listing {
 
 #[cfg(test)]
 mod tests {
+    use crate::item::Effects;
     use crate::json::Json;
     use crate::message::Message;
     use crate::test_random::Random;
     use crate::time::Instant;
+    use crate::workload::Workload;
     use crate::workload::broadcast::Broadcast;
-    use crate::workload::{Effects, Workload};
 
     /// The values that a node with this state answers, ascending.
     fn read(state: &mut Broadcast) -> Vec<i64> {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::verbatim::Verbatim;
+use crate::item::verbatim::Verbatim;
 use crate::json::Json;
 use crate::message::{Fields, Refusal};
 

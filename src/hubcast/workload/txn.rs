@@ -30,12 +30,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::operations::{self, KeyAndWrite, Operation as _};
-use super::verbatim::{self, Verbatim};
+use crate::item::fnv;
+use crate::item::verbatim::{self, Verbatim};
+use crate::item::{Digest, Effects, Item, NodeInfo};
 use crate::json::{self, Json};
 use crate::message::{Message, Refusal};
 use crate::time::Instant;
-use crate::workload::item::fnv;
-use crate::workload::{self, Digest, Effects, Item, NodeInfo, Workload};
+use crate::workload::{self, Workload};
 
 /// The maximum size of the writes of one transaction.
 ///

@@ -38,10 +38,11 @@
 
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Mark;
+use crate::item::{Effects, Item, NodeInfo, Route};
 use crate::json::{self, Json};
 use crate::message::{Message, Refusal};
 use crate::time::Instant;
-use crate::workload::{self, Effects, Item, NodeInfo, Route, Workload};
+use crate::workload::{self, Workload};
 
 /// The start of the year 2020 in UTC, from which the ids count their milliseconds.
 ///

@@ -193,8 +193,8 @@ impl Item for Part {
         None
     }
 
-    fn route(&self) -> crate::workload::Route {
-        crate::workload::Route::To(1)
+    fn route(&self) -> crate::item::Route {
+        crate::item::Route::To(1)
     }
 
     fn weight(&self) -> usize {

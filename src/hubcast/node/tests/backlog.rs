@@ -1,10 +1,10 @@
 //! Large replies are built only as the driver takes them.
 
 use crate::config::Config;
+use crate::item::Name;
 use crate::limits::{Limit, Limits};
 use crate::node::create_node_with_limits;
 use crate::time::Instant;
-use crate::workload::Name;
 
 #[test]
 fn pipelined_reads_are_answered_in_bounded_portions_within_one_turn() {

@@ -2,8 +2,8 @@
 
 use super::network::{Network, ms};
 use crate::cluster::ClusterError;
+use crate::item::Name;
 use crate::json::Json;
-use crate::workload::Name;
 
 /// Starts a cluster from these journals. Its clocks show `life` days.
 fn start(workload: Name, life: u64, journals: &[&[u8]]) -> Network {

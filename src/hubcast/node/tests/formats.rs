@@ -1,8 +1,10 @@
 //! What a node writes, it can read: all items, digests, messages and records.
 
+use crate::item::{Digest, Item, Ranges, Run};
 use crate::json::{self, Json};
 use crate::link::Segment;
 use crate::message::Fields;
+use crate::workload::StateMachine;
 use crate::workload::counter::Sums;
 use crate::workload::lin_kv::{self, Registers};
 use crate::workload::list_append::{Lists, Transaction};
@@ -10,7 +12,6 @@ use crate::workload::log::{Lengths, LogItem, Offsets};
 use crate::workload::service::{ServiceItem, State};
 use crate::workload::txn::Committed;
 use crate::workload::unique_ids::ReservedUntil;
-use crate::workload::{Digest, Item, Ranges, Run, StateMachine};
 
 /// Reads values from the lines of a text, and writes them.
 type Check = fn(&str);

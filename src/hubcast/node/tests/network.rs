@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::config::Config;
+use crate::item::Name;
 use crate::journal::Journal;
 use crate::journal::memory_disk::MemoryDisk;
 use crate::json::Json;
@@ -11,7 +12,6 @@ use crate::limits::Limits;
 use crate::message::Message;
 use crate::node::{AnyNode, create_node_with_limits};
 use crate::time::Instant;
-use crate::workload::Name;
 
 pub const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)

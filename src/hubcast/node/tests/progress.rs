@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use super::network::{Network, Reply, ms};
 use crate::config::Config;
+use crate::item::Name;
 use crate::json::Json;
 use crate::limits::{Limit, Limits};
 use crate::node::Node;
+use crate::workload::Workload;
 use crate::workload::lin_kv::LinKv;
 use crate::workload::txn::Txn;
-use crate::workload::{Name, Workload};
 
 const VOTERS: [usize; 5] = [0, 1, 2, 3, 4];
 

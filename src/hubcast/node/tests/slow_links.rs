@@ -2,8 +2,8 @@
 
 use super::network::{Network, ms};
 use super::{Broadcast, Node};
+use crate::item::Name;
 use crate::json::Json;
-use crate::workload::Name;
 
 /// A state, and the links over which it travels.
 #[derive(Clone, Copy, Debug)]

@@ -1,7 +1,7 @@
 //! Every workload's requests, sent to a node of every other workload.
 
 use super::*;
-use crate::workload::Name;
+use crate::item::Name;
 
 /// Requests, each with the workloads that accept it.
 const REQUESTS: [(&str, &str); 17] = [

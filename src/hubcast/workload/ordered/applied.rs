@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use super::Origin;
 use super::parts::group;
+use crate::item::interval_set::IntervalSet;
+use crate::item::{Digest, Ranges, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
-use crate::workload::interval_set::IntervalSet;
-use crate::workload::{Digest, Ranges, read_numbers, write_numbers};
 
 /// The numbers of the applied commands, for the index and the epoch of each node.
 ///

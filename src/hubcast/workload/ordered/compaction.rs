@@ -5,8 +5,8 @@
 //! [`Limit::CompactionBytes`] or [`Limit::CompactionCommands`]. Each snapshot thus saves half its
 //! own size, and snapshots cost at most twice the commands, however large the state is.
 
+use crate::item::Item;
 use crate::limits::{Limit, Limits};
-use crate::workload::Item;
 
 /// The bytes of replies that count as one byte of log.
 ///

@@ -20,10 +20,10 @@ use std::time::Duration;
 
 use super::parts::group;
 use super::service::{OrderedService, Service, check_room};
+use crate::item::Item;
+use crate::item::verbatim::{self, Verbatim};
 use crate::json::{self, Json, Object};
 use crate::message::{self, ErrorCode, Fields, Refusal};
-use crate::workload::Item;
-use crate::workload::verbatim::{self, Verbatim};
 
 /// The workload.
 pub type LinKv = OrderedService<Registers>;

@@ -20,11 +20,11 @@ use std::sync::Arc;
 
 use super::parts::group;
 use super::service::{OrderedService, Service, check_room};
+use crate::item::Item;
+use crate::item::verbatim::{self, Verbatim};
 use crate::json::{self, Json, Object};
 use crate::message::{Fields, Refusal};
-use crate::workload::Item;
 use crate::workload::operations::{self, KeyAndWrite, Operation as _};
-use crate::workload::verbatim::{self, Verbatim};
 
 /// The maximum size of the lists that one transaction reads, in bytes of JSON. Replay checks it too,
 /// so another value would change stored data.

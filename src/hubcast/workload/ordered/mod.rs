@@ -34,11 +34,11 @@ use std::time::Duration;
 
 use crate::cluster::ClusterId;
 use crate::consensus::{self, Committed};
+use crate::item::verbatim::Verbatim;
+use crate::item::{Effects, Item, NodeInfo};
 use crate::limits::{Limit, Limits};
 use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
-use crate::workload::verbatim::Verbatim;
-use crate::workload::{Effects, Item, NodeInfo};
 pub use applied::AppliedCommands;
 use compaction::LogSize;
 use guests::Guests;

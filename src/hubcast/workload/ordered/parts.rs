@@ -19,8 +19,8 @@ use std::mem;
 use super::voter::{Part, entry_weight};
 use super::{Record, StateMachine};
 use crate::consensus::{self, Body, Entry, LogPart, Message};
+use crate::item::Item;
 use crate::limits::{Limit, Limits};
-use crate::workload::Item;
 
 /// The size of a part, without its last element.
 ///

@@ -18,10 +18,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::voter::VOTERS;
+use crate::item::Effects;
 use crate::json::Json;
 use crate::message::{ErrorCode, Message};
 use crate::time::Instant;
-use crate::workload::Effects;
 
 /// How long a client waits by default.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -4,7 +4,7 @@ use super::parts::add_record;
 use super::voter::VOTERS;
 use super::{Record, StateMachine};
 use crate::consensus::{self, Entry};
-use crate::workload::NodeInfo;
+use crate::item::NodeInfo;
 
 /// The records that were read so far.
 #[derive(Clone, Debug)]

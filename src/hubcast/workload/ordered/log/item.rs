@@ -6,13 +6,13 @@ use std::sync::Arc;
 use super::Offsets;
 use super::key_map::KeyMap;
 use crate::consensus::Record;
+use crate::item::fnv;
+use crate::item::verbatim::Verbatim;
+use crate::item::{Digest, Item, Route, read_numbers, write_numbers};
 use crate::json::{self, Json};
 use crate::message::Fields;
-use crate::workload::item::fnv;
 use crate::workload::ordered::Origin;
 use crate::workload::ordered::voter::{Packet, read_record, write_record};
-use crate::workload::verbatim::Verbatim;
-use crate::workload::{Digest, Item, Route, read_numbers, write_numbers};
 
 /// A message that wants an offset. Two commands are equal if they come from the same request.
 #[derive(Clone, Debug)]

@@ -2,9 +2,9 @@
 
 use super::Command;
 use super::key_map::KeyMap;
+use crate::item::Item;
 use crate::json::{self, Json};
 use crate::limits::Limit;
-use crate::workload::Item;
 use crate::workload::ordered::parts::group;
 use crate::workload::ordered::{AppliedCommands, Origin, StateMachine};
 
@@ -125,7 +125,7 @@ impl Item for Offsets {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::verbatim::Verbatim;
+    use crate::item::verbatim::Verbatim;
 
     fn command(number: u64, key: &str, min_offset: u64) -> Command {
         Command {

@@ -1,7 +1,7 @@
 //! Tests of the log for each key: several nodes with their clients.
 
 use super::*;
-use crate::workload::Item;
+use crate::item::Item;
 use crate::workload::ordered::test_cluster::Cluster;
 
 const MAX_WAITING: usize = Limit::WaitingRequests.default_value();
@@ -290,10 +290,10 @@ fn digest_with_a_hundred_thousand_keys_fits_into_a_line_and_names_all() {
         log.merge(&read_item(&entry));
     }
     let mut text = Vec::new();
-    crate::workload::Digest::write(&log.digest(), &mut text);
+    crate::item::Digest::write(&log.digest(), &mut text);
     assert!(text.len() < 8 << 20, "{} bytes", text.len());
     let digest = Json::parse(&text).expect("JSON within the limits");
-    let digest = crate::workload::Digest::read(&digest).expect("a digest");
+    let digest = crate::item::Digest::read(&digest).expect("a digest");
     assert_eq!(log.missing(&digest), []);
     log.merge(&read_item(
         r#"{"entry":[0,17,9],"key":"00001","offset":1,"msg":9}"#,

@@ -1,11 +1,11 @@
 //! The commands of a service, and what its nodes send to one another, as JSON.
 
 use super::{Service, State};
+use crate::item::{Item, Route, read_numbers, write_numbers};
 use crate::json::{self, Json};
 use crate::message::Fields;
 use crate::workload::ordered::voter::{self, read_record, write_record};
 use crate::workload::ordered::{Origin, Packet, Record};
-use crate::workload::{Item, Route, read_numbers, write_numbers};
 
 /// A command of a service with its origin. Two commands are equal if they come from the same
 /// request.

@@ -26,11 +26,12 @@ use std::time::Duration;
 use super::OrderedCommands;
 use crate::cluster::Member;
 use crate::consensus::Record;
+use crate::item::{Effects, Item, NodeInfo};
 use crate::json::Object;
 use crate::limits::Limits;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
 use crate::time::Instant;
-use crate::workload::{self, Effects, Item, NodeInfo, Workload};
+use crate::workload::{self, Workload};
 pub use item::{Command, ServiceItem};
 pub use state::State;
 

@@ -4,12 +4,12 @@ use std::collections::VecDeque;
 
 use super::Service;
 use super::item::Command;
+use crate::item::verbatim::Verbatim;
+use crate::item::{Item, read_numbers, write_numbers};
 use crate::json::{self, Json};
 use crate::limits::{Limit, Limits};
 use crate::message::Fields;
 use crate::workload::ordered::{AppliedCommands, Origin, StateMachine};
-use crate::workload::verbatim::Verbatim;
-use crate::workload::{Item, read_numbers, write_numbers};
 
 /// The maximum length of a reply's origin and names as JSON.
 ///

@@ -18,9 +18,9 @@ use std::time::Duration;
 
 use super::voter::{Detour, VOTERS};
 use super::{Letter, Packet, StateMachine, parts};
+use crate::item::{NodeInfo, Ranges};
 use crate::limits::Limits;
 use crate::time::Instant;
-use crate::workload::{NodeInfo, Ranges};
 use routes::{Reach, Routes};
 use transfers::{Incoming, Outgoing};
 

@@ -26,10 +26,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::consensus::{Body, Message};
-use crate::interval_set::IntervalSet;
+use crate::item::Ranges;
+use crate::item::interval_set::IntervalSet;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
-use crate::workload::Ranges;
 use crate::workload::ordered::voter::Part;
 use crate::workload::ordered::{CommandOf, Letter, Packet, StateMachine, parts};
 

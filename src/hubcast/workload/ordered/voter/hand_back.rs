@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use crate::consensus::Replica;
+use crate::item::Item;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// How long another voter leads at least. An election delays commands by two round trips, so an
 /// unreliable first voter must not cause them often.

@@ -19,8 +19,8 @@ use std::time::Duration;
 
 use super::{Letter, Stage, Voter};
 use crate::consensus::{Message, Replica, is_majority};
+use crate::item::Item;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// How long a voter without a memory waits for the others at its start.
 ///

@@ -10,9 +10,9 @@ use super::join::Joining;
 use super::proof::Proof;
 use super::wire::message_weight;
 use super::{Letter, Packet, Stage, Voter};
+use crate::item::Item;
 use crate::limits::Limit;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// Sent as `peer` by a restarted voter, which cannot tell whether it has met the receiver before.
 const UNKNOWN_EPOCH: u64 = i64::MAX as u64;

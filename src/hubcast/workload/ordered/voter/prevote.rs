@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use super::wire::entry_weight;
 use crate::consensus::{Body, Message, Replica, is_majority};
+use crate::item::Item;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
-use crate::workload::Item;
 use crate::workload::ordered::transport::Pong;
 
 /// How many round trips a term gets for each step. Its election takes two, and the path to the

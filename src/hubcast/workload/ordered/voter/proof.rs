@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use super::{Letter, Stage, Voter, wire};
 use crate::consensus::{Memory, Message, is_majority};
+use crate::item::Item;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// How long a restarted voter waits for the answers of all others. After that a majority is enough.
 ///

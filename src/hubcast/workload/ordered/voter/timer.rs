@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use crate::consensus::Replica;
+use crate::item::Item;
 use crate::time::Instant;
-use crate::workload::Item;
 
 /// The minimum time until a voter repeats its messages.
 ///

@@ -7,12 +7,12 @@
 
 use crate::cluster::ClusterId;
 use crate::consensus::{Body, Configuration, Entry, LogPart, Memory, Message, Record, Snapshot};
-use crate::journal::crc32;
+use crate::item::crc32;
+use crate::item::verbatim::Verbatim;
+use crate::item::{Digest, Item, Ranges, Route, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
 use crate::time::Instant;
-use crate::workload::verbatim::Verbatim;
-use crate::workload::{Digest, Item, Ranges, Route, read_numbers, write_numbers};
 
 /// The request that a command comes from: the index of its node, the epoch of the node, and the
 /// number of the request.

@@ -1,6 +1,18 @@
-//! The items and digests that nodes send to one another for a workload, and their JSON.
+//! Items and digests: what nodes send each other, and the vocabulary that all layers share.
+//!
+//! Links, gossip and the replicated log carry items without knowing which workload made them. The
+//! public types are exported from [`workload`](crate::workload).
+
+mod crc32;
+mod effects;
+pub mod interval_set;
+mod name;
+pub mod verbatim;
 
 use crate::json::{self, Json};
+pub use crc32::crc32;
+pub use effects::{Effects, NodeInfo};
+pub use name::Name;
 
 /// A unit of replicated state. A workload spreads items, and the links deliver them.
 pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {

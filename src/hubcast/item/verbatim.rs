@@ -14,7 +14,7 @@ const MAX_DEPTH: usize = 100;
 /// The maximum length.
 ///
 /// Unit: bytes. A line may have 16 MiB, and a delta contains several items.
-pub(super) const MAX_LENGTH: usize = 1 << 20;
+pub(crate) const MAX_LENGTH: usize = 1 << 20;
 
 /// A JSON text without white space.
 ///
