@@ -15,4 +15,5 @@ pub mod link;
 #[cfg(test)]
 mod model_checker;
 pub mod node;
+pub mod ordered;
 pub mod workload;

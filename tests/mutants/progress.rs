@@ -3,16 +3,16 @@
 
 use crate::patched::Patch;
 
-const ROUTES: &str = "src/hubcast/workload/ordered/transport/routes.rs";
-const TRANSPORT: &str = "src/hubcast/workload/ordered/transport/mod.rs";
-const TRANSFERS: &str = "src/hubcast/workload/ordered/transport/transfers.rs";
-const PREVOTE: &str = "src/hubcast/workload/ordered/voter/prevote.rs";
-const REQUESTS: &str = "src/hubcast/workload/ordered/requests.rs";
+const ROUTES: &str = "src/hubcast/ordered/transport/routes.rs";
+const TRANSPORT: &str = "src/hubcast/ordered/transport/mod.rs";
+const TRANSFERS: &str = "src/hubcast/ordered/transport/transfers.rs";
+const PREVOTE: &str = "src/hubcast/ordered/voter/prevote.rs";
+const REQUESTS: &str = "src/hubcast/ordered/requests.rs";
 
 pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "the result of a command on a detour is left to the tree",
-        file: "src/hubcast/workload/ordered/mod.rs",
+        file: "src/hubcast/ordered/mod.rs",
         right: " || guest.has_left_tree",
         wrong: "",
     },
@@ -102,7 +102,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         mistake: "kafka entries only ever travel down",
-        file: "src/hubcast/workload/ordered/log/mod.rs",
+        file: "src/hubcast/workload/log/mod.rs",
         right: "effects.may_parent_lack_items |= !is_root_leading;",
         wrong: "",
     },
@@ -120,13 +120,13 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         mistake: "only the timer repeats a long command",
-        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/mod.rs",
         right: "self.timer.repeat_stuck_commands(now, replica);",
         wrong: "",
     },
     Patch {
         mistake: "other nodes' commands crowd out a voter's own",
-        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/mod.rs",
         right: "command, self.reserve())",
         wrong: "command, 0)",
     },
@@ -138,7 +138,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         mistake: "a candidate that is far behind gets the whole log from every voter",
-        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/mod.rs",
         right: "&& replica.stand_for_election()",
         wrong: "&& false",
     },
@@ -150,7 +150,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         mistake: "a busy leader never hands the lead back",
-        file: "src/hubcast/workload/ordered/voter/mod.rs",
+        file: "src/hubcast/ordered/voter/mod.rs",
         right: "self.hand_back.update(now, timeout, replica);",
         wrong: "let _ = timeout;",
     },
@@ -162,7 +162,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         mistake: "a command waits for the long timer of a watch",
-        file: "src/hubcast/workload/ordered/voter/timer.rs",
+        file: "src/hubcast/ordered/voter/timer.rs",
         right: "*expires_at = (now + time).min(*expires_at);",
         wrong: "let _ = expires_at;",
     },
@@ -174,7 +174,7 @@ pub const PROGRESS: &[Patch] = &[
     },
     Patch {
         mistake: "timeouts repeat commands that have been delivered",
-        file: "src/hubcast/workload/ordered/voter/timer.rs",
+        file: "src/hubcast/ordered/voter/timer.rs",
         right: "self.echo_until = now + ECHO_TIME;",
         wrong: "self.echo_until = now - ECHO_TIME;",
     },

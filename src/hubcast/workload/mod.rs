@@ -31,8 +31,7 @@
 //! messages travel as items addressed to [a single node](Route::To).
 //!
 //! Three workloads use this log, each with its own deterministic state machine that every voter
-//! runs. They live in the `ordered` directory, along with the shared code that submits commands and
-//! decides when to answer the client.
+//! runs. The `ordered` module submits their commands, and decides when to reply to the client.
 //!
 //! - [`log`] assigns each message an offset. The assignment never changes, so it can be merged and
 //!   [spreads](Route::Down) to all nodes. Any node can then answer a `poll` locally.
@@ -43,9 +42,12 @@
 pub mod broadcast;
 pub mod counter;
 pub mod echo;
+pub mod lin_kv;
+pub mod list_append;
 mod listing;
+pub mod log;
 mod operations;
-mod ordered;
+pub mod service;
 #[cfg(test)]
 pub(crate) mod tests;
 pub mod txn;
@@ -61,9 +63,6 @@ use crate::json::Json;
 use crate::limits::Limits;
 use crate::message::{self, ErrorCode, Message, Refusal};
 use crate::time::Instant;
-#[cfg(test)]
-pub(crate) use ordered::StateMachine;
-pub use ordered::{lin_kv, list_append, log, service};
 
 /// A state machine that is replicated on all nodes.
 pub trait Workload: Clone + Default + std::fmt::Debug + 'static {

@@ -4,7 +4,7 @@ use crate::item::{Digest, Item, Ranges, Run};
 use crate::json::{self, Json};
 use crate::link::Segment;
 use crate::message::Fields;
-use crate::workload::StateMachine;
+use crate::ordered::StateMachine;
 use crate::workload::counter::Sums;
 use crate::workload::lin_kv::{self, Registers};
 use crate::workload::list_append::{Lists, Transaction};

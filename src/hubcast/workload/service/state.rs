@@ -9,7 +9,7 @@ use crate::item::{Item, read_numbers, write_numbers};
 use crate::json::{self, Json};
 use crate::limits::{Limit, Limits};
 use crate::message::Fields;
-use crate::workload::ordered::{AppliedCommands, Origin, StateMachine};
+use crate::ordered::{AppliedCommands, Origin, StateMachine};
 
 /// The maximum length of a reply's origin and names as JSON.
 ///

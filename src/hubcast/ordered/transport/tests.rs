@@ -3,8 +3,8 @@
 use super::*;
 use crate::consensus::{Body, Entry, LogPart, Message};
 use crate::limits::Limit;
+use crate::ordered::test_cluster::long_commands;
 use crate::workload::lin_kv::Registers;
-use crate::workload::ordered::test_cluster::long_commands;
 use crate::workload::service::State;
 
 type M = State<Registers>;

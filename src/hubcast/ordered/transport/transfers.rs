@@ -1,7 +1,7 @@
 //! Transfers: how a long message crosses a slow or lossy network about once.
 //!
 //! A voter repeats a short message whenever its timer expires. Doing that with a snapshot would
-//! bury a slow link in copies. So a long message travels in [parts](crate::workload::ordered::parts),
+//! bury a slow link in copies. So a long message travels in [parts](crate::ordered::parts),
 //! and no timer ever resends those. As in QUIC (RFC 9002, 6), data counts as lost only when
 //! something sent after it has been answered:
 //!
@@ -29,9 +29,9 @@ use crate::consensus::{Body, Message};
 use crate::item::Ranges;
 use crate::item::interval_set::IntervalSet;
 use crate::limits::{Limit, Limits};
+use crate::ordered::voter::Part;
+use crate::ordered::{CommandOf, Letter, Packet, StateMachine, parts};
 use crate::time::Instant;
-use crate::workload::ordered::voter::Part;
-use crate::workload::ordered::{CommandOf, Letter, Packet, StateMachine, parts};
 
 /// How long the sender waits for a receipt before it repeats the end. The time doubles with each
 /// repetition, up to [`MAX_PAUSE`].

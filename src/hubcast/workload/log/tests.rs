@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::item::Item;
-use crate::workload::ordered::test_cluster::Cluster;
+use crate::ordered::test_cluster::Cluster;
 
 const MAX_WAITING: usize = Limit::WaitingRequests.default_value();
 

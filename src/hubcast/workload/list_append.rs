@@ -18,12 +18,12 @@ use std::collections::btree_map::Entry;
 use std::mem;
 use std::sync::Arc;
 
-use super::parts::group;
 use super::service::{OrderedService, Service, check_room};
 use crate::item::Item;
 use crate::item::verbatim::{self, Verbatim};
 use crate::json::{self, Json, Object};
 use crate::message::{Fields, Refusal};
+use crate::ordered::parts::group;
 use crate::workload::operations::{self, KeyAndWrite, Operation as _};
 
 /// The maximum size of the lists that one transaction reads, in bytes of JSON. Replay checks it too,

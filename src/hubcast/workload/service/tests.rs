@@ -6,10 +6,10 @@ use super::*;
 use crate::item::verbatim::Verbatim;
 use crate::json::Json;
 use crate::limits::Limit;
+use crate::ordered::StateMachine;
+use crate::ordered::test_cluster::Cluster;
 use crate::stdio::MAX_LINE;
 use crate::workload::lin_kv::{self, LinKv};
-use crate::workload::ordered::StateMachine;
-use crate::workload::ordered::test_cluster::Cluster;
 
 impl Cluster<LinKv> {
     /// Starts a cluster whose nodes have measured a round trip of this many milliseconds.

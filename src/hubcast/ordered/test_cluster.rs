@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 
 use super::CommandOf;
-use super::lin_kv::Registers;
-use super::service::State;
 use crate::item::{Effects, Item, NodeInfo, Route};
 use crate::json::Json;
 use crate::message::{Message, Refusal};
 use crate::time::Instant;
 use crate::workload::Workload;
+use crate::workload::lin_kv::Registers;
+use crate::workload::service::State;
 
 /// Some nodes. Their items arrive at once, in the order in which they were sent.
 pub struct Cluster<W: Workload> {

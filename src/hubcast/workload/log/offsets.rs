@@ -5,8 +5,8 @@ use super::key_map::KeyMap;
 use crate::item::Item;
 use crate::json::{self, Json};
 use crate::limits::Limit;
-use crate::workload::ordered::parts::group;
-use crate::workload::ordered::{AppliedCommands, Origin, StateMachine};
+use crate::ordered::parts::group;
+use crate::ordered::{AppliedCommands, Origin, StateMachine};
 
 /// The next offset of each key, and the messages that have one.
 #[derive(Clone, Debug, Default, PartialEq)]

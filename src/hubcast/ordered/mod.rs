@@ -9,26 +9,22 @@
 //! 3. The client gets the result. If there is none shortly before the client's timeout, or after
 //!    4.5 s, it gets an error that says what is missing. The command may still be applied later.
 //!
-//! The service decides how the result reaches a node without a vote: [`log`] spreads its entries
-//! to all nodes, and a [`service`] answers one node.
+//! The service decides how the result reaches a node without a vote: [`log`](crate::workload::log) spreads its entries
+//! to all nodes, and a [`service`](crate::workload::service) answers one node.
 //!
 //! A snapshot replaces the log when that has outgrown the state ([`compaction`]).
 
 mod applied;
 mod compaction;
 mod guests;
-pub mod lin_kv;
-pub mod list_append;
-pub mod log;
 mod member;
-mod parts;
-mod requests;
+pub mod parts;
+pub mod requests;
 mod restored;
-pub mod service;
 #[cfg(test)]
 pub mod test_cluster;
 mod transport;
-mod voter;
+pub mod voter;
 
 use std::time::Duration;
 

@@ -237,8 +237,8 @@ pub fn join_message<M: StateMachine>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ordered::test_cluster::long_commands;
     use crate::workload::lin_kv::Registers;
-    use crate::workload::ordered::test_cluster::long_commands;
     use crate::workload::service::State;
 
     type M = State<Registers>;

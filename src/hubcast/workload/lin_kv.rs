@@ -18,12 +18,12 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::parts::group;
 use super::service::{OrderedService, Service, check_room};
 use crate::item::Item;
 use crate::item::verbatim::{self, Verbatim};
 use crate::json::{self, Json, Object};
 use crate::message::{self, ErrorCode, Fields, Refusal};
+use crate::ordered::parts::group;
 
 /// The workload.
 pub type LinKv = OrderedService<Registers>;

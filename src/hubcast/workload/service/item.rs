@@ -4,8 +4,8 @@ use super::{Service, State};
 use crate::item::{Item, Route, read_numbers, write_numbers};
 use crate::json::{self, Json};
 use crate::message::Fields;
-use crate::workload::ordered::voter::{self, read_record, write_record};
-use crate::workload::ordered::{Origin, Packet, Record};
+use crate::ordered::voter::{self, read_record, write_record};
+use crate::ordered::{Origin, Packet, Record};
 
 /// A command of a service with its origin. Two commands are equal if they come from the same
 /// request.

@@ -17,8 +17,8 @@ use super::wire::entry_weight;
 use crate::consensus::{Body, Message, Replica, is_majority};
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
+use crate::ordered::transport::Pong;
 use crate::time::Instant;
-use crate::workload::ordered::transport::Pong;
 
 /// How many round trips a term gets for each step. Its election takes two, and the path to the
 /// leader may be twice as long as the paths that were measured.

@@ -76,7 +76,7 @@ pub enum Letter<C, S> {
     },
     /// A message of the replicated log.
     Log(Message<C, S>),
-    /// A part of a long message. See [`parts`](crate::workload::ordered::parts).
+    /// A part of a long message. See [`parts`](crate::ordered::parts).
     Part {
         /// The sender's number for the transfer.
         transfer: u64,

@@ -23,13 +23,13 @@ mod tests;
 
 use std::time::Duration;
 
-use super::OrderedCommands;
 use crate::cluster::Member;
 use crate::consensus::Record;
 use crate::item::{Effects, Item, NodeInfo};
 use crate::json::Object;
 use crate::limits::Limits;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
+use crate::ordered::OrderedCommands;
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 pub use item::{Command, ServiceItem};
@@ -69,7 +69,7 @@ pub trait Service: Item + Default {
     /// How long a client waits for a reply on a network with this round trip between neighbours.
     /// The round trip is zero until it has been measured.
     fn client_timeout(_round_trip: Duration) -> Duration {
-        super::requests::DEFAULT_TIMEOUT
+        crate::ordered::requests::DEFAULT_TIMEOUT
     }
 
     /// The number of keys.
