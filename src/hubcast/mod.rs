@@ -16,4 +16,5 @@ pub mod link;
 mod model_checker;
 pub mod node;
 pub mod ordered;
+pub mod os;
 pub mod workload;

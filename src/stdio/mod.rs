@@ -18,25 +18,16 @@
 //! input while a message sits in its buffer. This module therefore reads the file descriptor
 //! directly into [`Lines`].
 //!
-//! This is the library's only module with `unsafe` code: std has no equivalent of `poll`, `fcntl`
-//! or `signal`, and its equivalent of `execv` would add 28 KB to the node.
-//!
-//! Read `poll.rs` and `lines.rs` next. The rest can wait: `log.rs` is a non-blocking log,
-//! `output.rs` writes large replies, `exec.rs` starts another program, and `signals.rs` is for
-//! containers.
+//! It needs `unsafe` code, because std has no equivalent of `poll` or `fcntl`. Read `poll.rs` and
+//! `lines.rs` next; `log.rs` is a non-blocking log.
 
-mod exec;
 mod lines;
 mod log;
-mod output;
-mod poll;
-mod signals;
+pub(crate) mod poll;
 
-pub use exec::exec_neighbour;
+pub use crate::hubcast::os::{Output, end_on_signals_as_process_1, exec_neighbour};
 pub use lines::{Line, Lines, MAX_LINE};
 pub use log::LogOutput;
-pub use output::Output;
-pub use signals::end_on_signals_as_process_1;
 
 use std::fs::File;
 use std::io::{self, ErrorKind};
@@ -113,12 +104,12 @@ pub enum Arrival {
 
 /// Duplicates the descriptor of a standard stream, to bypass std's buffers. Nothing else may use
 /// the stream from now on.
-fn unbuffered(stream: impl AsFd) -> io::Result<File> {
+pub(crate) fn unbuffered(stream: impl AsFd) -> io::Result<File> {
     Ok(File::from(stream.as_fd().try_clone_to_owned()?))
 }
 
 /// Whether a failed read or write has transferred nothing and can be repeated: a signal has
 /// interrupted it, or another process has made the descriptor non-blocking.
-fn is_temporary(error: &io::Error) -> bool {
+pub(crate) fn is_temporary(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::WouldBlock)
 }
