@@ -1,6 +1,25 @@
 //! The full node. Its modules are re-exported at the crate root, as in `hubcast::gossip`.
 //!
-//! `main.rs` and `disk.rs` form the node's binary, which uses the library like any other program.
+//! Each module uses only those below it, and a test checks that.
+//!
+//! | module | job |
+//! |---|---|
+//! | `bin` | the executable, which uses the library like any other program |
+//! | `deprecated` | the former names of public items |
+//! | `node` | `init`, dispatch and turns |
+//! | `journal` | durable state |
+//! | `workload` | the services that clients use |
+//! | `ordered` | drives the replicated log for the workloads that need one order |
+//! | `cluster` | the cluster's ID |
+//! | `consensus` | the replicated log |
+//! | `gossip` | the tree, batches and backup hubs |
+//! | `config` | options |
+//! | `event` | log events |
+//! | `link` | a reliable stream between two neighbours |
+//! | `item` | what those streams carry |
+//! | `limits` | size thresholds |
+//! | `os` | large writes, signals and `exec` |
+//! | `model_checker` | the search behind the model tests |
 
 pub mod cluster;
 pub mod config;

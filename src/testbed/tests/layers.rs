@@ -1,5 +1,5 @@
-//! Checks the direction of imports: top-level modules follow the table in `main.rs`, and sibling
-//! modules at any depth form no cycle. Tests may import anything.
+//! Checks the direction of imports in the node and in the testbed: top-level modules follow the table
+//! in the root module, and siblings at any depth form no cycle. Tests may import anything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -13,7 +13,7 @@ type Imports = BTreeMap<Module, BTreeSet<Module>>;
 
 /// Adds the source of each module below `path`, without comments and tests.
 fn read_sources(path: &Path, mut module: Module, sources: &mut BTreeMap<Module, String>) {
-    if module.last().is_some_and(|name| name == "tests") {
+    if module.last().is_some_and(|name| name.starts_with("test")) {
         return;
     }
     if path.is_dir() {
@@ -105,41 +105,38 @@ fn find_cycles(imports: &Imports) -> Vec<String> {
         .collect()
 }
 
-fn testbed_sources() -> BTreeMap<Module, String> {
+/// Checks a directory of `src` against the table in its root module.
+fn check_layers(directory: &str, root: &str) {
     let mut sources = BTreeMap::new();
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed");
-    read_sources(&root, Module::new(), &mut sources);
-    sources
-}
-
-#[test]
-fn each_module_is_in_the_table_and_uses_only_those_below_it() {
-    let layers: Vec<&str> = include_str!("../main.rs")
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
+    read_sources(&path.join(directory), Module::new(), &mut sources);
+    let layers: Vec<&str> = root
         .lines()
-        .filter_map(|line| line.strip_prefix("//! | [`")?.split('`').next())
+        .filter_map(|line| line.strip_prefix("//! | ")?.split('`').nth(1))
         .collect();
     let layer = |name: &str| {
         let layer = layers.iter().position(|layer| *layer == name);
-        layer.unwrap_or_else(|| panic!("{name} is missing from the table in main.rs"))
+        layer.unwrap_or_else(|| panic!("{name} is missing from the table of {directory}"))
     };
-    let sources = testbed_sources();
     let imports = find_imports(&sources);
-    assert!(
-        imports.len() > 50,
-        "only {} modules import anything",
-        imports.len()
-    );
+    assert!(imports.len() > 20, "only {} modules import", imports.len());
     for module in sources.keys().filter(|module| module.len() == 1) {
         let own = layer(&module[0]);
         for used in imports.get(module).into_iter().flatten() {
             assert!(layer(&used[0]) > own, "{module:?} uses {used:?}");
         }
     }
+    assert_eq!(find_cycles(&imports), [""; 0]);
 }
 
 #[test]
-fn sibling_modules_form_no_cycle() {
-    assert_eq!(find_cycles(&find_imports(&testbed_sources())), [""; 0]);
+fn node_imports_point_downwards() {
+    check_layers("hubcast", include_str!("../../hubcast/mod.rs"));
+}
+
+#[test]
+fn testbed_imports_point_downwards() {
+    check_layers("testbed", include_str!("../main.rs"));
 }
 
 #[test]
