@@ -55,11 +55,16 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     // Replacements are routine, so they only matter if they are the main reason.
     let main = groups.first()?.0;
     groups.retain(|(reason, _)| *reason != Reason::Replaced || main == Reason::Replaced);
-    let mut facts: Vec<String> = (groups.iter().take(MAX_REASONS))
+    let mut facts: Vec<String> = groups
+        .iter()
+        .take(MAX_REASONS)
         .map(|(reason, operations)| describe(run, *reason, operations))
         .collect();
-    let others = groups.iter().skip(MAX_REASONS);
-    let others: usize = others.map(|(_, all)| all.len()).sum();
+    let others: usize = groups
+        .iter()
+        .skip(MAX_REASONS)
+        .map(|(_, all)| all.len())
+        .sum();
     facts.extend((others > 0).then(|| format!("{others} more failed for other reasons.")));
     let (reason, operations) = groups.first()?;
     let first = operations[0];
@@ -95,8 +100,9 @@ fn describe(run: &Recorded<'_>, reason: Reason, operations: &[&Operation<'_>]) -
         Reason::Unusable => "got an unusable reply",
         Reason::Error(code) => {
             let exchange = run.find_exchange(operations[0]);
-            let text = exchange.and_then(|(_, reply)| reply?.body.get("text")?.as_str());
-            let text = text.map_or(String::new(), |text| format!(" (\"{}\")", shorten(text)));
+            let text = exchange
+                .and_then(|(_, reply)| reply?.body.get("text")?.as_str())
+                .map_or(String::new(), |text| format!(" (\"{}\")", shorten(text)));
             &format!("got error {code}{text}")
         }
     };
@@ -120,11 +126,12 @@ fn describe_partitions(run: &Recorded<'_>, operations: &[&Operation<'_>]) -> Str
     if run.partitions.is_empty() {
         return String::new();
     }
-    let during: Vec<usize> = (operations.iter())
+    let during: Vec<usize> = operations
+        .iter()
         .filter_map(|operation| {
             let (begun, ended) = (operation.begun.time, operation.ended?.time);
-            let mut partitions = run.partitions.iter();
-            partitions
+            run.partitions
+                .iter()
                 .position(|each| each.start <= ended && each.end.is_none_or(|end| begun <= end))
         })
         .collect();

@@ -1,4 +1,4 @@
-//! The lines of an explanation: the time, a space-time diagram, and a sentence.
+//! Draws the rows of an explanation: a time, a space-time diagram and a sentence.
 
 use std::fmt::Write;
 
@@ -6,17 +6,16 @@ use hubcast::time::Instant;
 
 use crate::terminal::{self, Style};
 
-/// The width of one lane of the diagram. Unit: columns.
+/// The width of a lane, in columns.
 pub const LANE: usize = 5;
 
-/// The width of the time, before the first lane. Unit: columns.
+/// The width of the clock before the first lane, in columns.
 const CLOCK: usize = 11;
 
-/// The least room for text beside the lanes. Lines overflow a terminal that leaves less. Unit:
-/// columns.
+/// The fewest columns left for text. Lines overflow a terminal that leaves less.
 const MIN_TEXT_WIDTH: usize = 12;
 
-/// The look of a line.
+/// How a line is styled.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Tone {
     #[default]
@@ -25,9 +24,9 @@ pub enum Tone {
     Delta,
     /// A message without items.
     Ack,
-    /// A message that does not arrive.
+    /// A dropped message.
     Loss,
-    /// A step of the story, or an important event.
+    /// A story step or an important event.
     Bold,
 }
 
@@ -44,24 +43,22 @@ impl Tone {
     }
 }
 
-/// A sentence of an explanation: the description of one event.
+/// Describes one event in an explanation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sentence {
-    /// The time of the event.
     pub at: Instant,
-    /// The marks on the lanes of nodes. Equal marks belong to the same event at several nodes. If they
-    /// differ, an arrow leads from the first node to the others.
+    /// Marks on the nodes' lanes. Equal marks show one event at several nodes. If they differ, an
+    /// arrow runs from the first node to the others.
     pub marks: Vec<(usize, char)>,
-    /// The message that is the subject of the sentence: its index among the explanation's messages.
+    /// The index of the message that the sentence describes.
     pub message: Option<usize>,
     /// Whether it is a fault in a timeline of messages.
     pub is_fault: bool,
-    /// The text.
     pub words: String,
 }
 
 impl Sentence {
-    /// The description of an event at these nodes, whose lanes get this mark.
+    /// An event that puts `mark` on the lanes of `nodes`.
     pub fn at_nodes(at: Instant, nodes: &[usize], mark: char, words: String) -> Sentence {
         Sentence {
             at,
@@ -87,12 +84,12 @@ impl Sentence {
         self
     }
 
-    /// The node that is the subject of the sentence, if there is one.
+    /// The node that the sentence is about.
     pub fn node(&self) -> Option<usize> {
         self.marks.last().map(|(node, _)| *node)
     }
 
-    /// The mark on this node's lane; a blank if there is none.
+    /// The mark on that node's lane, or a blank.
     pub fn mark(&self) -> char {
         self.marks.last().map_or(' ', |(_, mark)| *mark)
     }
@@ -103,8 +100,8 @@ impl Sentence {
     }
 }
 
-/// The heading of a diagram, with the name of each lane. Names too wide for a lane go on lines of
-/// their own above it.
+/// The diagram's heading, which names each lane. Names too wide for a lane get their own lines
+/// above it.
 pub fn head<'a>(names: impl IntoIterator<Item = &'a str>, words: &str) -> String {
     let (mut above, mut last) = (String::new(), String::new());
     for (lane, name) in names.into_iter().enumerate() {
@@ -118,8 +115,8 @@ pub fn head<'a>(names: impl IntoIterator<Item = &'a str>, words: &str) -> String
     above + &draw_row(&margin, last.chars().count() / LANE, words, Tone::Plain)
 }
 
-/// Draws a sentence of a diagram with this many lanes, wrapped to the terminal's width. The lane of
-/// a mark is its node's number.
+/// Draws a sentence, wrapped to the terminal's width. Each mark goes in the lane with its node's
+/// index.
 pub fn draw(lanes: usize, sentence: &Sentence, tone: Tone) -> String {
     let clock = format!("{:>7.3} s  ", sentence.at.as_secs_f64());
     let margin = clock + &draw_marks(lanes, &sentence.marks);
@@ -137,12 +134,14 @@ fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
         .split(' ')
         .map(|word| word.chars().collect())
         .collect();
-    let pieces = words
+    let pieces: Vec<String> = words
         .iter()
-        .flat_map(|word| word.chunks(room).chain(word.is_empty().then_some(&[][..])));
-    let pieces: Vec<String> = pieces.map(String::from_iter).collect();
-    let margins = [margin].into_iter().chain(std::iter::repeat(&*continued));
-    margins
+        .flat_map(|word| word.chunks(room).chain(word.is_empty().then_some(&[][..])))
+        .map(String::from_iter)
+        .collect();
+    [margin]
+        .into_iter()
+        .chain(std::iter::repeat(&*continued))
         .zip(wrap(&pieces.join(" "), room))
         .map(|(margin, words)| tone.paint(format!("{margin} {words}").trim_end()) + "\n")
         .collect()
@@ -153,19 +152,18 @@ pub fn fill(text: &str) -> String {
     wrap(&terminal::strip_controls(text), terminal::width()).join("\n") + "\n"
 }
 
-/// Whether an arrow leads from the first of these marks to the others.
+/// Whether an arrow runs from the first mark to the others.
 fn has_arrow(marks: &[(usize, char)]) -> bool {
     marks.iter().any(|(_, mark)| *mark != marks[0].1)
 }
 
-/// Draws the lanes with these marks.
 fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
     let mut cells: Vec<char> = format!("{:LANE$}", "|").repeat(lanes).chars().collect();
     if let [(from, _), receivers @ ..] = marks
         && has_arrow(marks)
     {
-        let places = || marks.iter().map(|(lane, _)| lane * LANE);
-        let (left, right) = (places().min(), places().max());
+        let columns = || marks.iter().map(|(lane, _)| lane * LANE);
+        let (left, right) = (columns().min(), columns().max());
         let between = left.unwrap_or_default() + 1..right.unwrap_or_default();
         for (at, cell) in cells.iter_mut().enumerate() {
             if between.contains(&at) {
@@ -182,14 +180,15 @@ fn draw_marks(lanes: usize, marks: &[(usize, char)]) -> String {
         }
     }
     for (lane, mark) in marks {
-        // An arrow has its own cross. The message at a `~` waits, so nothing has happened to the node.
+        // An arrow draws its own cross. A `~` is a queued message, which has not affected the node
+        // yet.
         let is_drawn = !['x', '~'].contains(mark) || !has_arrow(marks);
         cells[lane * LANE] = if is_drawn { *mark } else { '|' };
     }
     cells.into_iter().collect()
 }
 
-/// Divides a text at spaces into lines of at most `width` characters.
+/// Wraps `text` at spaces into lines of at most `width` characters.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
@@ -209,7 +208,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_names_stand_above_their_lanes() {
+    fn long_names_go_above_their_lanes() {
         let expected =
             "           alpha\n                     gamma\n   clock   |    b    |     value 1\n";
         assert_eq!(head(["alpha", "b", "gamma"], "value 1"), expected);
@@ -230,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn an_arrow_leads_from_the_sender_to_each_receiver() {
+    fn arrows_run_from_the_sender_to_each_receiver() {
         let marks = [(1, '|'), (0, '*'), (3, '*')];
         assert_eq!(draw_marks(4, &marks), "*<---|----+--->*    ");
         assert_eq!(draw_marks(4, &[(3, '|'), (1, 'x')]), "|    |x---+----|    ");

@@ -1,4 +1,4 @@
-//! Judges the end of a [story](crate::story) that has the line `expect all`.
+//! Checks the end state of a [story](crate::story) that says `expect all`.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub struct Findings {
 
 /// Checks `expect all`, given the findings of the workload's checker. The story passes if no
 /// problems are returned.
-pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
+pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
     let Findings {
         mut problems,
         mut warnings,
@@ -37,8 +37,11 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
         problems.clear();
         warnings.push("offsets were not checked, because the story sends a message twice".into());
     }
-    let actions = story.actions.iter();
-    let writes = actions.filter(|(_, action)| action.is_write()).count();
+    let writes = story
+        .actions
+        .iter()
+        .filter(|(_, action)| action.is_write())
+        .count();
     // The requests that warm up a cluster have other values.
     let is_from_story = |operation: &&Operation<'_>| {
         let has_value = |field| {
@@ -47,14 +50,18 @@ pub fn judge(story: &Story, run: &Recorded<'_>, checked: Findings) -> Findings {
         };
         operation.kind == "add" || has_value("value") || has_value("msg")
     };
-    let own = run.operations.iter().filter(is_from_story);
-    let acknowledged = own.filter(|each| each.outcome == Outcome::Ok).count();
+    let acknowledged = run
+        .operations
+        .iter()
+        .filter(is_from_story)
+        .filter(|each| each.outcome == Outcome::Ok)
+        .count();
     let missing = find_missing(run);
     if writes == 0 {
         problems =
             vec!["the story has no broadcast, send or add, so there is nothing to check".into()];
     } else if acknowledged == 0 {
-        // The checker's first problem has the reason.
+        // The checker's first problem says why.
         problems.truncate(1);
         problems.insert(0, "nothing was acknowledged".into());
     } else if (0..run.nodes.len()).all(|node| is_down(run, node)) {
@@ -112,8 +119,8 @@ pub fn find_stale_commit(run: &Recorded<'_>) -> Option<String> {
     ))
 }
 
-/// Whether every defect of the final reads could be gone if they had come later: nothing was counted
-/// twice or overwritten, and the nodes talk at all.
+/// Whether later final reads might have passed: nothing was counted twice or overwritten, and the
+/// nodes do communicate.
 pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
     let sums = replay(run, Consistency::default()).sums;
     let is_too_high = sums.is_some_and(|sums| {
@@ -154,8 +161,8 @@ enum Defect {
     Missing(Vec<i64>),
 }
 
-/// What the final reads of running nodes are missing, one clause each: "n4 is missing 11". Nodes with
-/// the same defect share a clause.
+/// What the final reads of running nodes are missing, one clause each: "n4 is missing 11". Nodes
+/// with the same defect share a clause.
 pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
     let sums = replay(run, Consistency::default()).sums;
     let ranges = sums.as_ref().map_or(&[][..], |sums| &sums.ranges);
@@ -183,18 +190,23 @@ pub fn find_missing(run: &Recorded<'_>) -> Vec<String> {
         ),
     };
     let mut clauses: Vec<String> = groups.iter().take(MAX_CLAUSES).map(describe).collect();
-    let others = groups.iter().skip(MAX_CLAUSES);
-    let others: usize = others.map(|(_, nodes)| nodes.len()).sum();
+    let others: usize = groups
+        .iter()
+        .skip(MAX_CLAUSES)
+        .map(|(_, nodes)| nodes.len())
+        .sum();
     if others > 0 {
         clauses.push(format!("{} also failed", plural(others, "other node")));
     }
     clauses
 }
 
-/// Checks a node's final read. `sums` are the ranges of the values that a counter may have.
+/// Checks a node's final read. `sums` are the ranges of valid counter values.
 fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<Defect> {
     let lacks = |kind: &str, field: &str, is_shown: &dyn Fn(i64) -> bool| {
-        let missing: Vec<i64> = (run.operations.iter())
+        let missing: Vec<i64> = run
+            .operations
+            .iter()
             .filter(|each| each.kind == kind && each.outcome == Outcome::Ok)
             .filter_map(|each| each.request.get(field)?.as_int())
             .filter(|item| !is_shown(*item))
@@ -203,10 +215,10 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
     };
     // Only the final read counts: an earlier one does not show what the node has kept.
     let last = run.operations.iter().rfind(|each| each.node == Some(node));
-    let answered = last.filter(|each| each.outcome == Outcome::Ok);
+    let succeeded = last.filter(|each| each.outcome == Outcome::Ok);
     match run.workload() {
         Some(Name::GCounter) => {
-            match answered.and_then(|each| each.answer.get("value")?.as_int()) {
+            match succeeded.and_then(|each| each.answer.get("value")?.as_int()) {
                 Some(sum) if sums.iter().any(|&(low, high)| (low..=high).contains(&sum)) => None,
                 Some(sum) => Some(Defect::WrongSum(sum)),
                 None => Some(Defect::NoReply),
@@ -222,15 +234,15 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
                 missing
             }
         }
-        _ => match answered.and_then(|read| read.shown.as_ref()) {
+        _ => match succeeded.and_then(|read| read.shown.as_ref()) {
             Some(shown) => lacks("broadcast", "value", &|value| shown.contains(value)),
             None => Some(Defect::NoReply),
         },
     }
 }
 
-/// The messages in a node's final polls, and whether one of those failed. They begin at the first
-/// message again, after a crash of the client.
+/// The messages in a node's final polls, and whether any of those polls failed. They start over
+/// from the first message after a client crash.
 fn find_final_polls(run: &Recorded<'_>, node: usize) -> (Vec<i64>, bool) {
     let (mut shown, mut has_failed) = (Vec::new(), false);
     let is_own = |each: &&Operation<'_>| each.client % run.nodes.len() == node;
@@ -247,13 +259,16 @@ fn find_final_polls(run: &Recorded<'_>, node: usize) -> (Vec<i64>, bool) {
     (shown, has_failed)
 }
 
-/// The messages in the answer to a poll.
+/// The messages that a poll returned.
 fn read_messages(poll: &Operation<'_>) -> Vec<i64> {
-    let entries = kafka::read_entries(poll).into_values().flatten();
-    entries.map(|(_, message)| message).collect()
+    kafka::read_entries(poll)
+        .into_values()
+        .flatten()
+        .map(|(_, message)| message)
+        .collect()
 }
 
-/// What a read shows, as the end of a sentence: "the sum 3". `None` if the operation is no successful
+/// What a read returned, as the end of a sentence: "the sum 3". `None` unless it is a successful
 /// read.
 pub fn describe_read(read: &Operation<'_>) -> Option<String> {
     let (values, noun) = match read.kind.as_str() {

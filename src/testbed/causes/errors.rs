@@ -1,4 +1,4 @@
-//! The errors that nodes have written to their logs.
+//! Finds errors in the nodes' logs.
 
 use std::time::Duration;
 
@@ -8,14 +8,12 @@ use hubcast::time::Instant;
 use crate::recording::reader::Recorded;
 use crate::workloads::words::seconds;
 
-/// How long after an event a node may write why it has failed.
+/// How long after an event a node may still log why it failed.
 const MOMENT: Duration = Duration::from_millis(500);
 
-/// Whether a line of a log reports an error that stopped something: most languages write the name of
-/// its type, such as `ValueError`.
+/// Whether a log line reports a fatal error. Most languages print its type, such as `ValueError`.
 fn is_error(line: &str) -> bool {
-    let mut words = line.split(|c: char| !c.is_alphanumeric());
-    words.any(|word| {
+    line.split(|c: char| !c.is_alphanumeric()).any(|word| {
         let is_type = |end| word.len() > end && word.starts_with(|c: char| c.is_uppercase());
         (word.ends_with("Error") && is_type("Error".len()))
             || (word.ends_with("Exception") && is_type("Exception".len()))
@@ -24,13 +22,15 @@ fn is_error(line: &str) -> bool {
 }
 
 impl Recorded<'_> {
-    /// The first error that a node wrote between two events or shortly after them, as a sentence; empty if
-    /// there is none.
+    /// Describes the first error that a node logged in this period or shortly after it; empty if
+    /// none.
     pub fn describe_error(&self, node: usize, [from, to]: [Instant; 2]) -> String {
         let log = self.read_log(node);
         let log = &log[log.partition_point(|line| line.at < from)..];
-        let mut log = log.iter().take_while(|line| line.at <= to + MOMENT);
-        let error = log.find(|line| is_error(&line.text));
+        let error = log
+            .iter()
+            .take_while(|line| line.at <= to + MOMENT)
+            .find(|line| is_error(&line.text));
         error.map_or(String::new(), |line| {
             let (name, at) = (&self.nodes[node], seconds(line.at));
             let text = clip(line.text.trim());
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_log_line_with_the_type_of_an_error_reports_one() {
+    fn recognises_errors_by_their_type_name() {
         for line in [
             "RuntimeError: Set changed size during iteration",
             "panic: runtime error: index out of range [3] with length 3",

@@ -1,24 +1,23 @@
 //! Finds the fields of an unknown protocol that carry items.
 //!
-//! A *field* is a place in the JSON of a type of message, such as `gossip.entries[][2]`. Numbers
-//! are also found in strings, in the names of members, and in ranges `[first, last]`. A field
-//! carries items if the run does not contradict this:
+//! A *field* is a JSON path in one message type, such as `gossip.entries[][2]`. Numbers are also
+//! found in strings, object keys and `[first, last]` ranges. A field carries items if the run is
+//! consistent with these rules:
 //!
 //! 1. A client had sent each of its numbers before the message.
-//! 2. The sender can have had each number: from a client, or from a message that had arrived. This
-//!    is applied to all fields together, until no contradiction is left. It removes ids, offsets,
+//! 2. The sender could have known each number, from a client or from a delivered message. This is
+//!    applied to all fields together until no contradiction is left. It removes ids, offsets,
 //!    counters and times.
-//! 3. A node that receives a new number shows it in its next read. This removes digests ("I have 2
-//!    to 5").
-//! 4. Of the fields that remain, the fewest that explain all final reads count. This matters in
-//!    runs with few items.
+//! 3. A node that receives a new number returns it in its next read. This removes digests ("I have
+//!    2 to 5").
+//! 4. Only the fewest remaining fields that explain all final reads count. This matters in runs
+//!    with few items.
 //!
-//! The fields that only rules 3 and 4 remove still *mention* items: a node may ignore what it gets.
-//! These messages are searched, too, before a cause says that an item was not sent again.
+//! Fields that fail only rules 3 and 4 still *mention* items, since a node may ignore what it
+//! receives. They are searched too before a cause claims that an item was never retransmitted.
 //!
-//! Afterwards comes the proof: each item that a node shows in its final read must have arrived
-//! there. If too many have not, the items travel in another form, such as a bitmap, and no field
-//! counts.
+//! Finally, each item in a node's final read must have been delivered to it. If too many were not,
+//! the items travel in another encoding, such as a bitmap, and no field counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -32,41 +31,41 @@ use crate::recording::shown::Shown;
 use crate::workloads::Mark;
 use crate::world::services;
 
-/// The share of numbers that may contradict a field: a node can have a bug.
+/// The fraction of a field's numbers that may break a rule, since nodes have bugs.
 const MAX_CONTRADICTIONS: f64 = 0.002;
 
-/// The same, if no field is without contradictions. Then items also travel in a form that is not
-/// recognised.
-const MAX_CONTRADICTIONS_OF_SOME: f64 = 0.3;
+/// The same limit when no field passes, which means that items also travel in an unrecognised
+/// encoding.
+const MAX_FALLBACK_CONTRADICTIONS: f64 = 0.3;
 
-/// The share of items in final reads that may have come in another form. Above it, the fields that
-/// were found are no proof.
+/// The fraction of items in final reads that may have arrived in another encoding. Above it, all
+/// fields are discarded.
 const MAX_UNEXPLAINED: f64 = 0.1;
 
-/// The number of different items after which a field has many.
-const MANY: usize = 50;
+/// How many distinct items are tracked per field.
+const MAX_DISTINCT: usize = 50;
 
-/// The length of the longest string in which single numbers are searched.
+/// The longest string that is searched for embedded numbers.
 const MAX_TEXT: usize = 200;
 
-/// The names of the fields for the elements of a short list.
+/// Field names for the elements of a tuple.
 const POSITIONS: [&str; 4] = ["[0]", "[1]", "[2]", "[3]"];
 
-/// A number that clients give to nodes.
+/// A number that clients send to nodes.
 #[derive(Clone, Debug)]
 pub struct Item {
     pub number: i64,
-    /// When a client sent it, and to which node: the earliest first.
+    /// When a client sent it, and to which node, earliest first.
     pub given: Vec<(Mark, usize)>,
 }
 
-/// The answer to a read of all items.
+/// A successful read of all items.
 #[derive(Clone, Debug)]
 pub struct Read {
     pub node: usize,
     pub begun: Mark,
     pub ended: Mark,
-    /// The numbers of the shown items.
+    /// The items returned.
     pub shown: Shown,
     /// An element that is not an integer, if the read returned one.
     pub other: Option<String>,
@@ -75,19 +74,17 @@ pub struct Read {
 /// The messages that carry items.
 #[derive(Clone, Debug, Default)]
 pub struct Carriers {
-    /// For each item the messages between servers with it, in the order in which they were sent.
-    /// They are indices in [`Recorded::messages`].
-    pub of_items: ItemIndex,
-    /// The same, with the messages that only mention an item.
+    /// The inter-server messages that carry each item, as indices into [`Recorded::messages`].
+    pub by_item: ItemIndex,
+    /// The same, plus messages that only mention an item.
     pub mentions: ItemIndex,
     /// The names of the fields with items; empty if none was found.
     pub fields: Vec<String>,
-    /// How many items in final reads have not arrived in any known field.
+    /// How many items in final reads never arrived in a known field.
     pub unexplained: usize,
 }
 
-/// Finds the messages that carry these items. `reads` are in the order in which they began; there
-/// may be none.
+/// Finds the messages that carry these items. `reads` are sorted by start time, and may be empty.
 pub fn find_carriers(run: &Recorded<'_>, items: &[Item], reads: &[Read]) -> Carriers {
     let mut search = Search::new(run, items, reads);
     search.remove_unknown_numbers();
@@ -102,36 +99,35 @@ pub fn find_carriers(run: &Recorded<'_>, items: &[Item], reads: &[Read]) -> Carr
 /// A field that may carry items.
 #[derive(Clone, Debug, Default)]
 struct Field {
-    /// Its path, beginning with the type of the message.
+    /// Its path, starting with the message type.
     name: String,
-    /// Whether a message with it has arrived.
+    /// Whether any message with this field arrived.
     has_arrived: bool,
-    /// The fields below it, by the last part of their names.
+    /// Nested fields, by their last path segment.
     children: BTreeMap<String, usize>,
-    /// How many numbers it had in all messages.
+    /// How many numbers it held across all messages.
     numbers: usize,
     /// How many of them no client had sent before.
     unknown: usize,
-    /// How many of them the present message has, and one message had at most.
+    /// How many numbers it holds in the current message, and the most in any message.
     length: usize,
     longest: usize,
-    /// The last number from each sender to each receiver, and how many numbers were one higher than the one
-    /// before, or anything else but the same.
+    /// The last number on each link, and how often a number changed by +1 or by any other amount.
     last: BTreeMap<(Party, Party), i64>,
     steps: [usize; 2],
-    /// The first [`MANY`] different items in it.
-    different: BTreeSet<usize>,
+    /// Its first [`MAX_DISTINCT`] distinct items.
+    distinct: BTreeSet<usize>,
     is_candidate: bool,
     /// Whether it counts for [`Carriers::mentions`].
     is_mention: bool,
 }
 
-/// The numbers in a message: for each one the field and the number.
+/// The numbers in a message, as (field, number) pairs.
 type Numbers = Vec<(usize, i64)>;
 
 /// Consecutive items in one field of a message. A node's whole state is usually a few of these.
 #[derive(Clone, Copy, Debug)]
-struct Found {
+struct ItemRange {
     field: u32,
     first: u32,
     last: u32,
@@ -139,11 +135,11 @@ struct Found {
     times: u32,
 }
 
-impl Found {
-    /// Merges pairs of a field and an item.
-    fn merge(mut pairs: Vec<(usize, usize)>) -> Box<[Found]> {
+impl ItemRange {
+    /// Merges (field, item) pairs.
+    fn merge(mut pairs: Vec<(usize, usize)>) -> Box<[ItemRange]> {
         pairs.sort_unstable();
-        let mut merged: Vec<Found> = Vec::new();
+        let mut merged: Vec<ItemRange> = Vec::new();
         for same in pairs.chunk_by(|a, b| a == b) {
             let [field, item, times] = [same[0].0, same[0].1, same.len()].map(|each| each as u32);
             match merged.last_mut() {
@@ -152,7 +148,7 @@ impl Found {
                 {
                     found.last = item;
                 }
-                _ => merged.push(Found {
+                _ => merged.push(ItemRange {
                     field,
                     first: item,
                     last: item,
@@ -179,23 +175,23 @@ struct Search<'a> {
     reads: &'a [Read],
     /// The index of each item.
     by_number: BTreeMap<i64, usize>,
-    /// Two numbers of no item: one below all of them, and one above.
+    /// Sentinels just below and just above all items.
     limits: [i64; 2],
-    /// All fields. The first one is above all types of messages.
+    /// The first field is the root, whose children are the message types.
     fields: Vec<Field>,
-    /// For each message the items in it.
-    found: Vec<Box<[Found]>>,
-    /// What happens to items, in the order of time.
+    /// The items in each message.
+    found: Vec<Box<[ItemRange]>>,
+    /// What happens to items, in chronological order.
     events: Vec<(u64, Event)>,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Event {
-    /// A client gives this item to this node.
+    /// A client sends this item to this node.
     Given(usize, usize),
     Sent(usize),
     Arrived(usize),
-    /// A client begins this read.
+    /// A client starts this read.
     Read(usize),
 }
 
@@ -222,26 +218,30 @@ impl<'a> Search<'a> {
         };
         for (index, message) in run.messages.iter().enumerate() {
             let found = if message.is_between_servers() {
-                Found::merge(search.read_message(message))
+                ItemRange::merge(search.read_message(message))
             } else {
                 Box::default()
             };
             if !found.is_empty() {
                 search.events.push((message.sent.index, Event::Sent(index)));
-                let arrived = message.arrived.iter();
-                let arrived = arrived.map(|at| (at.index, Event::Arrived(index)));
+                let arrived = message
+                    .arrived
+                    .iter()
+                    .map(|at| (at.index, Event::Arrived(index)));
                 search.events.extend(arrived);
             }
             search.found.push(found);
         }
-        let reads = reads.iter().zip(0..);
-        let reads = reads.map(|(read, index)| (read.begun.index, Event::Read(index)));
+        let reads = reads
+            .iter()
+            .zip(0..)
+            .map(|(read, index)| (read.begun.index, Event::Read(index)));
         search.events.extend(reads);
         search.events.sort_by_key(|(at, _)| *at);
         search
     }
 
-    /// Finds the items in a message, and counts the numbers of its fields.
+    /// Finds the items in a message, and updates its fields' statistics.
     fn read_message(&mut self, message: &Message<'_>) -> Vec<(usize, usize)> {
         let kind = self.child(0, message.kind());
         let mut numbers = Vec::new();
@@ -270,31 +270,30 @@ impl<'a> Search<'a> {
             if let Some(last) = last.filter(|last| *last != number) {
                 own.steps[usize::from(last.checked_add(1) != Some(number))] += 1;
             }
-            if own.different.len() < MANY {
-                own.different.extend(item);
+            if own.distinct.len() < MAX_DISTINCT {
+                own.distinct.extend(item);
             }
         }
         found
     }
 
-    /// The field below another one with this name.
+    /// Finds or creates the child field `name`.
     fn child(&mut self, parent: usize, name: &str) -> usize {
         if let Some(child) = self.fields[parent].children.get(name) {
             return *child;
         }
         let child = self.fields.len();
-        // The name of a member follows a point.
         let is_member = name.starts_with(|c: char| c.is_alphanumeric() || c == '_');
-        let point = if parent > 0 && is_member { "." } else { "" };
+        let dot = if parent > 0 && is_member { "." } else { "" };
         self.fields.push(Field {
-            name: format!("{}{point}{name}", self.fields[parent].name),
+            name: format!("{}{dot}{name}", self.fields[parent].name),
             ..Field::default()
         });
         self.fields[parent].children.insert(name.into(), child);
         child
     }
 
-    /// Adds all numbers in a value.
+    /// Collects every number in `value`.
     fn read_numbers(&mut self, value: &Json<'_>, field: usize, out: &mut Numbers) {
         match value {
             Json::Null | Json::Bool(_) => {}
@@ -327,7 +326,7 @@ impl<'a> Search<'a> {
             let field = self.child(field, "[first..last]");
             let [lowest, highest] = self.limits;
             for (first, last) in ranges {
-                // A range with unknown numbers is a contradiction. One of them is enough.
+                // Clamped, because one unknown number is enough to contradict the field.
                 let numbers = first.clamp(lowest, highest)..=last.clamp(lowest, highest);
                 out.extend(numbers.map(|number| (field, number)));
             }
@@ -344,8 +343,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Adds the numbers in a string: a number, JSON, a list such as `1,2,3`, or a short text with
-    /// some numbers.
+    /// Collects the numbers in a string that holds a number, JSON, a list such as `1,2,3`, or short
+    /// text.
     fn read_text(&mut self, text: &str, field: usize, out: &mut Numbers) {
         if let Ok(number) = text.parse() {
             return out.push((self.child(field, "\"\""), number));
@@ -359,8 +358,9 @@ impl<'a> Search<'a> {
             let field = self.child(field, "\"json\"");
             return self.read_numbers(&json, field, out);
         }
-        let words = text.split(|c: char| !c.is_ascii_digit());
-        let numbers = words.filter_map(|word| word.parse::<i64>().ok());
+        let numbers = text
+            .split(|c: char| !c.is_ascii_digit())
+            .filter_map(|word| word.parse::<i64>().ok());
         if !text.contains(char::is_alphabetic) {
             let field = self.child(field, "\"[]\"");
             out.extend(numbers.map(|number| (field, number)));
@@ -382,7 +382,7 @@ impl<'a> Search<'a> {
         self.fields[field].is_candidate
     }
 
-    /// The items in the candidate fields of a message, each after its field.
+    /// The (field, item) pairs in a message's candidate fields.
     fn candidate_items(&self, message: usize) -> impl Iterator<Item = (usize, usize)> {
         self.found[message]
             .iter()
@@ -392,7 +392,10 @@ impl<'a> Search<'a> {
 
     /// What the candidate fields delivered to nodes: the field, the node and the item.
     fn deliveries(&self) -> impl Iterator<Item = (usize, usize, usize)> {
-        (self.run.messages.iter().enumerate())
+        self.run
+            .messages
+            .iter()
+            .enumerate()
             .filter_map(|(index, message)| Some((index, message.delivery()?.0)))
             .flat_map(|(index, node)| {
                 let items = self.candidate_items(index);
@@ -400,14 +403,13 @@ impl<'a> Search<'a> {
             })
     }
 
-    /// Rule 1. It also removes fields with hardly any different numbers, such as the number of a
-    /// node.
+    /// Rule 1. Also removes nearly constant fields, such as a node's index.
     fn remove_unknown_numbers(&mut self) {
-        let most = self.fields.iter().map(|field| field.different.len()).max();
+        let most = self.fields.iter().map(|field| field.distinct.len()).max();
         let (most, has_many) = (most.unwrap_or_default(), self.items.len() > 5);
         for field in &mut self.fields {
             let is_constant =
-                has_many && field.different.len() <= 2 && (field.numbers > 20 || most > 10);
+                has_many && field.distinct.len() <= 2 && (field.numbers > 20 || most > 10);
             let allowed = field.numbers as f64 * MAX_CONTRADICTIONS;
             field.is_candidate =
                 field.numbers > 0 && field.unknown as f64 <= allowed && !is_constant;
@@ -429,7 +431,7 @@ impl<'a> Search<'a> {
         }
         if self.candidates().is_empty() {
             for field in all {
-                self.fields[field].is_candidate = first[field] < MAX_CONTRADICTIONS_OF_SOME;
+                self.fields[field].is_candidate = first[field] < MAX_FALLBACK_CONTRADICTIONS;
             }
         }
     }
@@ -440,8 +442,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// The place of a server in lists: nodes come first.
-    fn place(&self, party: Party) -> usize {
+    /// A party's index in per-server tables. Nodes come first.
+    fn party_index(&self, party: Party) -> usize {
         match party {
             Party::Node(node) => node,
             Party::Service(service) => self.run.nodes.len() + service,
@@ -449,23 +451,23 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// For each field, the share of its numbers that the sender cannot have had, if the candidates are the
-    /// fields with items.
+    /// For each field, the fraction of its numbers that the sender could not have known if only the
+    /// candidates carry items.
     fn find_impossible(&self) -> Vec<f64> {
         let mut impossible = vec![0; self.fields.len()];
-        let places = self.run.nodes.len() + services::NAMES.len() + 1;
-        let mut has = vec![vec![false; self.items.len()]; places];
+        let parties = self.run.nodes.len() + services::NAMES.len() + 1;
+        let mut has = vec![vec![false; self.items.len()]; parties];
         for (_, event) in &self.events {
             match event {
                 Event::Given(item, node) => has[*node][*item] = true,
                 Event::Arrived(message) => {
-                    let has = &mut has[self.place(self.run.messages[*message].dest)];
+                    let has = &mut has[self.party_index(self.run.messages[*message].dest)];
                     for (_, item) in self.candidate_items(*message) {
                         has[item] = true;
                     }
                 }
                 Event::Sent(message) => {
-                    let has = &has[self.place(self.run.messages[*message].src)];
+                    let has = &has[self.party_index(self.run.messages[*message].src)];
                     for found in &self.found[*message] {
                         let missing = has[found.items()].iter().filter(|has| !**has).count();
                         impossible[found.field()] += missing * found.times as usize;
@@ -474,34 +476,39 @@ impl<'a> Search<'a> {
                 Event::Read(_) => {}
             }
         }
-        let shares = self.fields.iter().zip(impossible);
-        let shares = shares.map(|(field, count)| count as f64 / field.numbers.max(1) as f64);
-        shares.collect()
+        self.fields
+            .iter()
+            .zip(impossible)
+            .map(|(field, count)| count as f64 / field.numbers.max(1) as f64)
+            .collect()
     }
 
-    /// If all elements of a list are candidates, its first and its second element are none.
+    /// If a whole list is a candidate, its individual positions are not.
     fn remove_positions(&mut self) {
         for list in 0..self.fields.len() {
             let children = &self.fields[list].children;
             let all = children.get("[]");
             if all.is_some_and(|all| self.is_candidate(*all)) {
-                let positions = POSITIONS.iter().filter_map(|name| children.get(*name));
-                let positions: Vec<usize> = positions.copied().collect();
+                let positions: Vec<usize> = POSITIONS
+                    .iter()
+                    .filter_map(|name| children.get(*name))
+                    .copied()
+                    .collect();
                 self.remove(&positions);
             }
         }
     }
 
-    /// Finds the fields that can carry items, also if nobody makes use of them. A number can also be a
-    /// count or a clock that is never above the items. So the field must have lists that are longer than
-    /// one with a clock for each node, or a name that says that it has items, and must not just count.
+    /// Finds the fields that could carry items even if receivers ignore them. A count or a clock
+    /// can stay within the items' range too, so a field must either hold lists longer than a vector
+    /// clock, or have a suggestive name and not simply count up.
     fn find_mentions(&mut self) {
         let clocks = self.run.nodes.len().max(POSITIONS.len());
         for field in self.candidates() {
             let Field { longest, steps, .. } = self.fields[field];
             let counts = longest == 1 && steps[0] > 2 && steps[1] == 0;
             self.fields[field].is_mention =
-                longest > clocks || (self.has_telling_name(field) && !counts);
+                longest > clocks || (self.has_suggestive_name(field) && !counts);
         }
     }
 
@@ -513,12 +520,14 @@ impl<'a> Search<'a> {
         }
         let effects = self.count_effects();
         let share = |[without, with]: [usize; 2]| with as f64 / (without + with).max(1) as f64;
-        let shares = candidates.iter().map(|field| share(effects[*field]));
-        let best = shares.fold(0.0, f64::max);
+        let best = candidates
+            .iter()
+            .map(|field| share(effects[*field]))
+            .fold(0.0, f64::max);
         if best <= 0.5 {
             return;
         }
-        // With this many proofs for one field, another one without any has brought nothing.
+        // With this much evidence for one field, a field with none delivered nothing.
         let is_certain = candidates.iter().any(|field| effects[*field][1] >= 30);
         for field in candidates {
             let [without, with] = effects[field];
@@ -530,11 +539,12 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// For each field, how many new items the next read of their node did not show, and how many it did.
+    /// For each field, how many new items the receiver's next read omitted, and how many it
+    /// returned.
     fn count_effects(&self) -> Vec<[usize; 2]> {
         let mut effects = vec![[0; 2]; self.fields.len()];
         let mut has = vec![vec![false; self.items.len()]; self.run.nodes.len()];
-        // For each node the items that are new since its last read: when they arrived, and the fields.
+        // Each node's new items since its last read: when they arrived, and in which fields.
         let mut new: Vec<BTreeMap<usize, (u64, Vec<usize>)>> = vec![BTreeMap::new(); has.len()];
         for (at, event) in &self.events {
             match event {
@@ -550,7 +560,7 @@ impl<'a> Search<'a> {
                         } else if let Some((first, fields)) = new[node].get_mut(&item)
                             && !fields.contains(&field)
                         {
-                            // None of several fields is the proven cause.
+                            // If several fields carried it, none gets the credit.
                             if first == at {
                                 fields.push(field);
                             } else {
@@ -573,10 +583,10 @@ impl<'a> Search<'a> {
         effects
     }
 
-    /// The items that a node shows in its final read, and that no client gave to it.
+    /// The (node, item) pairs in final reads that did not come straight from a client.
     fn received_items(&self) -> BTreeSet<(usize, usize)> {
-        let reads = self.reads.iter().map(|read| (read.node, read));
-        let final_reads: BTreeMap<usize, &Read> = reads.collect();
+        let final_reads: BTreeMap<usize, &Read> =
+            self.reads.iter().map(|read| (read.node, read)).collect();
         let mut received = BTreeSet::new();
         for (node, read) in final_reads {
             for (index, item) in self.items.iter().enumerate() {
@@ -589,34 +599,34 @@ impl<'a> Search<'a> {
         received
     }
 
-    /// Rule 4. Fields of types of messages without a chosen one stay, if there are many items.
+    /// Rule 4. With many items, a message type that has no chosen field keeps its candidates.
     fn keep_fewest(&mut self) {
         let mut left = self.received_items();
         let candidates = self.candidates();
         if left.is_empty() || candidates.len() < 2 {
             return;
         }
-        let mut brought: BTreeMap<usize, BTreeSet<(usize, usize)>> = BTreeMap::new();
+        let mut delivered: BTreeMap<usize, BTreeSet<(usize, usize)>> = BTreeMap::new();
         for (field, node, item) in self.deliveries() {
             if left.contains(&(node, item)) {
-                brought.entry(field).or_default().insert((node, item));
+                delivered.entry(field).or_default().insert((node, item));
             }
         }
         let mut chosen = BTreeSet::new();
         while !left.is_empty() {
             let explains = |field: &usize| {
-                let brought = brought.get(field);
-                brought.map_or(0, |brought| brought.intersection(&left).count())
+                let delivered = delivered.get(field);
+                delivered.map_or(0, |delivered| delivered.intersection(&left).count())
             };
-            let rank = |field: &&usize| (explains(field), self.has_telling_name(**field));
-            // Of equally good fields, the first one wins.
+            let rank = |field: &&usize| (explains(field), self.has_suggestive_name(**field));
+            // Ties go to the first field.
             let best = candidates.iter().rev().max_by_key(rank);
             let Some(best) = best.filter(|field| explains(field) > 0) else {
                 // The fields do not explain everything, so none can be left out.
                 return;
             };
             chosen.insert(*best);
-            left.retain(|item| !brought[best].contains(item));
+            left.retain(|item| !delivered[best].contains(item));
         }
         let kind = |field: usize| self.fields[field].name.split('.').next().map(String::from);
         let kinds: BTreeSet<_> = chosen.iter().map(|field| kind(*field)).collect();
@@ -628,15 +638,15 @@ impl<'a> Search<'a> {
         self.remove(&removed);
     }
 
-    /// Whether the name of a field says that it has values.
-    fn has_telling_name(&self, field: usize) -> bool {
+    /// Whether a field's name suggests that it holds values.
+    fn has_suggestive_name(&self, field: usize) -> bool {
         let name = &self.fields[field].name;
         let (_, name) = name.split_once('.').unwrap_or_default();
         let words = ["val", "mes", "msg", "data", "elem", "item"];
         words.iter().any(|word| name.contains(word))
     }
 
-    /// For each item the messages with it in one of these fields.
+    /// Indexes the messages by the items in their chosen fields.
     fn find_messages(&self, is_chosen: impl Fn(&Field) -> bool) -> ItemIndex {
         let mut index = ItemIndex::new(self.items.len());
         for (message, all) in self.found.iter().enumerate() {
@@ -666,7 +676,7 @@ impl<'a> Search<'a> {
         }
         let fields = self.fields.iter().filter(|field| field.is_candidate);
         Carriers {
-            of_items: self.find_messages(|field| field.is_candidate),
+            by_item: self.find_messages(|field| field.is_candidate),
             mentions: self.find_messages(|field| field.is_candidate || field.is_mention),
             fields: fields.map(|field| field.name.clone()).collect(),
             unexplained,
@@ -674,7 +684,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// The ranges in a list such as `[[0,4],[7,7]]`: pairs of integers, all in ascending order.
+/// Parses a list of ascending integer ranges, such as `[[0,4],[7,7]]`.
 fn read_ranges(elements: &[Json<'_>]) -> Option<Vec<(i64, i64)>> {
     let ranges: Vec<(i64, i64)> = elements.iter().map(read_pair).collect::<Option<_>>()?;
     let are_ranges = ranges.iter().all(|(first, last)| first <= last)

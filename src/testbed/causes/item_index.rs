@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_item_has_exactly_the_messages_whose_ranges_contain_it() {
+    fn finds_exactly_the_messages_whose_ranges_contain_an_item() {
         for items in 1..20 {
             let ranges: Vec<Range<usize>> = (0..items)
                 .flat_map(|start| (start..=items).map(move |end| start..end))
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_with_the_whole_state_takes_logarithmic_room() {
+    fn a_full_state_message_takes_logarithmic_space() {
         let mut index = ItemIndex::new(10_000);
         index.insert(0..9_999, 7);
         assert!(index.messages().count() <= 2 * 14);

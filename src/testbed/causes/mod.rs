@@ -1,24 +1,23 @@
-//! What happened to an item of a run, and why: from the recording alone, for any node.
+//! Explains what happened to an item and why, for any node, from the recording alone.
 //!
-//! An item is a value, an addition, a message of a log, or whatever else the clients of a workload
-//! give to the nodes. Its [`Explanation`] tells which node had it when, which messages brought it, which
-//! ones were dropped, and, if something is wrong with it, the cause. The protocol of the nodes is
-//! unknown; [`fields`] finds the items in their messages. An explanation claims only what the run has
-//! shown.
+//! An item is whatever a workload's clients send: a value, an increment, a log message. Its
+//! [`Explanation`] says which node had it when, which messages delivered it, which were dropped,
+//! and the cause of any failure. The nodes' protocol is unknown, so [`fields`] infers where their
+//! messages carry items. An explanation claims only what the run has shown.
 //!
 //! | file | content |
 //! |---|---|
 //! | [`errors`] | the errors in the nodes' logs |
 //! | [`fields`] | the fields of an unknown protocol that carry items |
 //! | [`item_index`] | the messages that carry each item |
-//! | [`ending`] | what the nodes of an explanation have in the end |
+//! | [`ending`] | the end state of a story |
 //! | [`set`] | the explanations of `broadcast` and `g-set` |
 //! | [`witness`] | the conflicting operations of all other workloads |
 //! | [`operation`] | the operation that completes any other problem |
 //! | [`timeline`] | the messages around some operations, for any protocol |
-//! | [`unanswered`] | requests without an answer, and nodes that stop answering |
+//! | [`unanswered`] | requests without a reply, and nodes that stop replying |
 //! | [`availability`] | operations that did not succeed, by reason |
-//! | [`replay`] | the workload's checker, again on the recorded history |
+//! | [`replay`] | reruns the workload's checker on the recorded history |
 //! | [`diagram`], [`text`] | an explanation as text: a space-time diagram with sentences |
 
 pub mod availability;
@@ -30,7 +29,7 @@ mod item_index;
 mod operation;
 pub mod replay;
 mod set;
-pub use set::bill::Bill;
+pub use set::bill::MessageBreakdown;
 pub use set::flights;
 #[cfg(test)]
 mod tests;
@@ -53,46 +52,44 @@ use witness::{Witnesses, kafka};
 /// The maximum number of causes that are reported for a run.
 const MAX_CAUSES: usize = 3;
 
-/// The [mistake](Cause::mistake) of a cause whose kind is [`CauseKind::Unknown`].
+/// The [`Cause::mistake`] for [`CauseKind::Unknown`].
 const UNKNOWN: &str = "went wrong for a reason that is not known";
 
 /// The maximum number of items whose explanations are compared to find the causes.
 const MAX_ITEMS: usize = 2000;
 
-/// The explanation of an item.
+/// What happened to an item, and why.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Explanation {
     /// The item, as the user types it after `trace RUN`.
     pub item: String,
     /// What the item is: "value 6".
     pub title: String,
-    /// The word that stands for the item in the nodes' logs. `None` if it has none. Then the explanation
-    /// shows the log lines at the time of its events.
+    /// What to look for in the nodes' logs. If `None`, log lines are picked by time instead.
     pub word: Option<String>,
-    /// What happened, in any order; [`tell`] sorts the sentences by time. A sentence's message is its
-    /// index in [`Recorded::messages`].
+    /// What happened, in any order; [`explain`] sorts the sentences by time. A sentence's message
+    /// is its index in [`Recorded::messages`].
     pub sentences: Vec<Sentence>,
-    /// The nodes that matter for the conclusion, in the order in which the item came to them. They
-    /// have a lane in the diagram even if there is no room for all nodes.
+    /// The nodes that the conclusion depends on, in the order the item reached them. They get a
+    /// lane even if not all nodes fit.
     pub nodes: Vec<usize>,
     /// The last sentence: the cause, or how the item reached all nodes.
     pub conclusion: String,
     /// What was left out, and counts over the whole run. Each is a complete sentence.
     pub facts: Vec<String>,
-    /// The kind of the mistake, as the end of a sentence: "was dropped and not sent again". Items
-    /// with the same one are counted together. `None` if nothing is wrong, or if no cause was found.
+    /// The kind of failure, as the end of a sentence: "was dropped and not sent again". Items are
+    /// grouped by it. `None` if nothing is wrong or no cause was found.
     pub mistake: Option<&'static str>,
 }
 
 /// The cause of a failed run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Cause {
-    /// How many items have an explanation with this mistake.
+    /// How many items failed this way.
     pub count: usize,
-    /// Which ones they are besides the first, as the end of its title; empty if there are no others.
+    /// A suffix for the title that describes the other items; empty if there are none.
     pub others: String,
-    /// The first of them, with its [title](Explanation::title), its [mistake](Explanation::mistake) and its
-    /// [conclusion](Explanation::conclusion).
+    /// The first such item. The next three fields come from its [`Explanation`].
     pub item: String,
     pub title: String,
     pub mistake: &'static str,
@@ -109,21 +106,21 @@ pub struct Cause {
 enum CauseKind {
     /// The violated rule in the checker's words, which the verdict then quotes.
     Rule,
-    /// The mistake that the recording shows.
+    /// A failure that the recording shows.
     Mistake,
-    /// Only what the nodes had seen, because no mistake is certain.
+    /// Only what the nodes had seen, because the cause is uncertain.
     Unknown,
 }
 
-/// The explanations of one workload. A value of this type has what all explanations of a run share.
+/// Explains one workload's items, and holds the analysis that a run's explanations share.
 pub trait Explainer {
-    /// The items with which something is wrong, for workloads whose checker cannot name them.
+    /// The items that failed, for workloads whose checker cannot name them.
     fn find_wrong_items(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// The item with the most instructive explanation if nothing is wrong, such as the slowest one. `None`
-    /// if there is no item.
+    /// The most instructive item in a healthy run, such as the slowest. `None` if there are no
+    /// items.
     fn find_example(&self) -> Option<String>;
 
     /// The items that are recognised in messages.
@@ -137,22 +134,22 @@ pub trait Explainer {
         Vec::new()
     }
 
-    /// Tells the explanation of an item.
+    /// Explains an item.
     ///
     /// # Errors
     ///
-    /// If the run has no such item. The text says what there is.
-    fn tell(&self, item: &str) -> Result<Explanation, String>;
+    /// If the run has no such item. The error lists the ones it has.
+    fn explain(&self, item: &str) -> Result<Explanation, String>;
 
-    /// The mistakes with items, the most frequent first. The arguments are those of [`causes`].
+    /// The items' failures, most frequent first. See [`causes`] for the arguments.
     fn find_causes(&self, items: &[String], command: &str) -> Vec<Cause>;
 }
 
-/// The explanations of a run.
+/// The explainer for a run's workload.
 ///
 /// # Errors
 ///
-/// If no client sent anything that can have one.
+/// If no client sent an item.
 pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>, String> {
     let Some(workload) = run.workload() else {
         return Err("the recording has no request that changes something".into());
@@ -163,19 +160,19 @@ pub fn explanations<'a>(run: &'a Recorded<'a>) -> Result<Box<dyn Explainer + 'a>
     })
 }
 
-/// Tells the explanation of an item, or the most instructive one, with the nodes' own log lines.
+/// Explains an item, or the most instructive one, including the nodes' log lines.
 ///
 /// # Errors
 ///
-/// If the workload has no explanations, or the run no such item.
-pub fn tell(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, String> {
+/// If the workload has no explanations, or the run has no such item.
+pub fn explain(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, String> {
     let cause = || Some(causes(run, &[], "").into_iter().next()?.item);
     let item = item.map(String::from).or_else(cause);
-    tell_each(run)(item.as_deref())
+    explain_each(run)(item.as_deref())
 }
 
 /// Returns a function that explains any item, or an example, and analyses the run only once.
-pub fn tell_each<'a>(
+pub fn explain_each<'a>(
     run: &'a Recorded<'a>,
 ) -> impl Fn(Option<&str>) -> Result<Explanation, String> + 'a {
     let silent = silent_nodes(run);
@@ -183,7 +180,7 @@ pub fn tell_each<'a>(
     move |item| {
         // If a node does not reply, that is what needs explaining.
         let silence = silent.iter().find(|each| Some(&*each.item) == item);
-        let mut explanation = match silence.cloned().or_else(|| tell_errors(run, item?)) {
+        let mut explanation = match silence.cloned().or_else(|| explain_errors(run, item?)) {
             Some(explanation) => explanation,
             None if item == Some(availability::ITEM) => {
                 return Err("every operation succeeded".into());
@@ -191,10 +188,10 @@ pub fn tell_each<'a>(
             None => {
                 let all = all.as_ref()?;
                 let item = item.map(String::from).or_else(|| all.find_example());
-                all.tell(&item.ok_or("there is nothing to tell: no request succeeded")?)?
+                all.explain(&item.ok_or("there is nothing to tell: no request succeeded")?)?
             }
         };
-        // A timeline has its outages already.
+        // A timeline already includes outages.
         if !explanation.sentences.iter().any(|row| row.is_fault) {
             explanation.add_outages(run);
         }
@@ -203,16 +200,17 @@ pub fn tell_each<'a>(
     }
 }
 
-/// The explanations of the nodes that do not answer. Their items are the names of these nodes.
+/// Explains each node that stopped replying. The item is the node's name.
 pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
-    let silences = unanswered::find_silences(run).into_iter();
-    silences.map(|silence| silence.explanation).collect()
+    unanswered::find_silences(run)
+        .into_iter()
+        .map(|silence| silence.explanation)
+        .collect()
 }
 
-/// The causes of what is wrong with a run: first the nodes that do not answer, and then the most
-/// frequent mistakes with items. `items` are those with a problem, if the checker's verdict on the run
-/// is at hand. `command` tells the explanation of an item that is added to it. There is no cause if none was
-/// found, or if the end of the recording is missing.
+/// The causes of a failed run: unresponsive nodes first, then the most frequent item failures.
+/// `items` are the ones that the checker flagged, if its verdict is available. `command` traces an
+/// item that is appended to it. A truncated recording has no causes.
 pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
     if run.is_truncated {
         return Vec::new();
@@ -220,7 +218,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let silences = unanswered::find_silences(run);
     let is_total = silences.iter().any(|silence| silence.is_total);
     let silences = silences.into_iter().map(|silence| silence.explanation);
-    let mut first = count_mistakes(silences, command, |items| {
+    let mut first = group_by_failure(silences, command, |items| {
         format!(" (likewise {})", list(&items[1..]))
     });
     // Everything else may follow from a total silence.
@@ -231,7 +229,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
         return first;
     };
     first.extend(explanations.find_causes(items, command));
-    // If no mistake is certain, the first explanation still says what the nodes had seen.
+    // If no cause is certain, the first explanation still says what the nodes had seen.
     if first.iter().any(Cause::is_known) {
         first.retain(Cause::is_known);
     }
@@ -239,9 +237,8 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     first
 }
 
-/// The explanation of the operations that did not succeed, or of one that broke a rule, if `item`
-/// names it.
-pub fn tell_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
+/// Explains the unsuccessful operations, or one that broke a rule, if `item` names them.
+pub fn explain_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     match item {
         availability::ITEM => availability::explain(run),
         _ => operation::explain(run, item),
@@ -271,9 +268,9 @@ pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Caus
     availability::explain(run).map(|explanation| Cause::new(explanation, command))
 }
 
-/// Finds the mistakes in these explanations, the most frequent known one first. `describe_others`
-/// says which items have the same mistake as the first of them.
-fn count_mistakes(
+/// Groups explanations by failure, the most frequent known one first. `describe_others` describes
+/// the rest of a group.
+fn group_by_failure(
     explanations: impl Iterator<Item = Explanation>,
     command: &str,
     describe_others: impl Fn(&[String]) -> String,

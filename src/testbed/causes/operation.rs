@@ -13,9 +13,9 @@ use crate::workloads::{CheckId, Mark};
 /// The prefix of an item.
 const PREFIX: &str = "op";
 
-/// The item of the operation after which `check` first fails. A problem that
-/// depends on the final requests cannot always be replayed, and gets the last operation. Returns
-/// `None` if even an empty history has the problem.
+/// The item for the operation after which `check` first fails. A problem that depends on the final
+/// requests cannot always be replayed, and gets the last operation. Returns `None` if even an empty
+/// history has the problem.
 pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     let has_problem = |limit| {
         let verdict = replay_until(run, run.consistency.unwrap_or_default(), Some(limit));

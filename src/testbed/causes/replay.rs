@@ -1,11 +1,11 @@
-//! Runs the checker of a workload again on a recorded history.
+//! Reruns a workload's checker on a recorded history.
 //!
-//! The moments in the new verdict are those of [`Recorded::operations`]. So its
-//! [contradictions](crate::workloads::Problems::contradictions) lead to the recorded operations and to
+//! The new verdict uses the marks of [`Recorded::operations`], so its
+//! [contradictions](crate::workloads::Problems::contradictions) point to recorded operations and
 //! the messages between them.
 //!
-//! The history does not say which polls of `kafka` are final ones. So only Maelstrom's rules are
-//! complete, and not those of the testbed.
+//! The history does not say which `kafka` polls are final, so only Maelstrom's rules are fully
+//! checked, not the testbed's.
 
 use std::collections::BTreeMap;
 
@@ -15,8 +15,8 @@ use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Draws, Load, Mark, OperationId, Verdict};
 
-/// The checker's verdict on a recorded run. Transactions must follow these models. A run without a
-/// workload has an empty verdict.
+/// The checker's verdict on a recorded run; empty if the run has no workload. Transactions are
+/// checked against `consistency`.
 pub fn replay(run: &Recorded<'_>, consistency: Consistency) -> Verdict {
     replay_until(run, consistency, None)
 }
@@ -28,7 +28,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     };
     let mut load = workloads::create(workload, consistency, Draws::default(), run.nodes.len());
     let final_reads = find_final_reads(run, &*load);
-    // The beginnings and the ends in the order in which they happened.
+    // Invocations and completions, in chronological order.
     let mut events: Vec<(Mark, bool, usize)> = Vec::new();
     for (index, operation) in run.operations.iter().enumerate() {
         events.push((operation.begun, false, index));
@@ -60,21 +60,21 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
             load.handle_begin(&operation);
             open.insert(index, operation);
         } else if recorded.outcome == Outcome::Unknown {
-            // A crash of the client.
+            // The client crashed.
             load.handle_replacement(recorded.client);
         }
     }
     load.verdict()
 }
 
-/// Passes the end of an operation to the load.
+/// Reports a completed operation to the load.
 fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Operation) {
     let code = recorded.answer.get("code").and_then(Json::as_int);
     match (recorded.outcome, code) {
         (Outcome::Ok, _) => {
-            let body = read_answer(load, operation.kind, recorded);
+            let body = rebuild_reply(load, operation.kind, recorded);
             load.next_request(&operation, &body);
-            // The run's own checker has reported an answer in a wrong form.
+            // The original run's checker already reported malformed replies.
             let _ = load.handle_ok(&operation, &body);
         }
         (Outcome::Failed, Some(code)) => load.handle_refusal(&operation, code),
@@ -85,9 +85,8 @@ fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Oper
     }
 }
 
-/// The answer that [`Load::write_answer`] has written for this operation. An answer has at most
-/// one field of its own.
-fn read_answer(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'static> {
+/// Rebuilds the reply that [`Load::write_answer`] recorded. It has at most one workload field.
+fn rebuild_reply(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'static> {
     let Some(name) = load.answer_fields(kind).first() else {
         return Json::Object(Vec::new());
     };
@@ -103,20 +102,25 @@ fn read_answer(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'
     Json::Object(field.into_iter().collect())
 }
 
-/// For each client its final read, if the workload has any: its last operation, after the load of all
-/// clients has ended.
+/// Each client's final read, if the workload has them: its last operation, once all load has ended.
 fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usize> {
     if !load.has_final_phase() {
         return BTreeMap::new();
     }
-    let operations = run.operations.iter().enumerate();
-    let mut last: BTreeMap<usize, usize> = operations
+    let mut last: BTreeMap<usize, usize> = run
+        .operations
+        .iter()
+        .enumerate()
         .map(|(index, operation)| (operation.client, index))
         .collect();
     let is_last = |(index, operation): &(usize, &Operation<'_>)| last[&operation.client] == *index;
-    let load = run.operations.iter().enumerate();
-    let load = load.filter(|each| !is_last(each) || each.1.kind != "read");
-    let end = load.map(|(_, each)| each.ended.unwrap_or(each.begun)).max();
+    let end = run
+        .operations
+        .iter()
+        .enumerate()
+        .filter(|each| !is_last(each) || each.1.kind != "read")
+        .map(|(_, each)| each.ended.unwrap_or(each.begun))
+        .max();
     last.retain(|_, index| {
         let operation = &run.operations[*index];
         operation.kind == "read" && Some(operation.begun) > end
@@ -124,12 +128,15 @@ fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usiz
     last
 }
 
-/// The recorded operation with this name. It may come from a verdict on the recording, or from that of
-/// the run itself, where only the times are the same.
+/// Looks up a recorded operation. `id` may come from a replayed verdict, or from the original
+/// run's, where only the times match.
 pub fn find_operation<'a>(run: &'a Recorded<'_>, id: OperationId) -> Option<&'a Operation<'a>> {
-    let first = (run.operations).partition_point(|each| each.begun.time < id.begun.time);
-    let same_time = run.operations[first..].iter();
-    let same_time = same_time.take_while(|each| each.begun.time == id.begun.time);
-    let own = same_time.filter(|each| each.client == id.client && each.node.is_some());
-    own.min_by_key(|each| each.begun.index != id.begun.index)
+    let first = run
+        .operations
+        .partition_point(|each| each.begun.time < id.begun.time);
+    run.operations[first..]
+        .iter()
+        .take_while(|each| each.begun.time == id.begun.time)
+        .filter(|each| each.client == id.client && each.node.is_some())
+        .min_by_key(|each| each.begun.index != id.begun.index)
 }

@@ -16,14 +16,14 @@ use crate::workloads::words::{duration, list, seconds};
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;
 
-/// The maximum number of a node's log lines with the item. If there are more, the item is a common
-/// word, and only the first lines at the time of an event are shown.
+/// If more of a node's log lines contain the item, it is too common a word, and only the first
+/// lines around its events are shown.
 const MAX_LOG_LINES: usize = 6;
 
-/// The maximum length of a log line in an explanation. Unit: characters.
+/// The maximum length of a quoted log line, in characters.
 const MAX_LOG_LINE: usize = 110;
 
-/// The maximum length of a payload in a sentence. Unit: characters.
+/// The maximum length of a quoted payload, in characters.
 const MAX_PAYLOAD: usize = 60;
 
 /// How long after an event a node's log lines belong to it.
@@ -41,7 +41,7 @@ impl Explanation {
         }
     }
 
-    /// The text of the explanation: a space-time diagram with the sentences, and the conclusion.
+    /// Renders a space-time diagram with the sentences, followed by the conclusion.
     pub fn text(&self, run: &Recorded<'_>) -> String {
         let lanes = self.choose_lanes(run.nodes.len());
         let lane = |node: usize| lanes.iter().position(|other| *other == node);
@@ -49,9 +49,11 @@ impl Explanation {
         let mut text = diagram::head(names, &self.title);
         let mut hidden = 0;
         for sentence in &self.sentences {
-            let marks = sentence.marks.iter();
-            let marks = marks.filter_map(|(node, mark)| Some((lane(*node)?, *mark)));
-            let marks: Vec<(usize, char)> = marks.collect();
+            let marks: Vec<(usize, char)> = sentence
+                .marks
+                .iter()
+                .filter_map(|(node, mark)| Some((lane(*node)?, *mark)))
+                .collect();
             let is_subject = |(_, mark): &(usize, char)| *mark != '|';
             if !sentence.marks.is_empty() && !marks.iter().any(is_subject) {
                 hidden += 1;
@@ -83,8 +85,12 @@ impl Explanation {
 
     /// The conclusion and the facts, as one paragraph.
     pub fn paragraph(&self) -> String {
-        let sentences = [&self.conclusion].into_iter().chain(&self.facts);
-        sentences.map(String::as_str).collect::<Vec<_>>().join(" ")
+        [&self.conclusion]
+            .into_iter()
+            .chain(&self.facts)
+            .map(String::as_str)
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     /// The events as a short timeline. If there are too many, those at the nodes that matter stay.
@@ -106,11 +112,13 @@ impl Explanation {
 
     /// The node of each mark in the sentences.
     fn marked_nodes(&self) -> impl Iterator<Item = usize> {
-        let marks = self.sentences.iter().flat_map(|sentence| &sentence.marks);
-        marks.map(|(node, _)| *node)
+        self.sentences
+            .iter()
+            .flat_map(|sentence| &sentence.marks)
+            .map(|(node, _)| *node)
     }
 
-    /// The nodes with a lane: all, or if there are too many, first those that matter.
+    /// The nodes that get a lane. If not all fit, those that matter come first.
     fn choose_lanes(&self, nodes: usize) -> Vec<usize> {
         let mut lanes = BTreeSet::new();
         let important = self.nodes.iter().copied().chain(self.marked_nodes());
@@ -122,13 +130,13 @@ impl Explanation {
         lanes.into_iter().collect()
     }
 
-    /// Adds what happened to the nodes meanwhile: when they were killed, paused and restarted.
+    /// Adds the kills, pauses and restarts that happened meanwhile.
     pub(super) fn add_outages(&mut self, run: &Recorded<'_>) {
         let times = self.sentences.iter().map(|sentence| sentence.at);
         let Some((first, last)) = times.clone().min().zip(times.max()) else {
             return;
         };
-        // The nodes with the same event at the same time share a sentence.
+        // Nodes with the same event at the same time share a sentence.
         let mut events: BTreeMap<(Instant, &str), Vec<usize>> = BTreeMap::new();
         for (node, outages) in run.outages.iter().enumerate() {
             for outage in outages {
@@ -146,12 +154,13 @@ impl Explanation {
         for ((at, what), nodes) in events {
             if first <= at && at <= last {
                 let words = format!("{} {what}", run.subject(&nodes, ["is", "are"]));
-                (self.sentences).push(Sentence::at_nodes(at, &nodes, '#', words));
+                self.sentences
+                    .push(Sentence::at_nodes(at, &nodes, '#', words));
             }
         }
     }
 
-    /// Adds the nodes' own log lines about the item, and puts all sentences in the order of time.
+    /// Adds the nodes' log lines about the item, and sorts all sentences by time.
     pub(super) fn add_log_lines(&mut self, run: &Recorded<'_>) {
         let nodes: BTreeSet<usize> = self.marked_nodes().collect();
         let mut lines = Vec::new();
@@ -174,8 +183,10 @@ impl Explanation {
     /// Whether something happened at the node at this time or shortly before.
     fn has_event(&self, node: usize, at: Instant) -> bool {
         let is_now = |sentence: &&Sentence| sentence.at <= at && at - sentence.at <= MOMENT;
-        let mut sentences = self.sentences.iter().filter(is_now);
-        sentences.any(|sentence| sentence.marks.iter().any(|(other, _)| *other == node))
+        self.sentences
+            .iter()
+            .filter(is_now)
+            .any(|sentence| sentence.marks.iter().any(|(other, _)| *other == node))
     }
 }
 
@@ -223,28 +234,30 @@ impl Recorded<'_> {
         Sentence::at_nodes(line.at, &[node], '!', words)
     }
 
-    /// Says how many lines of the nodes' logs are in none of these explanations, and which files have them.
-    /// `None` if each line is in an explanation.
+    /// Says how many log lines these explanations omit, and which files hold them; `None` if none.
     pub fn describe_hidden_lines(&self, explanations: &[Explanation]) -> Option<String> {
-        let sentences = explanations.iter().flat_map(|each| &each.sentences);
-        let shown: BTreeSet<(Instant, &str)> = sentences
+        let shown: BTreeSet<(Instant, &str)> = explanations
+            .iter()
+            .flat_map(|each| &each.sentences)
             .map(|sentence| (sentence.at, sentence.words.as_str()))
             .collect();
         let (mut count, mut files) = (0, Vec::new());
         for (node, name) in self.nodes.iter().enumerate() {
-            let lines = self.read_log(node).iter();
-            let lines = lines.filter(|line| !line.text.trim().is_empty() && !is_echo(&line.text));
-            let hidden = lines.filter(|line| {
-                let words = self.describe_log_line(node, line).words;
-                !shown.contains(&(line.at, words.as_str()))
-            });
-            let hidden = hidden.count();
+            let hidden = self
+                .read_log(node)
+                .iter()
+                .filter(|line| !line.text.trim().is_empty() && !is_echo(&line.text))
+                .filter(|line| {
+                    let words = self.describe_log_line(node, line).words;
+                    !shown.contains(&(line.at, words.as_str()))
+                })
+                .count();
             count += hidden;
             files.extend((hidden > 0).then(|| format!("{name}.log")));
         }
-        let (folder, lines) = (self.folder.join("node-logs"), plural(count, "line"));
-        let (folder, files) = (folder.display(), list(files));
-        (count > 0).then(|| format!("Not shown: {lines} of stderr, in {folder} ({files})"))
+        let (dir, lines) = (self.folder.join("node-logs"), plural(count, "line"));
+        let (dir, files) = (dir.display(), list(files));
+        (count > 0).then(|| format!("Not shown: {lines} of stderr, in {dir} ({files})"))
     }
 }
 

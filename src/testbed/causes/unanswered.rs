@@ -44,7 +44,7 @@ struct Request<'a> {
     operation: &'a Operation<'a>,
     /// The reply, if it came before the client gave up.
     reply: Option<&'a Message<'a>>,
-    /// Whether the client waited in vain, and the testbed did not interfere.
+    /// Whether the client timed out without the testbed interfering.
     is_open: bool,
 }
 
@@ -73,7 +73,8 @@ pub fn find_silences(run: &Recorded<'_>) -> Vec<Silence> {
         (0..run.nodes.len())
             .map(requests)
             .filter_map(|requests| {
-                (requests.find_wrong_id())
+                requests
+                    .find_wrong_id()
                     .or_else(|| requests.find_unflushed())
                     .or_else(|| requests.find_stop())
                     .or_else(|| requests.find_gaps())
@@ -93,9 +94,13 @@ impl<'a> Recorded<'a> {
         &self,
         operation: &Operation<'_>,
     ) -> Option<(&Message<'a>, Option<&Message<'a>>)> {
-        let index = (self.messages).binary_search_by_key(&operation.begun, |each| each.sent);
+        let index = self
+            .messages
+            .binary_search_by_key(&operation.begun, |each| each.sent);
         let request = &self.messages[index.ok()?];
-        let reply = (self.messages_after(request.sent).iter())
+        let reply = self
+            .messages_after(request.sent)
+            .iter()
             .take_while(|each| Some(each.sent) <= operation.ended)
             .find(|each| {
                 each.dest == request.src && id(each, "in_reply_to") == id(request, "msg_id")
@@ -108,7 +113,11 @@ impl<'a> Recorded<'a> {
         let (node, begun, ended) = (operation.node?, operation.begun, operation.ended?);
         let overlaps =
             |start: Mark, end: Option<Mark>| start < ended && end.is_none_or(|end| begun < end);
-        if (self.unread.iter()).any(|each| each.node == node && overlaps(each.start, each.end)) {
+        if self
+            .unread
+            .iter()
+            .any(|each| each.node == node && overlaps(each.start, each.end))
+        {
             return Some(Reason::Unread);
         }
         let mut outages = self.outages[node].iter();
@@ -117,7 +126,8 @@ impl<'a> Recorded<'a> {
             Some(_) => return Some(Reason::Pause),
             None => {}
         }
-        (self.stalls.iter())
+        self.stalls
+            .iter()
             .filter(|stall| stall.time >= LONG && stall.node.is_none_or(|other| other == node))
             .any(|stall| begun.time < stall.end && stall.end < ended.time + stall.time)
             .then_some(Reason::Stall)
@@ -136,8 +146,9 @@ impl<'a> Recorded<'a> {
             ),
             (_, None) => "replied to a client that had given up".into(),
         };
-        let until =
-            (unread.end).map_or(String::new(), |end| format!(" until {}", seconds(end.time)));
+        let until = unread
+            .end
+            .map_or(String::new(), |end| format!(" until {}", seconds(end.time)));
         format!(
             "Like Maelstrom, the testbed ignored {name}'s output from {}{until}, because {name} {trigger}",
             seconds(unread.start.time)
@@ -161,7 +172,9 @@ impl<'a> Recorded<'a> {
 
 impl<'a> Requests<'a> {
     fn new(run: &'a Recorded<'a>, exchanges: &'a OnceCell<Exchanges<'a>>, node: usize) -> Self {
-        let all = (run.operations.iter())
+        let all = run
+            .operations
+            .iter()
             .filter(|operation| operation.node == Some(node))
             .filter_map(|operation| {
                 let (message, reply) = run.find_exchange(operation)?;
@@ -193,8 +206,10 @@ impl<'a> Requests<'a> {
 
     /// What the node sent after this moment.
     fn sent_after(&self, at: Mark) -> impl Iterator<Item = &'a Message<'a>> {
-        let later = self.run.messages_after(at).iter();
-        later.filter(|each| each.src == Party::Node(self.node))
+        self.run
+            .messages_after(at)
+            .iter()
+            .filter(|each| each.src == Party::Node(self.node))
     }
 
     /// A total silence whose evidence is these requests, and some other messages.
@@ -292,7 +307,8 @@ impl<'a> Requests<'a> {
             "{name} replied to {client}'s {kind} with {found}, but the request had msg_id {wanted}."
         );
         if let Some(found) = id(reply, "in_reply_to")
-            && let Some(own) = (self.sent_after(request.sent))
+            && let Some(own) = self
+                .sent_after(request.sent)
                 .take_while(|each| each.sent < reply.sent)
                 .find(|each| id(each, "msg_id") == Some(found))
         {
@@ -312,8 +328,8 @@ impl<'a> Requests<'a> {
     /// The node's replies only appeared when its stdin was closed.
     fn find_unflushed(&self) -> Option<Silence> {
         let closed = self.run.input_ended?;
-        let late = self.sent_after(closed);
-        let late: BTreeSet<_> = late
+        let late: BTreeSet<_> = self
+            .sent_after(closed)
             .map(|each| (each.dest, id(each, "in_reply_to")))
             .collect();
         let is_late =
@@ -321,7 +337,8 @@ impl<'a> Requests<'a> {
         let first = self.open().find(is_late)?;
         let count = plural(self.open().filter(is_late).count(), "request");
         // Any later output would have flushed the buffer.
-        let was_writing = (self.sent_after(first.message.sent))
+        let was_writing = self
+            .sent_after(first.message.sent)
             .any(|each| each.sent.time > first.message.sent.time + LONG && each.sent < closed);
         let hint = if was_writing {
             ", although it kept sending other messages"
@@ -335,9 +352,12 @@ impl<'a> Requests<'a> {
 
     /// The node stopped replying for good.
     fn find_stop(&self) -> Option<Silence> {
-        let answered = self.all.iter().filter(|each| each.reply.is_some());
-        let answered = answered.max_by_key(|each| each.operation.ended);
-        let last = answered.and_then(|each| each.reply);
+        let succeeded = self
+            .all
+            .iter()
+            .filter(|each| each.reply.is_some())
+            .max_by_key(|each| each.operation.ended);
+        let last = succeeded.and_then(|each| each.reply);
         let is_later = |each: &&Request<'a>| Some(each.message.sent) > last.map(|last| last.sent);
         let later: Vec<&Request<'a>> = self.all.iter().filter(is_later).collect();
         if later.len() < MIN_UNANSWERED || !later.iter().all(|each| each.is_open) {
@@ -356,7 +376,7 @@ impl<'a> Requests<'a> {
         text += &activity;
         let period = [since.time, first.message.sent.time];
         text += &self.run.describe_error(self.node, period);
-        let requests: Vec<&Request<'a>> = answered.into_iter().chain([first]).collect();
+        let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
         let others = last_messages.into_iter().chain(self.last_contact(first));
         Some(self.report("got no answer from some moment on", text, &requests, others))
     }
@@ -370,8 +390,8 @@ impl<'a> Requests<'a> {
         })
     }
 
-    /// Says what the node sent after this moment. If it fell silent, also returns its last message and
-    /// the next one that it received.
+    /// Says what the node sent after this moment. If it fell silent, also returns its last message
+    /// and the next one that it received.
     fn describe_activity(&self, since: Mark) -> (String, Vec<&'a Message<'a>>) {
         let Some(last) = self.sent_after(Mark::default()).last() else {
             return Default::default();
@@ -386,7 +406,10 @@ impl<'a> Requests<'a> {
                 Vec::new(),
             );
         }
-        let next = (self.run.messages.iter())
+        let next = self
+            .run
+            .messages
+            .iter()
             .filter(|each| each.dest == Party::Node(self.node) && each.is_between_servers())
             .filter(|each| each.arrived > Some(last.sent))
             .min_by_key(|each| each.arrived);
@@ -407,11 +430,11 @@ impl<'a> Requests<'a> {
         let name = self.name;
         let text = format!("{open} of {all} {kind} requests to {name} timed out.");
         let replied = |each: &&Request<'a>| each.reply.map(|reply| reply.sent);
-        let before = same.filter(|each| each.message.sent < first.message.sent);
-        let answered = before
+        let succeeded = same
+            .filter(|each| each.message.sent < first.message.sent)
             .filter(|each| each.reply.is_some())
             .max_by_key(replied);
-        let requests: Vec<&Request<'a>> = answered.into_iter().chain([first]).collect();
+        let requests: Vec<&Request<'a>> = succeeded.into_iter().chain([first]).collect();
         Some(Silence {
             is_total: false,
             ..self.report("got no answer", text, &requests, self.last_contact(first))

@@ -1,4 +1,4 @@
-//! The outcome, for people: report and page; and for scripts, as Maelstrom writes it.
+//! Presents a run's outcome: as text and HTML for people, and in Maelstrom's formats for scripts.
 
 pub mod maelstrom;
 pub mod motion;

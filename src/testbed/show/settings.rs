@@ -1,4 +1,4 @@
-//! The settings of a run, as the terminal and the page show them.
+//! A run's settings, as the terminal and the report show them.
 
 use std::time::Duration;
 
@@ -16,8 +16,8 @@ fn percent(chance: f64) -> String {
     format!("{}%", (chance * 100.0) as f32)
 }
 
-/// The name and value of each setting, for the report page. Faults, losses and stalls are omitted if
-/// there are none.
+/// The name and value of each setting, for the report page. Faults, losses and stalls are omitted
+/// if there are none.
 pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     let network = &options.network;
     let mut settings = Vec::new();
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn the_headline_has_only_the_settings_that_are_in_use() {
+    fn the_headline_omits_unused_settings() {
         assert_eq!(
             headline_of("--seed 3 --virtual"),
             "broadcast: 25 nodes, 100 ms latency, 100 ops/s for 20 s (simulated, seed 3)\n\n"

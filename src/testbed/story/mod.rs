@@ -9,8 +9,8 @@
 //! 500 broadcast n3 13
 //! ```
 //!
-//! `src/docs/stories.md` is the reference. People write stories by hand, so every
-//! mistake is an error that names the line and the right form.
+//! `src/docs/stories.md` is the reference. People write stories by hand, so every error names the
+//! line and the expected syntax.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -25,7 +25,7 @@ use hubcast::workload::Name;
 use crate::terminal::strip_controls;
 use crate::workloads::{Load, Operation, join_with_or};
 
-/// The workloads of stories. The first one that has all requests of a story is its workload.
+/// The workloads that stories support. A story uses the first one that has all its requests.
 const WORKLOADS: [Name; 5] = [
     Name::Broadcast,
     Name::Kafka,
@@ -34,17 +34,17 @@ const WORKLOADS: [Name; 5] = [
     Name::Txn,
 ];
 
-/// The log to which clients send their messages.
+/// The key of the log that stories use.
 pub const KEY: &str = "0";
 
-/// The mistake in a transaction.
-const TXN_FORM: &str = "a transaction is a list of reads ('r KEY') and writes ('w KEY VALUE'), \
+/// The error for a malformed transaction.
+const TXN_SYNTAX: &str = "a transaction is a list of reads ('r KEY') and writes ('w KEY VALUE'), \
                         such as: txn n1 r 1 w 1 6";
 
-/// The latest time of a step. Unit: milliseconds.
+/// The latest time for a step, in milliseconds.
 ///
-/// This is ten minutes. A hub that probes a dead node sends four messages a second, and a longer
-/// transcript would be of no use.
+/// A hub that probes a dead node sends four messages a second, so a transcript of more than ten
+/// minutes would be useless.
 const MAX_TIME: u64 = 600_000;
 
 /// The largest cluster in a story, which is that of challenges 3d and 3e.
@@ -55,7 +55,7 @@ pub const MAX_NODES: usize = 25;
 pub enum Action {
     /// A client sends this value to this node as a `broadcast`.
     Broadcast(usize, i64),
-    /// A client sends this message for the log to this node.
+    /// A client appends this message to the log at this node.
     Send(usize, i64),
     /// A client adds this number to the counter.
     Add(usize, i64),
@@ -65,11 +65,10 @@ pub enum Action {
     Commit(usize, i64),
     /// A client asks this node for the log's committed offset.
     Committed(usize),
-    /// A client sends this transaction to this node. Each part has its key, and the number that it writes;
-    /// `None` if it reads.
+    /// A client sends this transaction to this node. Each part has a key and the value to write, or
+    /// `None` for a read.
     Txn(usize, Vec<(i64, Option<i64>)>),
-    /// The network loses a message from the first node to the second: the one with this number, from
-    /// now on. The next one has number 1.
+    /// The network drops the nth message from the first node to the second. The next message is 1.
     Lose(usize, usize, u64),
     /// The network drops the next message between these two nodes, whichever way it goes.
     LoseEither(usize, usize),
@@ -79,17 +78,17 @@ pub enum Action {
     Cut(usize, usize),
     /// Messages between these two nodes are dropped, in both directions.
     CutLink(usize, usize),
-    /// All cuts end.
+    /// Heals all links.
     Heal,
-    /// The cuts between this node and all others end.
+    /// Heals all of this node's links.
     HealNode(usize),
-    /// The cuts between these two nodes end.
+    /// Heals the link between these two nodes.
     HealLink(usize, usize),
-    /// This node stops.
+    /// Crashes this node.
     Kill(usize),
-    /// This node starts again.
+    /// Restarts this node.
     Start(usize),
-    /// The transcript gets this sentence.
+    /// Adds this sentence to the transcript.
     Say(String),
     /// The run ends.
     End,
@@ -118,7 +117,7 @@ impl Action {
         )
     }
 
-    /// The workloads that have this client's request; all of them for other steps.
+    /// The workloads that support this request; all of them for other steps.
     fn workloads(&self) -> &'static [Name] {
         match self {
             Action::Broadcast(..) => &[Name::Broadcast],
@@ -131,8 +130,7 @@ impl Action {
         }
     }
 
-    /// The type and the fields of a client's request, as the history of a run has them. `None` for other
-    /// steps.
+    /// A request's type and fields, as the history records them. `None` for other steps.
     pub fn request(&self, workload: Name) -> Option<(&'static str, Json<'static>)> {
         let object = |name: &'static str, value| Json::Object(vec![(name.into(), value)]);
         Some(match self {
@@ -181,7 +179,8 @@ impl Action {
         load.replay(client, kind, &fields)
     }
 
-    /// The directions between `nodes` nodes that this step cuts or heals, each as (source, destination).
+    /// The directions between `nodes` nodes that this step cuts or heals, each as (source,
+    /// destination).
     pub fn directions(&self, nodes: usize) -> Vec<(usize, usize)> {
         let all = (0..nodes).flat_map(|src| (0..nodes).map(move |dest| (src, dest)));
         let is_affected = |&(src, dest): &(usize, usize)| match *self {
@@ -198,7 +197,7 @@ impl Action {
             .collect()
     }
 
-    /// Changes the directions that are cut as this step does.
+    /// Applies this step to the set of cut directions.
     pub fn change_cuts(&self, nodes: usize, cut: &mut BTreeSet<(usize, usize)>) {
         let directions = self.directions(nodes);
         match self {
@@ -213,34 +212,31 @@ impl Action {
 /// A story for `./run.sh trace`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Story {
-    /// The workload of the clients' requests.
     pub workload: Name,
-    /// The number of nodes.
     pub nodes: usize,
     /// The seed for random choices, such as stale reads from `seq-kv`; `None` for the default.
     pub seed: Option<u64>,
-    /// The latency between two nodes.
+    /// The one-way latency between nodes.
     pub latency: Duration,
-    /// The nodes' promise.
+    /// The nodes' latency target.
     pub within: Duration,
-    /// Whether the nodes have journals.
     pub has_journals: bool,
     /// Whether the nodes have exchanged values and measured their links before the first step.
     pub is_warm: bool,
     /// Whether each running node must have all values at the end.
     pub expects_all: bool,
-    /// The steps with their times, in ascending order.
+    /// The steps, in chronological order.
     pub actions: Vec<(Instant, Action)>,
-    /// The text of the story.
+    /// The source text.
     pub text: String,
 }
 
 /// An error in a line of a story.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadLine {
-    /// The line's number, from 1 on.
+    /// The line number, starting at 1.
     line: usize,
-    /// The mistake, and the right form.
+    /// What is wrong, and the expected syntax.
     reason: String,
 }
 
@@ -283,7 +279,7 @@ impl FromStr for Story {
                 return Err(bad("'warm' only works with broadcast or send".into()));
             }
         }
-        // With a setting, it is a story of nodes to which nothing happens.
+        // Settings alone make a valid story, in which nothing happens.
         if story.actions.is_empty() && !state.has_settings {
             return Err(BadLine {
                 line: text.lines().count().max(1),
@@ -294,8 +290,8 @@ impl FromStr for Story {
     }
 }
 
-/// Returns a line without its comment. In the text of `say`, a `#` only starts a comment if no other
-/// character follows it directly, so that `#3b` stays.
+/// Returns a line without its comment. In the text of `say`, a `#` only starts a comment if no
+/// other character follows it directly, so that `#3b` stays.
 fn strip_comment(line: &str) -> &str {
     let event = line.split_whitespace().nth(1);
     let is_say = event.is_some_and(|word| word.eq_ignore_ascii_case("say"))
@@ -307,35 +303,37 @@ fn strip_comment(line: &str) -> &str {
     start.map_or(line, |(at, _)| &line[..at])
 }
 
-/// The state of the cluster after the lines so far. It shows which steps make sense next.
+/// The cluster's state after the lines so far, which decides what steps may come next.
 #[derive(Debug, Default)]
 struct State {
     down: Vec<usize>,
     /// The directions that are cut.
     cut: BTreeSet<(usize, usize)>,
     has_settings: bool,
-    /// The workloads that have all requests so far.
+    /// The workloads that support all requests so far.
     workloads: Vec<Name>,
     is_over: bool,
 }
 
 impl Story {
-    /// Whether the story uses the log, and not `broadcast`.
+    /// Whether the story uses the log rather than `broadcast`.
     pub fn is_log(&self) -> bool {
         self.workload == Name::Kafka
     }
 
-    /// What clients give to the nodes, each by the name under which `trace RUN ITEM` finds it.
+    /// The items that clients send, named as `trace RUN ITEM` expects.
     pub fn items(&self) -> Vec<String> {
         let (mut additions, mut transactions) = (1.., 0..);
-        let items = self.actions.iter().filter_map(|(_, action)| match action {
-            Action::Broadcast(_, value) => Some(value.to_string()),
-            Action::Send(_, message) => Some(format!("{KEY}/{message}")),
-            Action::Add(..) => additions.next().map(|number: u32| number.to_string()),
-            Action::Txn(..) => transactions.next().map(|number: u32| format!("T{number}")),
-            _ => None,
-        });
-        items.collect()
+        self.actions
+            .iter()
+            .filter_map(|(_, action)| match action {
+                Action::Broadcast(_, value) => Some(value.to_string()),
+                Action::Send(_, message) => Some(format!("{KEY}/{message}")),
+                Action::Add(..) => additions.next().map(|number: u32| number.to_string()),
+                Action::Txn(..) => transactions.next().map(|number: u32| format!("T{number}")),
+                _ => None,
+            })
+            .collect()
     }
 
     /// The values that the story broadcasts or sends, in order.
@@ -346,10 +344,9 @@ impl Story {
         })
     }
 
-    /// Reads one line of the story.
     fn read_line(&mut self, text: &str, state: &mut State) -> Result<(), String> {
         let text = strip_comment(text).trim();
-        // Telephones and word processors begin a line with a capital letter.
+        // Phones and word processors capitalise the start of a line.
         let lowercase = text.to_ascii_lowercase();
         let mut words = Words {
             rest: lowercase.split_whitespace().peekable(),
@@ -427,7 +424,7 @@ impl Story {
 }
 
 impl State {
-    /// Changes the state by an action. Returns an error if the action makes no sense now.
+    /// Applies an action, or rejects it if it makes no sense in this state.
     fn apply(&mut self, action: &Action, nodes: usize) -> Result<(), String> {
         let before = self.workloads.clone();
         self.workloads
@@ -473,7 +470,7 @@ impl State {
     }
 }
 
-/// The names of workloads, as alternatives.
+/// Lists workloads, joined by "or".
 fn names(workloads: &[Name]) -> String {
     let names = workloads.iter().map(|each| each.name().to_owned());
     join_with_or(&names.collect::<Vec<_>>())
@@ -496,7 +493,7 @@ impl<'a> Words<'a> {
         self.rest.peek().is_none()
     }
 
-    /// Reads what follows the time of a step. `line` is the whole line, in its original case.
+    /// Reads what follows a step's time. `line` is the whole line, in its original case.
     fn action(&mut self, line: &str) -> Result<Action, String> {
         Ok(match self.word() {
             "broadcast" => self.request("broadcast", Action::Broadcast)?,
@@ -594,11 +591,11 @@ impl<'a> Words<'a> {
         let mut parts = Vec::new();
         while parts.is_empty() || !self.is_empty() {
             let kind = self.word();
-            let mut number = || self.word().parse::<i64>().map_err(|_| TXN_FORM);
+            let mut number = || self.word().parse::<i64>().map_err(|_| TXN_SYNTAX);
             parts.push(match kind {
                 "r" => (number()?, None),
                 "w" => (number()?, Some(number()?)),
-                _ => return Err(TXN_FORM.into()),
+                _ => return Err(TXN_SYNTAX.into()),
             });
         }
         Ok(parts)
@@ -628,7 +625,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_story_has_settings_comments_and_steps() {
+    fn parses_settings_comments_and_steps() {
         let text = "# A story.\nnodes 3\n latency 50 # fast\nwithin 200\njournal\nwarm\n\n\
             0 broadcast n1 -11\n0 lose n0 n2\n20 cut n2\n20 cut n1 n0\n30 heal\n\
             40 kill n2\n50 start n2 # again\n60 say  Hear, hear!\n70 end";
@@ -639,8 +636,11 @@ mod tests {
         );
         assert_eq!(story.latency, Duration::from_millis(50));
         assert_eq!(story.within, Duration::from_millis(200));
-        let steps = story.actions.iter();
-        let actions: Vec<Action> = steps.map(|(_, action)| action.clone()).collect();
+        let actions: Vec<Action> = story
+            .actions
+            .iter()
+            .map(|(_, action)| action.clone())
+            .collect();
         let expected = [
             Action::Broadcast(1, -11),
             Action::Lose(0, 2, 1),
@@ -657,7 +657,7 @@ mod tests {
     }
 
     #[test]
-    fn a_story_can_have_capital_letters_and_tabs() {
+    fn accepts_capital_letters_and_tabs() {
         let text = "Nodes\t3\n0 Broadcast\tN1  11\n5 SAY We say Hello.\nExpect all";
         let story: Story = text.parse().expect("a story");
         assert!(story.nodes == 3 && story.expects_all);
@@ -670,7 +670,7 @@ mod tests {
     }
 
     #[test]
-    fn a_story_can_be_without_a_step_and_can_expect_all_values() {
+    fn steps_and_expect_all_are_optional() {
         let story: Story = "nodes 3".parse().expect("a story");
         assert!(story.actions.is_empty() && !story.expects_all);
         let story: Story = "0 broadcast n1 11\nexpect all".parse().expect("a story");
@@ -678,7 +678,7 @@ mod tests {
     }
 
     #[test]
-    fn the_workload_follows_from_the_requests_or_is_a_setting() {
+    fn the_workload_is_inferred_unless_it_is_set() {
         for (text, workload) in [
             ("nodes 3", Name::Broadcast),
             ("0 read n1", Name::Broadcast),
@@ -694,7 +694,7 @@ mod tests {
     }
 
     #[test]
-    fn cuts_and_losses_can_be_chosen_one_by_one() {
+    fn cuts_and_heals_links_individually() {
         let text = "nodes 3\n0 cut n1 n2 both\n0 cut n0\n1 heal n2 n1\n2 heal n0\n3 lose n0 n1 2";
         let story: Story = text.parse().expect("a story");
         let directions = |index: usize| story.actions[index].1.directions(3);
@@ -705,7 +705,7 @@ mod tests {
     }
 
     #[test]
-    fn the_error_for_a_wrong_line_has_its_number_and_the_right_form() {
+    fn errors_name_the_line_and_the_expected_syntax() {
         for (text, message) in [
             (
                 "\n0 broadcast n5 1",
@@ -791,7 +791,7 @@ mod tests {
     }
 
     #[test]
-    fn say_keeps_a_hash_inside_its_text_and_loses_control_codes() {
+    fn say_keeps_an_inner_hash_and_strips_control_codes() {
         let text = "#0 say no\n0 say \x1b[2JChallenge #3b # comment\n1 say b #\n2 end#comment";
         let story: Story = text.parse().expect("a story");
         let actions: Vec<Action> = story.actions.into_iter().map(|step| step.1).collect();

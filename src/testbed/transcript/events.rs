@@ -14,7 +14,7 @@ impl Tracer<'_> {
         }
         for event in &events {
             if matches!(event, Event::Departs(Direction::Leaves)) {
-                self.transcript.departures.insert((node, self.last_event));
+                self.transcript.flushes.insert((node, self.last_event));
             }
             if let Some(words) = self.describe_event(node, event, &events) {
                 self.line(Tone::Plain, &[(node, '!')], &words);
@@ -23,8 +23,8 @@ impl Tracer<'_> {
         self.describe_earlier_probes(node, &events);
     }
 
-    /// Describes a log event; `turn` has all events of the same turn. Returns `None` for events
-    /// that cannot happen here, and for those that are visible in the node's messages.
+    /// Describes a log event; `turn` holds all events of the same turn. Returns `None` for events
+    /// that cannot happen here or that the node's messages already show.
     pub(super) fn describe_event(
         &self,
         node: usize,
@@ -88,7 +88,7 @@ impl Tracer<'_> {
         })
     }
 
-    /// Describes a retransmission: the items, the reason, and when a probe is repeated.
+    /// Describes a retransmission: its items, its reason, and when the next probe is due.
     fn describe_resend(
         &self,
         node: usize,
@@ -115,16 +115,17 @@ impl Tracer<'_> {
             return format!("{name} retransmits {items} to {peer}, from offset {offset} ({cause})");
         }
         let again = |event: &Event| matches!(event, Event::Resent(to, ..) if to == peer);
-        let next = self.forecast_event(node, again);
-        let next = next.map_or(String::new(), |at| {
-            let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
-            format!("; next probe in {seconds:.2} s")
-        });
+        let next = self
+            .forecast_event(node, again)
+            .map_or(String::new(), |at| {
+                let seconds = (at - self.simulation.cluster.now()).as_secs_f64();
+                format!("; next probe in {seconds:.2} s")
+            });
         let cause = describe_cause(cause, peer);
         format!("{name} probes {peer} from offset {offset} ({cause}){next}")
     }
 
-    /// Adds a sentence for each suspect whose next probe will now be earlier than before.
+    /// Adds a sentence for each suspect whose next probe has moved up.
     fn describe_earlier_probes(&mut self, node: usize, events: &[Event]) {
         for peer in (0..self.story.nodes).filter(|peer| *peer != node) {
             if !self.is_suspect(node, peer) {
@@ -153,13 +154,13 @@ impl Tracer<'_> {
     }
 }
 
-/// Describes that `node` or `peer` is now the backup hub of the other one: the first of them in
-/// the list of nodes.
+/// Announces a backup hub: whichever of `node` and `peer` has the lower index.
 fn describe_backup_hub(node: usize, peer: &str) -> String {
     let name = cluster::name(node);
-    match cluster::index(peer).unwrap_or_default() < node {
-        true => format!("{name} uses {peer} as its backup hub: {peer} replied"),
-        false => format!("{name} is the backup hub of {peer}: {peer} replied"),
+    if cluster::index(peer).unwrap_or_default() < node {
+        format!("{name} uses {peer} as its backup hub: {peer} replied")
+    } else {
+        format!("{name} is the backup hub of {peer}: {peer} replied")
     }
 }
 

@@ -7,7 +7,7 @@ use hubcast::time::Instant;
 use super::Tracer;
 
 impl Tracer<'_> {
-    /// The end of a forecast. It is later than any timer of a node.
+    /// How far a forecast looks: beyond any of a node's timers.
     fn forecast_end(&self) -> Instant {
         self.simulation.cluster.now()
             + BACKOFF_CAP
@@ -15,12 +15,11 @@ impl Tracer<'_> {
             + self.story.latency * 10
     }
 
-    /// The time at which a node will log an event for which `is_searched` is true, if it receives
-    /// nothing until then. A copy of the node runs ahead to find out.
+    /// When a node will log an event that satisfies `is_wanted`, if it receives nothing first.
     pub(super) fn forecast_event(
         &self,
         node: usize,
-        is_searched: impl Fn(&Event) -> bool,
+        is_wanted: impl Fn(&Event) -> bool,
     ) -> Option<Instant> {
         let mut copy = self.simulation.cluster.nodes()[node].copy();
         while copy.poll_event().is_some() {}
@@ -30,7 +29,7 @@ impl Tracer<'_> {
             let _ = copy.poll_persist(&mut Vec::new());
             while copy.poll_transmit(&mut Vec::new()) {}
             while let Some(event) = copy.poll_event() {
-                if is_searched(&event) {
+                if is_wanted(&event) {
                     return Some(at);
                 }
             }
@@ -38,16 +37,15 @@ impl Tracer<'_> {
         None
     }
 
-    /// The time at which a node will send its batch, if there is one.
-    pub(super) fn forecast_departure(&self, node: usize, direction: Direction) -> Option<Instant> {
+    /// When a node will flush its batch, if it has one.
+    pub(super) fn forecast_flush(&self, node: usize, direction: Direction) -> Option<Instant> {
         self.forecast_event(
             node,
             |event| matches!(event, Event::Departs(towards) if *towards == direction),
         )
     }
 
-    /// The time at which the link from `node` to a suspect will send its next probe by its own
-    /// timer. A copy of the link runs ahead to find out.
+    /// When the link from `node` to a suspect will next probe on its own timer.
     pub(super) fn forecast_probe(&self, node: usize, peer: usize) -> Option<Instant> {
         let mut copy = self.link(node, peer)?.clone();
         let end = self.forecast_end();

@@ -1,4 +1,4 @@
-//! The tracer as the host of its nodes: it lets them take their turns, and describes each one.
+//! Hosts the nodes in the tracer, which runs and describes each turn.
 
 use hubcast::json::Json;
 use hubcast::message::Message;
@@ -23,11 +23,14 @@ impl Host for Tracer<'_> {
 
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure> {
         loop {
-            // The clock stands still while lines wait for their nodes.
+            // The clock stands still while lines are waiting for delivery.
             let is_free = self.arrivals.is_empty();
-            match (self.simulation).next(if is_free { until } else { self.now() }) {
+            match self
+                .simulation
+                .next(if is_free { until } else { self.now() })
+            {
                 Some(Step::Sent(node, line)) => {
-                    self.describe_answer(node, &line);
+                    self.describe_reply(node, &line);
                     return Ok(Some((node, line)));
                 }
                 Some(Step::Timer(node)) => {
@@ -51,7 +54,7 @@ impl Host for Tracer<'_> {
 
     fn handle_drop(&mut self, id: u64, why: DropReason) {
         self.last_event = self.now();
-        // A message that was lost at once is not there.
+        // A message that was dropped on sending is already gone.
         if let Some(packet) = self.packets.remove(&id) {
             let reason = match why {
                 DropReason::Partition => "the link is cut",
@@ -102,15 +105,15 @@ impl Host for Tracer<'_> {
 }
 
 impl Tracer<'_> {
-    /// A node receives a line. The story has described the clients' requests, unless they had to wait.
-    /// The testbed's own requests are no part of the story.
+    /// Delivers a line to a node. Client requests have been described already, unless they were
+    /// queued. The testbed's own requests are not part of the story.
     fn receive_line(&mut self, node: usize, line: &[u8]) -> Result<(), Failure> {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(message) = Message::read(&json) else {
             return Ok(());
         };
         if let Some(src) = cluster::index(message.src) {
-            // The messages from one node to another arrive in the order in which they were sent.
+            // Each link delivers in order.
             let is_same = |packet: &Packet| (packet.src, packet.dest) == (src, node);
             let first = self.packets.iter().find(|(_, packet)| is_same(packet));
             let id = first.map(|(id, _)| *id);
@@ -132,21 +135,23 @@ impl Tracer<'_> {
             return self.take_turn(node, line, None);
         }
         let events = self.simulation.deliver(node, line)?;
-        // The number of an `init` is that of the incarnation. Nothing is told of the first one.
+        // An `init`'s id is the incarnation number. The first incarnation is not described.
         if message.kind() == Ok("init") && id > 1 {
             self.describe_events(node, events);
         }
         Ok(())
     }
 
-    /// Notes a node's answer to a client. That of the log has the offset, or an error.
-    fn describe_answer(&mut self, node: usize, line: &[u8]) {
+    /// Handles a node's reply to a client. For the log, it holds an offset or an error.
+    fn describe_reply(&mut self, node: usize, line: &[u8]) {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(Message { dest, body, .. }) = Message::read(&json) else {
             return;
         };
-        let request = body.get("in_reply_to").and_then(Json::as_int);
-        let request = request.map(|request| (dest.to_owned(), request));
+        let request = body
+            .get("in_reply_to")
+            .and_then(Json::as_int)
+            .map(|request| (dest.to_owned(), request));
         let Some(value) = request.and_then(|request| self.requests.remove(&request)) else {
             return;
         };
@@ -155,20 +160,21 @@ impl Tracer<'_> {
             self.accepted.insert(value);
         }
         if self.story.is_log() {
-            let answer = match offset {
+            let reply = match offset {
                 Some(offset) => format!("{value} has offset {offset}"),
                 None => body.text("text").unwrap_or("an error").into(),
             };
-            let words = format!("n{node} replies to its client: {answer}");
+            let words = format!("n{node} replies to its client: {reply}");
             self.line(Tone::Bold, &[(node, '@')], &words);
         }
     }
 
-    /// What a client sends: a value, or a message for the log.
+    /// What clients send: values, or log messages.
     pub(super) fn item(&self) -> &'static str {
-        match self.story.is_log() {
-            true => "message",
-            false => "value",
+        if self.story.is_log() {
+            "message"
+        } else {
+            "value"
         }
     }
 }

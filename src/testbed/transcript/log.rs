@@ -1,7 +1,7 @@
-//! The transcript of a story that uses the log: the messages between the voters, the leader, and
-//! the offsets that clients get.
+//! Transcribes a story that uses the log: the voters' messages, the leader, and the offsets that
+//! clients get.
 //!
-//! The links' own messages, which have only acks or digests, are sent but not described.
+//! Link-level messages, which hold only acks or digests, are sent but not described.
 
 use hubcast::event::Event;
 use hubcast::json::Json;
@@ -29,13 +29,13 @@ impl Tracer<'_> {
         }
     }
 
-    /// The messages in the log of a node.
+    /// The messages in a node's log.
     pub(super) fn log(&self, node: usize) -> impl Iterator<Item = &str> {
         let log = self.simulation.cluster.node::<Log>(node).workload();
         log.entries(KEY, 0).map(|(_, message)| message.text())
     }
 
-    /// Describes the logs of all nodes, for the last sentence.
+    /// Describes every node's log, for the last sentence.
     pub(super) fn logs(&self) -> String {
         let logs: Vec<(usize, String)> = (0..self.story.nodes)
             .filter(|node| !self.is_down(*node))
@@ -43,8 +43,10 @@ impl Tracer<'_> {
             .collect();
         let first = logs.first().map_or("", |(_, log)| log);
         if logs.iter().any(|(_, log)| log != first) {
-            let logs = logs.iter().map(|(node, log)| format!("n{node} has {log}"));
-            logs.collect::<Vec<_>>().join(", ")
+            logs.iter()
+                .map(|(node, log)| format!("n{node} has {log}"))
+                .collect::<Vec<_>>()
+                .join(", ")
         } else if logs.len() == self.story.nodes {
             format!("all nodes have the log {first}")
         } else {
@@ -53,8 +55,7 @@ impl Tracer<'_> {
     }
 }
 
-/// Describes the items of a message to the node `hop`. The text names an item's final destination if
-/// that is another node.
+/// Describes the items in a message to `hop`, naming an item's final destination if it differs.
 pub fn describe(items: &[Json<'_>], hop: usize) -> String {
     let describe = |item: &Json<'_>| match item.get("to").and_then(Json::as_int) {
         Some(to) if to != hop as i64 => format!("{} (for n{to})", describe_item(item)),
@@ -103,13 +104,13 @@ fn describe_item(item: &Json<'_>) -> String {
         };
     }
     match item.get("term") {
-        // The leader of the term asks for a vote, and another voter for the log.
+        // The term's leader is asking for a vote, or another voter for the log.
         Some(_) => format!("question, term {term}"),
         None => "committed offset".into(),
     }
 }
 
-/// The first index of a part of the log, and its messages.
+/// A log fragment's first index and messages.
 fn entries(part: &Json<'_>) -> (i64, String) {
     let start = part.get("start").and_then(Json::as_int);
     let entries = part.get("entries").and_then(Json::as_array);
@@ -117,7 +118,7 @@ fn entries(part: &Json<'_>) -> (i64, String) {
     (start.unwrap_or_default(), entries)
 }
 
-/// The messages of these commands. An admission has no message.
+/// The messages in these commands. An admission has none.
 fn values(commands: &[Json<'_>]) -> String {
     let value = |command: &Json<'_>| match command.get("msg").and_then(Json::as_int) {
         Some(value) => value.to_string(),

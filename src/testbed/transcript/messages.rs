@@ -12,7 +12,7 @@ use super::{Cause, Kind, Tone, Tracer, Transfer, cluster};
 use crate::nodes::{Failure, Host};
 
 impl Tracer<'_> {
-    /// A node receives a message from another one.
+    /// Delivers a message between nodes.
     pub(super) fn receive(&mut self, packet: Packet, line: &[u8]) -> Result<(), Failure> {
         let (src, dest) = (packet.src, packet.dest);
         self.last_event = self.now();
@@ -34,7 +34,6 @@ impl Tracer<'_> {
         self.take_turn(dest, line, Some(src))
     }
 
-    /// A message does not reach its node, for this reason.
     pub(super) fn describe_drop(&mut self, packet: &Packet, reason: &str) {
         self.end_transfer(packet, false);
         let (dest, message) = (packet.dest, &packet.description);
@@ -42,7 +41,7 @@ impl Tracer<'_> {
         self.describe_arrival(packet, Tone::Loss, 'x', &words);
     }
 
-    /// A message waits until its node is up again.
+    /// Describes a message that is queued until its node is back up.
     pub(super) fn describe_delay(&mut self, id: u64) {
         if let Some(mut packet) = self.packets.remove(&id) {
             packet.is_waiting = true;
@@ -78,7 +77,7 @@ impl Tracer<'_> {
         self.link(node, peer).is_some_and(Link::is_suspect)
     }
 
-    /// Describes how many of a message's items the receiver has already; empty if none.
+    /// Says whether the receiver already has a message's items; empty if all are new.
     fn describe_known_items(&self, packet: &Packet) -> &'static str {
         let items = packet.items.iter();
         let known = items.filter(|&&value| self.values(packet.dest).contains(value));
@@ -89,7 +88,7 @@ impl Tracer<'_> {
         }
     }
 
-    /// A node handles a line from node `src` or from a client. Describes the effects.
+    /// Delivers a line from node `src` or from a client, and describes the effects.
     pub(super) fn take_turn(
         &mut self,
         node: usize,
@@ -106,7 +105,7 @@ impl Tracer<'_> {
         } else {
             Direction::Hub
         };
-        let departure_before = self.forecast_departure(node, towards);
+        let previous_flush = self.forecast_flush(node, towards);
         let was_measured = src.is_none_or(|src| self.is_measured(node, src));
         let suspect = src.filter(|src| self.is_suspect(node, *src));
         let events = self.simulation.deliver(node, line)?;
@@ -118,13 +117,13 @@ impl Tracer<'_> {
         }
         // Changes below a millisecond are not visible in the printed times.
         let has_moved = |at: &Instant| {
-            departure_before
+            previous_flush
                 .is_none_or(|before| before.max(*at) - before.min(*at) >= Duration::from_millis(1))
         };
-        if let Some(at) = self.forecast_departure(node, towards).filter(has_moved) {
+        if let Some(at) = self.forecast_flush(node, towards).filter(has_moved) {
             let wait = (at - self.simulation.cluster.now()).as_millis();
             let at = self.clock(at);
-            let words = match (towards, departure_before, src) {
+            let words = match (towards, previous_flush, src) {
                 (Direction::Leaves, None, _) => {
                     format!("n{node} starts a batch, which departs at {at:.3} s (in {wait} ms)")
                 }
@@ -135,9 +134,10 @@ impl Tracer<'_> {
                     let sender = src.map_or("the client".into(), cluster::name);
                     let is_sample =
                         !was_measured && src.is_some_and(|src| self.is_measured(node, src));
-                    let reason = match is_sample {
-                        true => format!("{sender}'s ack gave a round-trip sample"),
-                        false => format!("{sender}'s message changes the schedule"),
+                    let reason = if is_sample {
+                        format!("{sender}'s ack gave a round-trip sample")
+                    } else {
+                        format!("{sender}'s message changes the schedule")
                     };
                     format!("n{node}'s batch now departs at {at:.3} s (in {wait} ms): {reason}")
                 }
@@ -148,7 +148,7 @@ impl Tracer<'_> {
         Ok(())
     }
 
-    /// Describes a message from node `src` to another one. The network may lose it.
+    /// Describes a message as `src` sends it. The network may drop it right away.
     pub(super) fn describe_sending(&mut self, id: u64, src: usize, line: &[u8], is_lost: bool) {
         let Ok(mut packet) = read_packet(src, line, self.story.is_log()) else {
             let words = format!("n{src} sends an invalid message");
@@ -160,7 +160,7 @@ impl Tracer<'_> {
             packet.kind = Kind::Retransmission;
         }
         if !packet.items.is_empty() {
-            self.transcript.departures.insert((src, self.last_event));
+            self.transcript.flushes.insert((src, self.last_event));
         }
         self.transcript.messages.push(Transfer {
             src,
@@ -170,9 +170,10 @@ impl Tracer<'_> {
             sent: self.last_event,
             end: None,
         });
-        let watched = match packet.asks_to_watch {
-            true => !self.watching.insert((src, dest)),
-            false => self.watching.remove(&(src, dest)),
+        let watched = if packet.asks_to_watch {
+            !self.watching.insert((src, dest))
+        } else {
+            self.watching.remove(&(src, dest))
         };
         let reason = self.describe_reason(&packet, watched);
         let mut words = format!("n{src} sends n{dest} {}{reason}", packet.description);
@@ -187,13 +188,14 @@ impl Tracer<'_> {
         if !packet.description.is_empty() {
             self.line_about(Some(packet.index), tone, &[(src, 'o')], &words);
         }
-        match is_lost {
-            true => self.end_transfer(&packet, false),
-            false => drop(self.packets.insert(id, packet)),
+        if is_lost {
+            self.end_transfer(&packet, false);
+        } else {
+            self.packets.insert(id, packet);
         }
     }
 
-    /// Stores that a message has arrived or was dropped.
+    /// Records that a message arrived or was dropped.
     fn end_transfer(&mut self, packet: &Packet, has_arrived: bool) {
         self.transcript.messages[packet.index].end = Some((self.last_event, has_arrived));
     }
@@ -204,8 +206,8 @@ impl Tracer<'_> {
         packet.end > stream_end.copied()
     }
 
-    /// Describes why a node sends a message without items; empty if it has any. `watched` is whether
-    /// the receiver has watched over the sender so far.
+    /// Says why a node sends a message without items; empty if it has any. `watched` is whether the
+    /// receiver was watching the sender.
     fn describe_reason(&self, packet: &Packet, watched: bool) -> String {
         let (src, dest) = (packet.src, packet.dest);
         let is_sample =
@@ -213,7 +215,7 @@ impl Tracer<'_> {
         match self.cause {
             _ if !packet.only_acks && is_sample => " (samples the round trip)".into(),
             _ if !packet.only_acks => String::new(),
-            // Two leaves send messages to each other only while the hub does not answer.
+            // Leaves only talk to each other while the hub is unresponsive.
             _ if packet.is_probe && 0 < dest && dest < src => " (looks for a backup hub)".into(),
             _ if packet.is_probe && 0 < src && src < dest => {
                 format!(" (alerts n{dest}: n0 may be unreachable)")
@@ -222,10 +224,13 @@ impl Tracer<'_> {
                 " (delayed ack; the reply will measure the round trip)".into()
             }
             _ if packet.is_probe => format!(" (checks that n{dest} is alive)"),
-            Cause::Message { from, is_probe } if from == dest => match is_probe {
-                true => " (answers the probe)".into(),
-                false => " (immediate ack)".into(),
-            },
+            Cause::Message { from, is_probe } if from == dest => {
+                if is_probe {
+                    " (answers the probe)".into()
+                } else {
+                    " (immediate ack)".into()
+                }
+            }
             Cause::Message { .. } if src > 0 && dest > 0 && !packet.needs_link => {
                 " (no longer needs the backup link)".into()
             }

@@ -1,20 +1,19 @@
-//! Runs a story with a few nodes, and describes each event: `./run.sh trace [FILE]`.
+//! Runs a story on a few nodes and describes each event: `./run.sh trace [FILE]`.
 //!
-//! **The story.** A [story](crate::story) has the clients'
-//! requests and the faults. The nodes run in virtual time. They are the same as in every other run.
+//! **The story.** A [story](crate::story) scripts the clients' requests and the faults. The nodes
+//! are the same as in any other run, and run in virtual time.
 //!
-//! **The transcript.** Each line has the time, a space-time diagram (one lane for each node, time
-//! goes down), and a sentence: which node did what, and for what reason. The sentences are made
-//! from the nodes' messages and log events.
+//! **The transcript.** Each line has the time, a space-time diagram (one lane per node, with time
+//! running down), and a sentence that says which node did what, and why. The sentences come from
+//! the nodes' messages and log events.
 //!
-//! **Forecasts.** Some sentences are about the future: when a node will send its batch, or when it
-//! will probe again. Nodes have no I/O, so the tracer copies the node and moves the copy's clock
-//! forward. The forecast is right as long as the node receives nothing else. If a message changes
-//! it, another sentence reports the new time, with the reason.
+//! **Forecasts.** Some sentences predict when a node will flush its batch or probe again. Nodes do
+//! no I/O, so the tracer copies the node and advances the copy's clock. The forecast holds as long
+//! as the node receives nothing else. If a message changes it, another sentence gives the new time
+//! and the reason.
 //!
-//! **The run.** The [engine](crate::run::engine) carries out the story, as it does with any program.
-//! The tracer is the [`Host`] of the nodes, and describes what they do. So it can look into each node
-//! before and after a turn.
+//! **The run.** The [engine](crate::run::engine) executes the story, as it does for any program.
+//! The tracer is the nodes' [`Host`], so it can inspect each node before and after a turn.
 
 mod events;
 mod forecast;
@@ -49,29 +48,27 @@ use crate::workloads::Operation;
 use crate::world::network::NetworkConfig;
 use packet::Packet;
 
-/// The story that is run if the user names none.
+/// The story that runs if the user names none.
 pub const DEFAULT_STORY: &str = include_str!("../story/default.story");
 
-/// How long nodes in memory continue after the last event of a story without an `end`, while they are
-/// still active. Without this limit, it would never end if a node stays cut off, because the others probe
-/// it forever.
+/// How long in-memory nodes may stay active after the last event of a story without an `end`.
+/// Otherwise a node that stays cut off would be probed forever.
 ///
-/// It is longer than three probes of a leaf, and than a recovery after a restart.
+/// This is longer than three probes from a leaf, and longer than recovery from a restart.
 pub const MAX_REST: Duration = Duration::from_secs(10);
 
 /// The most nodes whose lanes leave room for text in 80 columns. Larger stories are text only.
 const MAX_LANES: usize = 9;
 
-/// The explanation of the marks.
 const LEGEND: &str = "\
 @ client request   o sent   *<--- received   x--- dropped
 # story step   [ batch waiting for more values   ! a node's event or decision
 ";
 
-/// The reason why a node has a turn.
+/// What triggered a node's turn.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Cause {
-    /// A client's request, or a step of the story.
+    /// A client's request or a story step.
     Story,
     Timer,
     /// A neighbour's message.
@@ -81,17 +78,16 @@ enum Cause {
     },
 }
 
-/// The description of a run with a story.
+/// A narrated run of a story.
 #[derive(Debug, Default)]
 pub struct Transcript {
     /// The printed text.
     pub text: String,
-    /// The sentences of the text.
     pub sentences: Vec<Sentence>,
-    /// The messages between nodes, in the order in which they were sent.
+    /// The messages between nodes, in send order.
     pub messages: Vec<Transfer>,
-    /// When a node stopped holding values: it sent them, or its batch departed with no need to.
-    pub departures: BTreeSet<(usize, Instant)>,
+    /// When each node stopped holding values: it sent them, or flushed a batch that no one needed.
+    pub flushes: BTreeSet<(usize, Instant)>,
     /// What the workload's checker found.
     pub findings: Findings,
 }
@@ -102,16 +98,15 @@ pub struct Transfer {
     pub src: usize,
     pub dest: usize,
     pub kind: Kind,
-    /// The values in the message.
     pub values: Vec<i64>,
     pub sent: Instant,
-    /// When the message has arrived or was dropped, and whether it has arrived. One that waits for its
-    /// node has not arrived. `None` if it is under way at the end.
+    /// When the message ended, and whether it arrived. A queued message has not arrived. `None` if
+    /// it is still in flight at the end.
     pub end: Option<(Instant, bool)>,
 }
 
 impl Transfer {
-    /// Whether the message was lost, or did not reach its node.
+    /// Whether the message was dropped or never reached its node.
     pub fn was_dropped(&self) -> bool {
         self.end.is_some_and(|(_, has_arrived)| !has_arrived)
     }
@@ -120,69 +115,68 @@ impl Transfer {
 /// The kinds of messages between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kind {
-    /// It has new values.
+    /// Carries new values.
     #[default]
     Delta,
     /// An ack without values.
     Ack,
-    /// It has only values that were sent before.
+    /// Carries only values that were sent before.
     Retransmission,
-    /// An ack that reports holes.
-    HoleReport,
-    /// A digest, or the request for one.
+    /// An ack that reports gaps.
+    GapReport,
+    /// A digest, or a request for one.
     Digest,
 }
 
-/// The nodes of a run, which describe it. Pairs of nodes are (source, destination).
+/// Runs the nodes and narrates what they do. Node pairs are (source, destination).
 struct Tracer<'a> {
     story: &'a Story,
     simulation: Simulation,
-    /// The nodes and lines of the next turns.
+    /// The lines to deliver next, each with its node.
     arrivals: VecDeque<(usize, Vec<u8>)>,
     /// The directions that are cut.
     cut: BTreeSet<(usize, usize)>,
     cause: Cause,
-    /// Each node and each neighbour that has to watch over it.
+    /// Each node, paired with each neighbour that it asked to watch it.
     watching: BTreeSet<(usize, usize)>,
     /// For each suspect, when its neighbour will probe it next.
     next_probes: BTreeMap<(usize, usize), Option<Instant>>,
     /// One past the last offset that a node has sent to a neighbour.
     stream_ends: BTreeMap<(usize, usize), u64>,
-    /// The messages that have not reached their nodes, by their `id` in the recording.
+    /// Undelivered messages, by their `id` in the recording.
     packets: BTreeMap<u64, Packet>,
-    /// The nodes that are down and for which no further messages can wait.
+    /// The down nodes whose queues are full.
     full: BTreeSet<usize>,
-    /// The values for nodes that were down when a client sent them.
+    /// The values that clients sent to a node while it was down.
     late_values: BTreeSet<i64>,
-    /// The values without an answer so far, by the client and the `msg_id` of the request.
+    /// The values of pending requests, by client and `msg_id`.
     requests: BTreeMap<(String, i64), i64>,
     /// The values that nodes have accepted.
     accepted: BTreeSet<i64>,
-    /// The time of the last event.
     last_event: Instant,
     transcript: Transcript,
 }
 
-/// Whether the transcript can describe the requests of a story, and its end. It has no reads and no
-/// counters. Other stories run in the [engine](crate::run::engine) alone.
+/// Whether a story can have a transcript, which supports neither reads nor counters. Other stories
+/// run in the [engine](crate::run::engine) alone.
 pub fn can_describe(story: &Story) -> bool {
     let is_read =
         |(_, action): &(Instant, Action)| action.asked_node().is_some() && !action.is_write();
     matches!(story.workload, Name::Broadcast | Name::Kafka) && !story.actions.iter().any(is_read)
 }
 
-/// Runs a story, and returns the transcript.
-/// The recording, with the values of each node, is in `folder`.
+/// Runs a story and returns its transcript. The recording, which includes each node's values, goes
+/// to `dir`.
 ///
 /// # Errors
 ///
 /// [`Failure`] if a file cannot be written.
-pub fn run_story(story: &Story, folder: &Path) -> Result<Transcript, Failure> {
+pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
     let config = Config {
         log: Level::Debug,
         within: story.within,
         workload: story.workload,
-        // In memory a journal needs only a name. There is no such folder.
+        // An in-memory journal only needs a name; the directory does not exist.
         data_dir: story.has_journals.then(|| "journals".into()),
         ..Config::default()
     };
@@ -192,13 +186,15 @@ pub fn run_story(story: &Story, folder: &Path) -> Result<Transcript, Failure> {
     if story.is_warm {
         let mut options = options(story, earlier.clone());
         options.time_limit = MAX_REST * 100;
-        run(&options, &[], &mut simulation, Recording::create(folder)?)?;
+        run(&options, &[], &mut simulation, Recording::create(dir)?)?;
     }
-    let mut recording = Recording::create(folder)?;
+    let mut recording = Recording::create(dir)?;
     recording.has_values = true;
-    simulation.begin_run(Some(folder))?;
-    let steps = story.actions.iter();
-    let steps = steps.map(|(at, action)| (*at - Instant::ZERO, action.clone()));
+    simulation.begin_run(Some(dir))?;
+    let steps = story
+        .actions
+        .iter()
+        .map(|(at, action)| (*at - Instant::ZERO, action.clone()));
     let mut options = options(story, steps.collect());
     if !matches!(story.actions.last(), Some((_, Action::End))) {
         options.time_limit += MAX_REST;
@@ -220,15 +216,15 @@ pub fn run_story(story: &Story, folder: &Path) -> Result<Transcript, Failure> {
         last_event: Instant::ZERO,
         transcript: Transcript::default(),
     };
-    tracer.describe_beginning();
+    tracer.describe_start();
     let result = run(&options, &earlier, &mut tracer, recording)?;
     tracer.transcript.findings = findings(&result);
     tracer.describe_end(&options);
     Ok(tracer.transcript)
 }
 
-/// Runs the steps of a story in the engine, one event at a time. The nodes have already handled
-/// the `earlier` requests.
+/// Runs a story's steps in the engine, one event at a time. The nodes have already handled the
+/// `earlier` requests.
 fn run(
     options: &Options,
     earlier: &[(Duration, Action)],
@@ -236,7 +232,7 @@ fn run(
     recording: Recording,
 ) -> Result<RunResult, Failure> {
     let mut load = options.create_load();
-    // Otherwise the checker would take their values for ones that no client sent.
+    // Otherwise the checker would think that no client sent these values.
     for (index, (_, action)) in earlier.iter().enumerate() {
         let client = options.clients() + index;
         if let Some(operation) = action.operation(options.workload, &mut *load, client) {
@@ -262,22 +258,25 @@ pub fn findings(result: &RunResult) -> Findings {
 /// The requests that precede a `warm` story, one per node; none for other stories. They avoid the
 /// story's own values, which would otherwise be everywhere before it starts.
 pub fn warm_up(story: &Story) -> Vec<(Duration, Action)> {
-    let request = |(node, value)| match story.is_log() {
-        true => (Duration::ZERO, Action::Send(node, value)),
-        false => (Duration::ZERO, Action::Broadcast(node, value)),
+    let request = |(node, value)| {
+        if story.is_log() {
+            (Duration::ZERO, Action::Send(node, value))
+        } else {
+            (Duration::ZERO, Action::Broadcast(node, value))
+        }
     };
     let unused = (1..).filter(|value| story.values().all(|used| used != *value));
     let nodes = if story.is_warm { story.nodes } else { 0 };
     (0..nodes).zip(unused).map(request).collect()
 }
 
-/// The options of a run that has these steps, and ends with the last one.
+/// The options for a run that consists of these steps and ends with the last one.
 pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     let requests = |node: usize| {
         let is_own = |(_, action): &&(Duration, Action)| action.asked_node() == Some(node);
         steps.iter().filter(is_own).count()
     };
-    // A client waits for an answer, so each request may need one of its own.
+    // A client waits for its reply, so each request may need its own client.
     let clients = (0..story.nodes).map(requests).max();
     let defaults = Options::new(Job::Workload);
     Options {
@@ -305,8 +304,8 @@ fn spaced(items: impl IntoIterator<Item = impl ToString>) -> String {
 }
 
 impl Tracer<'_> {
-    /// Adds the legend and the head of the diagram.
-    fn describe_beginning(&mut self) {
+    /// Adds the legend and the diagram's heading.
+    fn describe_start(&mut self) {
         let names: Vec<String> = (0..self.story.nodes).map(cluster::name).collect();
         let leaves = match self.story.nodes {
             2 => "n1 is its leaf".into(),
@@ -314,9 +313,10 @@ impl Tracer<'_> {
             nodes => format!("n1 to n{} are its leaves", nodes - 1),
         };
         let ms = self.story.latency.as_millis();
-        let rest = match self.story.is_log() {
-            true => " and the leader of term 0".into(),
-            false => format!(", {leaves}"),
+        let rest = if self.story.is_log() {
+            " and the leader of term 0".into()
+        } else {
+            format!(", {leaves}")
         };
         let words = format!("n0 is the hub{rest}; latency {ms} ms");
         if self.story.nodes > MAX_LANES {
@@ -328,7 +328,7 @@ impl Tracer<'_> {
             LEGEND.lines().map(diagram::fill).collect::<String>() + &diagram::head(names, &words);
     }
 
-    /// Adds the last sentence: the reason for the end, and the values that each node has.
+    /// Adds the last sentence: why the run ended, and which values each node has.
     fn describe_end(&mut self, options: &Options) {
         let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_waiting);
         let reason = match options.steps.last() {
@@ -383,7 +383,7 @@ impl Tracer<'_> {
             .values()
     }
 
-    /// A printed time. Unit: seconds since the story's beginning.
+    /// The seconds since the story started.
     fn clock(&self, at: Instant) -> f64 {
         (at - self.simulation.began).as_micros() as f64 / 1e6
     }
@@ -434,13 +434,17 @@ mod tests {
     /// The sentences of the default story's transcript, one per line.
     fn default_text() -> String {
         let story = DEFAULT_STORY.parse().expect("a story");
-        let transcript = in_scratch_folder(|folder| run_story(&story, folder));
-        let sentences = transcript.expect("a run").sentences.into_iter();
-        sentences.map(|sentence| sentence.words + "\n").collect()
+        let transcript = in_scratch_folder(|dir| run_story(&story, dir));
+        transcript
+            .expect("a run")
+            .sentences
+            .into_iter()
+            .map(|sentence| sentence.words + "\n")
+            .collect()
     }
 
     #[test]
-    fn after_the_default_story_all_nodes_have_all_values_and_its_text_is_always_the_same() {
+    fn the_default_story_converges_and_is_deterministic() {
         let text = default_text();
         assert!(
             text.contains(" messages: all nodes have 11 12 13"),
@@ -455,11 +459,10 @@ mod tests {
             let steps: String = (1..=values)
                 .map(|value| format!("{} broadcast n{} {value}\n", value * 100, value % 5))
                 .collect();
-            in_scratch_folder(|folder| {
-                let transcript =
-                    run_story(&steps.parse().expect("a story"), folder).expect("a run");
+            in_scratch_folder(|dir| {
+                let transcript = run_story(&steps.parse().expect("a story"), dir).expect("a run");
                 assert_eq!(transcript.findings.problems, [""; 0]);
-                std::fs::metadata(folder.join("messages.jsonl"))
+                std::fs::metadata(dir.join("messages.jsonl"))
                     .expect("a recording")
                     .len()
             })
@@ -469,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn the_default_story_shows_batches_holes_probes_and_restarts() {
+    fn the_default_story_shows_batches_gaps_probes_and_restarts() {
         let text = default_text();
         for part in [
             "n0 starts a batch, which departs at 2.794 s (in 194 ms)",

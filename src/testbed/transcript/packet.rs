@@ -9,43 +9,45 @@ use hubcast::message::{Fields, Message};
 use super::log::describe;
 use super::{Kind, Tone, cluster, spaced};
 
-/// A message in transit between two nodes, with its description.
+/// A message in flight between two nodes, with its description.
 #[derive(Debug, Default)]
 pub struct Packet {
     /// The message's index in [`Transcript::messages`](super::Transcript::messages).
     pub index: usize,
     pub src: usize,
     pub dest: usize,
-    /// Whether it waits for a node that is down.
+    /// Whether it is queued for a node that is down.
     pub is_waiting: bool,
     /// A short description: the type, the first offset, the items and the ack.
     pub description: String,
     pub tone: Tone,
     pub kind: Kind,
     pub items: Vec<i64>,
-    /// One past the offset of the last item; `None` if there are no items of a link's stream.
+    /// One past the last item's offset; `None` if it carries no stream items.
     pub end: Option<u64>,
-    /// Whether the message has neither items nor a digest, and reports no holes.
+    /// Whether it has no items, digest or gap report.
     pub only_acks: bool,
     pub is_probe: bool,
-    /// Whether the sender needs the link to the receiver, because one of them is the backup hub of
-    /// the other.
+    /// Whether the sender needs this link, because one end is the other's backup hub.
     pub needs_link: bool,
-    /// Whether the receiver has to watch over the sender.
+    /// Whether the sender asks the receiver to watch it.
     pub asks_to_watch: bool,
 }
 
-/// Reads a line from node `src` to another node. It must be a segment or a digest. In a story about
-/// the log, the packet has only a description.
+/// Parses a line from `src` to another node, which must be a segment or a digest. In a log story,
+/// the packet has only a description.
 pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, String> {
     let json = Json::parse(line).map_err(|error| error.to_string())?;
     let message = Message::read(&json)?;
     let kind = message.kind()?;
     let dest = cluster::index(message.dest).ok_or("its destination is not a node")?;
-    // The version number of the need is odd while the sender needs the link.
+    // The `need` version is odd while the sender needs the link.
     let is_needed = |version: u64| version % 2 == 1;
-    let values = message.body.get("values").and_then(Json::as_array);
-    let values = values.unwrap_or_default();
+    let values = message
+        .body
+        .get("values")
+        .and_then(Json::as_array)
+        .unwrap_or_default();
     let items = values.len() as u64;
     let mut packet = Packet {
         src,
@@ -54,7 +56,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         kind: match kind {
             "sync" => Kind::Digest,
             _ if items > 0 => Kind::Delta,
-            _ if message.body.get("missing").is_some() => Kind::HoleReport,
+            _ if message.body.get("missing").is_some() => Kind::GapReport,
             _ => Kind::Ack,
         },
         end: match items {
@@ -73,8 +75,11 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
         let need = message.body.optional("need", Fields::count)?;
         packet.needs_link = need.is_some_and(is_needed);
         let have = message.body.list("have", "a range", |range| {
-            let ends = range.as_array()?.iter().map(Json::as_int);
-            let ends: Vec<i64> = ends.collect::<Option<_>>()?;
+            let ends: Vec<i64> = range
+                .as_array()?
+                .iter()
+                .map(Json::as_int)
+                .collect::<Option<_>>()?;
             Some(format!("{}-{}", ends.first()?, ends.last()?))
         })?;
         packet.description = format!("sync [{}]", have.join(" "));
@@ -93,14 +98,14 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     if packet.needs_link {
         packet.description.push_str(", need");
     }
-    // Under load each delta to some nodes says so, which is not worth a word.
+    // Under load, every delta to some nodes has this flag, which is not worth mentioning.
     if packet.asks_to_watch && packet.only_acks {
         packet.description.push_str(", watch");
     }
     Ok(packet)
 }
 
-/// Describes a segment: the first offset, the items, the ack and the reported holes.
+/// Describes a segment: its first offset, items, ack and reported gaps.
 fn describe_segment(segment: &Segment<i64>) -> String {
     let mut text = format!("ack {}", segment.ack);
     if !segment.items.is_empty() {

@@ -1,9 +1,8 @@
 //! The space-time diagram of a trace, as an SVG file.
 //!
-//! As in the printed text, each node has a lane, time goes down, and the sentences are on the
-//! right. Each time with an event has its own row, so that there is room for its sentences. Times
-//! without events are left out. The picture has its own background, which is dark for readers who
-//! prefer that.
+//! As in the printed text, each node has a lane, time runs down, and the sentences are on the
+//! right. Each instant with an event gets a row with room for its sentences; idle time is skipped.
+//! The picture has its own background, and supports dark mode.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -15,13 +14,11 @@ use crate::style::in_html;
 use crate::transcript::{Transcript, Transfer, spaced};
 use hubcast::time::Instant;
 
-/// The width of the picture. Unit: pixels, as for all sizes here. A README shows this width at full
-/// size.
+/// A README shows this width without scaling. All sizes here are in pixels.
 const WIDTH: usize = 900;
 
-/// The position of the first lane. The times are on its left, and the labels of the values that
-/// arrive at the hub.
-const FIRST: usize = 150;
+/// The first lane's x position. The times and the hub's value labels go to its left.
+const FIRST_LANE: usize = 150;
 
 /// The maximum distance between two lanes.
 const PITCH: usize = 56;
@@ -29,17 +26,16 @@ const PITCH: usize = 56;
 /// The maximum width of all lanes together.
 const LANES: usize = 300;
 
-/// The height of a line of text with letters of 14 pixels. No row is lower.
+/// The line height for a 14-pixel font, and the minimum row height.
 const LINE: u64 = 20;
 
-/// The height of the latency between two nodes. No row is higher without more text.
+/// The height of one network latency. Only text makes a row taller.
 const FLIGHT: u64 = 56;
 
 /// The maximum average width of a letter, in a wide font.
-const LETTER: usize = 8;
+const CHAR_WIDTH: usize = 8;
 
-/// The name, the colour and the dashes of each [kind](crate::transcript::Kind) of message, in their
-/// order.
+/// The name, colour and dash pattern of each [kind](crate::transcript::Kind) of message, in order.
 const KINDS: [(&str, &str, &str); 5] = [
     ("delta", "#0072b2", "none"),
     ("ack alone", "#008565", "6 3"),
@@ -49,15 +45,15 @@ const KINDS: [(&str, &str, &str); 5] = [
 ];
 
 /// The colour of faults and losses.
-const TROUBLE: &str = "#bb3a06";
+const FAULT_COLOUR: &str = "#bb3a06";
 
-/// What makes the picture dark. The second part gives each colour its former hue.
+/// The CSS filter for dark mode. The rotation restores each colour's hue.
 const DARK: &str = "invert(.93) hue-rotate(180deg)";
 
 struct Picture {
     /// The SVG elements so far.
     out: String,
-    /// The vertical position of each time. Unit of the times: microseconds.
+    /// The y position of each time, in microseconds.
     rows: BTreeMap<u64, u64>,
     pitch: usize,
 }
@@ -66,7 +62,7 @@ struct Picture {
 pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
     let pitch = PITCH.min(LANES / (story.nodes - 1));
-    let words_at = FIRST + pitch * (story.nodes - 1) + 72;
+    let words_at = FIRST_LANE + pitch * (story.nodes - 1) + 72;
     let mut rows: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for message in messages {
         let end = message.end.map(|(at, _)| at);
@@ -76,13 +72,12 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     }
     let sentences = &transcript.sentences;
     for sentence in sentences.iter().filter(|each| each.message.is_none()) {
-        let lines = wrap(&sentence.words, (WIDTH - words_at - 8) / LETTER);
+        let lines = wrap(&sentence.words, (WIDTH - words_at - 8) / CHAR_WIDTH);
         let row = rows.entry(sentence.at.as_micros()).or_default();
         row.extend(lines);
     }
-    let remarks = story.text.lines();
-    let remarks = remarks.map_while(|line| line.strip_prefix('#'));
-    let title: Vec<&str> = remarks.map(str::trim).collect();
+    let comments = story.text.lines().map_while(|line| line.strip_prefix('#'));
+    let title: Vec<&str> = comments.map(str::trim).collect();
     let title = wrap(&title.join(" "), (WIDTH - 40) / 9);
     let mut picture = Picture {
         out: String::new(),
@@ -91,13 +86,13 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
     };
     let mut y = 40 + LINE * title.len() as u64;
     for (index, line) in title.iter().enumerate() {
-        let look = "font-weight=\"600\" font-size=\"17\"";
-        picture.text(20, 30 + LINE * index as u64, look, line);
+        let style = "font-weight=\"600\" font-size=\"17\"";
+        picture.text(20, 30 + LINE * index as u64, style, line);
     }
     let top = y;
     for node in 0..story.nodes {
-        let look = "text-anchor=\"middle\" font-weight=\"600\"";
-        picture.text(picture.lane(node), y, look, &format!("n{node}"));
+        let style = "text-anchor=\"middle\" font-weight=\"600\"";
+        picture.text(picture.lane(node), y, style, &format!("n{node}"));
     }
     y += LINE + 4;
     let latency = (story.latency.as_micros() as u64).max(20_000);
@@ -133,11 +128,11 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
             0 => (picture.lane(0) - 13, "end"),
             _ => (picture.lane(node) + 13, "start"),
         };
-        let look = format!(
+        let style = format!(
             "text-anchor=\"{anchor}\" fill=\"#0072b2\" stroke=\"#fff\" stroke-width=\"4\" \
              paint-order=\"stroke\" font-weight=\"600\""
         );
-        picture.text(x, y + 5, &look, &text);
+        picture.text(x, y + 5, &style, &text);
     }
     let height = picture.draw_legend(messages, bottom + 16);
     let label = in_html(&title.join(" "));
@@ -152,19 +147,19 @@ pub fn picture(story: &Story, transcript: &Transcript) -> String {
 }
 
 impl Picture {
-    fn text(&mut self, x: usize, y: u64, look: &str, words: &str) {
-        let (words, space) = (in_html(words), if look.is_empty() { "" } else { " " });
+    fn text(&mut self, x: usize, y: u64, style: &str, words: &str) {
+        let (words, space) = (in_html(words), if style.is_empty() { "" } else { " " });
         let _ = writeln!(
             self.out,
-            "<text x=\"{x}\" y=\"{y}\"{space}{look}>{words}</text>"
+            "<text x=\"{x}\" y=\"{y}\"{space}{style}>{words}</text>"
         );
     }
 
-    fn line(&mut self, from: (usize, u64), to: (usize, u64), look: &str) {
+    fn line(&mut self, from: (usize, u64), to: (usize, u64), style: &str) {
         let ((x1, y1), (x2, y2)) = (from, to);
         let _ = writeln!(
             self.out,
-            "<line x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" {look}/>"
+            "<line x1=\"{x1}\" y1=\"{y1}\" x2=\"{x2}\" y2=\"{y2}\" {style}/>"
         );
     }
 
@@ -185,19 +180,19 @@ impl Picture {
     }
 
     fn lane(&self, node: usize) -> usize {
-        FIRST + self.pitch * node
+        FIRST_LANE + self.pitch * node
     }
 
     fn row(&self, at: u64) -> u64 {
         self.rows.get(&at).copied().unwrap_or_default()
     }
 
-    /// Draws the lanes. Bars behind them show the times of cuts, and those of nodes that were down.
+    /// Draws the lanes, with bars behind them for partitions and downtime.
     fn draw_lanes(&mut self, story: &Story, top: u64, bottom: u64) {
         let mut cut = BTreeSet::new();
         for (index, (at, action)) in story.actions.iter().enumerate() {
             action.change_cuts(story.nodes, &mut cut);
-            let begin = self.row(at.as_micros());
+            let start = self.row(at.as_micros());
             let mut later = story.actions[index + 1..].iter();
             let mut end = |is_end: &dyn Fn(&Action) -> bool| {
                 let end = later.find(|(_, action)| is_end(action));
@@ -208,11 +203,11 @@ impl Picture {
                     // The next change continues this bar.
                     let end = end(&|action| !action.directions(story.nodes).is_empty());
                     (0..story.nodes)
-                        .for_each(|node| self.bar(node, begin..end, self.pitch, "#f8e9e3"));
+                        .for_each(|node| self.bar(node, start..end, self.pitch, "#f8e9e3"));
                 }
                 Action::Kill(node) => {
                     let end = end(&|action| *action == Action::Start(*node));
-                    self.bar(*node, begin..end, 8, "#e0a58e");
+                    self.bar(*node, start..end, 8, "#e0a58e");
                 }
                 _ => {}
             }
@@ -223,56 +218,59 @@ impl Picture {
         }
     }
 
-    /// Draws a bar for the time in which a node's batch waits for more items.
+    /// Draws a bar for each period in which a batch waits for more items.
     fn draw_batch_waits(&mut self, transcript: &Transcript) {
         let sentences = &transcript.sentences;
-        for (index, begin) in sentences.iter().enumerate() {
-            let (Some(node), '[') = (begin.node(), begin.mark()) else {
+        for (index, start) in sentences.iter().enumerate() {
+            let (Some(node), '[') = (start.node(), start.mark()) else {
                 continue;
             };
             let mut later = sentences[index..].iter().filter(|each| {
-                let departs = transcript.departures.contains(&(node, each.at));
-                each.node() == begin.node() && each.at > begin.at && (departs || each.mark() == '#')
+                let flushes = transcript.flushes.contains(&(node, each.at));
+                each.node() == start.node() && each.at > start.at && (flushes || each.mark() == '#')
             });
             if let Some(end) = later.next() {
-                let rows = self.row(begin.at.as_micros())..self.row(end.at.as_micros());
+                let rows = self.row(start.at.as_micros())..self.row(end.at.as_micros());
                 self.bar(node, rows, 16, "#a9d0ec");
             }
         }
     }
 
-    /// Draws the messages. Returns the values that arrive, by node and height.
+    /// Draws the messages. Returns the delivered values by node and y position.
     fn draw_messages(
         &mut self,
         messages: &[Transfer],
         latency: u64,
     ) -> BTreeMap<(usize, u64), Vec<i64>> {
         let mut labels: BTreeMap<(usize, u64), Vec<i64>> = BTreeMap::new();
-        let ended = messages.iter().filter_map(|each| Some((each, each.end?)));
-        let mut ended: Vec<(&Transfer, (Instant, bool))> = ended.collect();
+        let mut ended: Vec<(&Transfer, (Instant, bool))> = messages
+            .iter()
+            .filter_map(|each| Some((each, each.end?)))
+            .collect();
         ended.sort_by_key(|(_, (at, _))| *at);
         for (message, (at, has_arrived)) in ended {
             let (sent, at) = (message.sent.as_micros(), at.as_micros());
             let (x1, y1) = (self.lane(message.src), self.row(sent));
             let (x2, y2) = (self.lane(message.dest), self.row(at));
             let (_, colour, dashes) = KINDS[message.kind as usize];
-            let look =
+            let style =
                 format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"");
             if has_arrived {
-                self.line((x1, y1), (x2, y2), &look);
+                self.line((x1, y1), (x2, y2), &style);
                 self.dot(x2, y2, 4, colour);
                 let values = labels.entry((message.dest, y2)).or_default();
                 values.extend(&message.values);
                 continue;
             }
-            // A loss happens when the message is sent. A cut, or a node that is down, drops the
-            // message when it would be delivered.
-            let (part, y2) = match at - sent < latency {
-                true => (3, y1 + FLIGHT / 3),
-                false => (8, y1 + (y2 - y1) * 8 / 10),
+            // Random loss happens on sending. A partition or a down node drops the message on
+            // delivery.
+            let (part, y2) = if at - sent < latency {
+                (3, y1 + FLIGHT / 3)
+            } else {
+                (8, y1 + (y2 - y1) * 8 / 10)
             };
             let x2 = (x1 * (10 - part) + x2 * part) / 10;
-            self.line((x1, y1), (x2, y2), &look);
+            self.line((x1, y1), (x2, y2), &style);
             self.cross(x2, y2);
         }
         labels.retain(|_, values| !values.is_empty());
@@ -280,12 +278,12 @@ impl Picture {
     }
 
     fn cross(&mut self, x: usize, y: u64) {
-        let look = format!("stroke=\"{TROUBLE}\" stroke-width=\"2.5\"");
-        self.line((x - 5, y - 5), (x + 5, y + 5), &look);
-        self.line((x - 5, y + 5), (x + 5, y - 5), &look);
+        let style = format!("stroke=\"{FAULT_COLOUR}\" stroke-width=\"2.5\"");
+        self.line((x - 5, y - 5), (x + 5, y + 5), &style);
+        self.line((x - 5, y + 5), (x + 5, y - 5), &style);
     }
 
-    /// Draws the marks of requests, log events and steps of the story.
+    /// Draws the marks for requests, log events and story steps.
     fn draw_marks(&mut self, sentences: &[Sentence]) {
         for sentence in sentences.iter().filter(|each| each.message.is_none()) {
             let Some(node) = sentence.node() else {
@@ -294,27 +292,27 @@ impl Picture {
             let (x, y) = (self.lane(node), self.row(sentence.at.as_micros()));
             let colour = match sentence.mark() {
                 '@' => "#a2478a",
-                '#' => TROUBLE,
+                '#' => FAULT_COLOUR,
                 _ => "#1b2026",
             };
             self.dot(x, y, 9, colour);
-            let look = "text-anchor=\"middle\" font-weight=\"700\" fill=\"#fff\"";
-            self.text(x, y + 5, look, &sentence.mark().to_string());
+            let style = "text-anchor=\"middle\" font-weight=\"700\" fill=\"#fff\"";
+            self.text(x, y + 5, style, &sentence.mark().to_string());
         }
     }
 
-    /// Draws the legend from `y` on. Returns the height of the picture.
+    /// Draws the legend at `y`, and returns the picture's height.
     fn draw_legend(&mut self, messages: &[Transfer], mut y: u64) -> u64 {
         let mut x = 20;
         for (index, (name, colour, dashes)) in KINDS.iter().enumerate() {
             if messages.iter().all(|each| each.kind as usize != index) {
                 continue;
             }
-            let look =
+            let style =
                 format!("stroke=\"{colour}\" stroke-width=\"2\" stroke-dasharray=\"{dashes}\"");
-            self.line((x, y), (x + 30, y), &look);
+            self.line((x, y), (x + 30, y), &style);
             self.text(x + 38, y + 5, "", name);
-            x += 54 + name.len() * LETTER;
+            x += 54 + name.len() * CHAR_WIDTH;
         }
         if messages.iter().any(Transfer::was_dropped) {
             self.cross(x + 8, y);
@@ -336,11 +334,10 @@ mod tests {
     use crate::transcript::run_story;
 
     #[test]
-    fn text_of_the_story_is_escaped_in_the_picture() {
+    fn escapes_the_storys_text() {
         let text = "# A < B\n0 say <b> & </svg>";
         let story: Story = text.parse().expect("a story");
-        let transcript = in_scratch_folder(|folder| run_story(&story, folder));
-        let transcript = transcript.expect("a run");
+        let transcript = in_scratch_folder(|dir| run_story(&story, dir)).expect("a run");
         let picture = picture(&story, &transcript);
         for part in [">A &lt; B</text>", ">&lt;b&gt; &amp; &lt;/svg&gt;</text>"] {
             assert!(picture.contains(part), "{part}: {picture}");

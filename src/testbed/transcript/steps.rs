@@ -1,10 +1,10 @@
-//! Describes the steps of the story: clients' requests and faults.
+//! Describes story steps: client requests and faults.
 
 use super::{Tone, Tracer};
 use crate::story::Action;
 
 impl Tracer<'_> {
-    /// Describes a step of the story, which is carried out next.
+    /// Describes a step just before it is executed.
     pub(super) fn describe_step(&mut self, step: &Action) {
         let (node, words) = match step {
             Action::Broadcast(node, value) | Action::Send(node, value) => {
@@ -42,9 +42,10 @@ impl Tracer<'_> {
                 (node.unwrap_or_default(), words.into())
             }
             Action::Kill(node) => {
-                let journal = match self.story.has_journals {
-                    true => ", but not its journal",
-                    false => "",
+                let journal = if self.story.has_journals {
+                    ", but not its journal"
+                } else {
+                    ""
                 };
                 let words = format!("KILL: n{node} crashes and loses its memory{journal}");
                 (*node, words)
@@ -57,7 +58,7 @@ impl Tracer<'_> {
 
     fn describe_request(&mut self, node: usize, value: i64) {
         let (item, is_down) = (self.item(), self.is_down(node));
-        let answer = match (self.story.is_log(), is_down) {
+        let reply = match (self.story.is_log(), is_down) {
             (true, true) => format!(" for the log; n{node} is down and does not reply"),
             (true, false) => " for the log".into(),
             (false, true) => format!("; n{node} is down and does not reply"),
@@ -66,7 +67,7 @@ impl Tracer<'_> {
         if is_down {
             self.late_values.insert(value);
         }
-        let words = format!("a client sends n{node} the {item} {value}{answer}");
+        let words = format!("a client sends n{node} the {item} {value}{reply}");
         self.line(Tone::Plain, &[(node, '@')], &words);
     }
 }

@@ -8,82 +8,88 @@ use hubcast::json::Json;
 use super::Values;
 use crate::recording::reader::Recorded;
 
-/// The maximum number of types of messages that are named.
+/// The maximum number of message types to name.
 const MAX_KINDS: usize = 2;
 
-/// What the messages between the servers of a run were for.
+/// What a run's inter-server messages were for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Bill {
+pub struct MessageBreakdown {
     /// The number of values that clients sent.
     values: usize,
-    /// Messages that brought a value to a node that lacked it.
-    news: usize,
-    /// Messages whose values their receiver had already.
-    repeats: usize,
+    /// Messages that delivered a new value.
+    useful: usize,
+    /// Messages whose values the receiver already had.
+    redundant: usize,
     /// Messages with values that the network dropped.
-    lost: usize,
-    /// Answers without values.
-    answers: usize,
-    /// All others, by their types.
+    dropped: usize,
+    /// Replies without values.
+    replies: usize,
+    /// All others, by type.
     others: BTreeMap<String, usize>,
     /// The redundant messages per value that flooding needs because of the topology's cycles.
-    flooding_repeats: usize,
+    flooding_waste: usize,
 }
 
-impl Bill {
-    /// The bill of a run of `broadcast` or `g-set`. `None` if it has no values, or if they are not
-    /// recognised in the messages.
-    pub fn new(run: &Recorded<'_>) -> Option<Bill> {
+impl MessageBreakdown {
+    /// Breaks down a `broadcast` or `g-set` run. `None` unless its values are recognised in
+    /// messages.
+    pub fn new(run: &Recorded<'_>) -> Option<MessageBreakdown> {
         let values = Values::new(run);
-        let carriers: BTreeSet<usize> = values.carriers.of_items.messages().collect();
+        let carriers: BTreeSet<usize> = values.carriers.by_item.messages().collect();
         if carriers.is_empty() || values.carriers.unexplained > 0 {
             return None;
         }
-        let bringers = values.ways().flat_map(|way| way.arrivals.into_values());
-        let bringers: BTreeSet<usize> = bringers.filter_map(|(_, message)| message).collect();
-        let mut bill = Bill {
+        let first_deliveries: BTreeSet<usize> = values
+            .spreads()
+            .flat_map(|spread| spread.arrivals.into_values())
+            .filter_map(|(_, message)| message)
+            .collect();
+        let mut breakdown = MessageBreakdown {
             values: values.items.len(),
-            flooding_repeats: count_flooding_repeats(&values),
-            ..Bill::default()
+            flooding_waste: count_flooding_waste(&values),
+            ..MessageBreakdown::default()
         };
         let messages = run.messages.iter().enumerate();
         for (index, message) in messages.filter(|(_, each)| each.is_between_servers()) {
-            if bringers.contains(&index) {
-                bill.news += 1;
+            if first_deliveries.contains(&index) {
+                breakdown.useful += 1;
             } else if carriers.contains(&index) && message.dropped.is_some() {
-                bill.lost += 1;
+                breakdown.dropped += 1;
             } else if carriers.contains(&index) {
-                bill.repeats += 1;
+                breakdown.redundant += 1;
             } else if message.body.get("in_reply_to").is_some() || message.kind().ends_with("_ok") {
-                bill.answers += 1;
+                breakdown.replies += 1;
             } else {
-                *bill.others.entry(message.kind().into()).or_default() += 1;
+                *breakdown.others.entry(message.kind().into()).or_default() += 1;
             }
         }
-        Some(bill)
+        Some(breakdown)
     }
 
-    /// The bill for `results.json`: the sentence, and the number of messages for each purpose.
+    /// For `results.json`: the sentence, and the message count for each purpose.
     pub fn to_json(&self) -> Json<'static> {
         let count = |name: &'static str, count: usize| (name.into(), Json::Int(count as i64));
         Json::Object(vec![
             ("text".into(), Json::String(self.to_string().into())),
             count("values", self.values),
-            count("news", self.news),
-            count("repeats", self.repeats),
-            count("lost", self.lost),
-            count("answers", self.answers),
+            count("news", self.useful),
+            count("repeats", self.redundant),
+            count("lost", self.dropped),
+            count("answers", self.replies),
             count("others", self.others.values().sum()),
         ])
     }
 }
 
-/// If the nodes keep to their topology, flooding crosses each edge beyond a spanning tree in both
-/// directions for nothing. A tree has one edge fewer than it has nodes.
-fn count_flooding_repeats(values: &Values<'_>) -> usize {
+/// If the nodes follow their topology, flooding wastes a message in each direction on every edge
+/// beyond a spanning tree, which has one edge fewer than it has nodes.
+fn count_flooding_waste(values: &Values<'_>) -> usize {
     let run = values.run;
-    let links = values.links.iter().map(|&(a, b)| (a.min(b), a.max(b)));
-    let links: BTreeSet<(usize, usize)> = links.collect();
+    let links: BTreeSet<(usize, usize)> = values
+        .links
+        .iter()
+        .map(|&(a, b)| (a.min(b), a.max(b)))
+        .collect();
     let request = run.messages.iter().find(|each| each.kind() == "topology");
     let topology = request.and_then(|request| request.body.get("topology"));
     let is_edge = |(one, other): &(usize, usize)| {
@@ -95,7 +101,7 @@ fn count_flooding_repeats(values: &Values<'_>) -> usize {
     2 * extra * usize::from(links.iter().all(is_edge))
 }
 
-impl fmt::Display for Bill {
+impl fmt::Display for MessageBreakdown {
     /// What one value costs, as a sentence without its full stop.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let each = |count: usize| {
@@ -105,28 +111,32 @@ impl fmt::Display for Bill {
                 _ => format!("{share:.1}").trim_end_matches(".0").to_owned(),
             }
         };
-        let cycles = if self.repeats <= self.flooding_repeats * self.values {
+        let cycles = if self.redundant <= self.flooding_waste * self.values {
             " (the topology has cycles)"
         } else {
             ""
         };
         let mut others: Vec<(&String, &usize)> = self.others.iter().collect();
         others.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
-        let kinds = others.iter().take(MAX_KINDS);
-        let kinds: Vec<&str> = kinds.map(|(kind, _)| kind.as_str()).collect();
+        let kinds: Vec<&str> = others
+            .iter()
+            .take(MAX_KINDS)
+            .map(|(kind, _)| kind.as_str())
+            .collect();
         let rest: usize = self.others.values().sum();
         let parts = [
-            (self.news, "delivered it".into()),
-            (self.repeats, format!("were redundant{cycles}")),
-            (self.lost, "were dropped".into()),
-            (self.answers, "were replies".into()),
+            (self.useful, "delivered it".into()),
+            (self.redundant, format!("were redundant{cycles}")),
+            (self.dropped, "were dropped".into()),
+            (self.replies, "were replies".into()),
             (rest, format!("carried no value ({})", kinds.join(" and "))),
         ];
-        let parts = parts.iter().filter(|(count, _)| count * 20 >= self.values);
         let parts: Vec<String> = parts
+            .iter()
+            .filter(|(count, _)| count * 20 >= self.values)
             .map(|(count, what)| format!("{} {what}", each(*count)))
             .collect();
-        let total = each(self.news + self.repeats + self.lost + self.answers + rest);
+        let total = each(self.useful + self.redundant + self.dropped + self.replies + rest);
         let messages = if total == "1" { "message" } else { "messages" };
         let parts = parts.join(", ");
         write!(f, "each value costs {total} {messages}: {parts}")

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::{Way, conclude};
+use super::{Spread, conclude};
 use crate::causes::Explanation;
 use crate::causes::text::shorten;
 use crate::recording::reader::{Message, Party, content};
@@ -37,7 +37,7 @@ fn payload(message: &Message<'_>) -> String {
     shorten(&Json::Object(content(&message.body).cloned().collect()).to_string())
 }
 
-impl<'a> Way<'a> {
+impl<'a> Spread<'a> {
     /// Describes where the value stopped on its way to the nodes that are missing it.
     pub(super) fn find_cause(&self) -> Explanation {
         let (origin, missing) = (self.name(self.origin), &self.missing[..]);
@@ -103,8 +103,11 @@ impl<'a> Way<'a> {
             .map(|(node, had)| Some((self.run.next_kill(node, had)?.time, node)))
             .collect::<Option<_>>()?;
         let (last, _) = *kills.iter().max()?;
-        let killed = kills.iter().filter(|(at, _)| *at == last);
-        let killed: Vec<usize> = killed.map(|(_, node)| *node).collect();
+        let killed: Vec<usize> = kills
+            .iter()
+            .filter(|(at, _)| *at == last)
+            .map(|(_, node)| *node)
+            .collect();
         let (were, at) = (self.run.subject(&killed, ["was", "were"]), seconds(last));
         Some(format!(
             "the testbed killed every node that had it; {were} last, at {at}."
@@ -114,8 +117,10 @@ impl<'a> Way<'a> {
     /// When a node last received the value, from a client or in one of these messages.
     fn last_receipt(&self, node: usize, messages: &[usize]) -> Option<Mark> {
         let given = self.item.given.iter().filter(|(_, to)| *to == node);
-        let received = self.messages_to(node, messages);
-        let last = received.filter_map(|each| each.arrived).max();
+        let last = self
+            .messages_to(node, messages)
+            .filter_map(|each| each.arrived)
+            .max();
         given.map(|(at, _)| *at).max().max(last)
     }
 
@@ -135,8 +140,10 @@ impl<'a> Way<'a> {
             Some(Some(kill)) => kill,
             Some(None) => return self.explain_received(node),
         };
-        let attempts = self.messages_to(node, &self.mentions);
-        let attempts: Vec<&Message<'_>> = attempts.filter(|each| each.sent >= since).collect();
+        let attempts: Vec<&Message<'_>> = self
+            .messages_to(node, &self.mentions)
+            .filter(|each| each.sent >= since)
+            .collect();
         let name = self.name(node);
         let link = attempts.last().and_then(|last| last.link());
         let source = link.map_or(node, |(src, _)| src);
@@ -173,15 +180,18 @@ impl<'a> Way<'a> {
             format!("{} in a `{}`", self.run.name(message.src), message.kind())
         });
         let reads = self.values.reads.iter().filter(|read| read.node == node);
-        let returned = (reads.clone()).rfind(|read| read.shown.contains(self.item.number));
+        let returned = reads
+            .clone()
+            .rfind(|read| read.shown.contains(self.item.number));
         let since = returned.map_or(at, |read| read.ended.max(at));
         let stale = reads.clone().find(|read| read.begun > since);
         let (mistake, mut end) = match (returned, stale) {
             (_, None) => ("arrived too late", "after its final read.".into()),
             (None, Some(_)) => {
                 let last = reads.clone().next_back().map(|read| read.shown.values());
-                let shown = last.filter(|values| !values.is_empty());
-                let shown = shown.map_or("nothing".into(), |values| name_some(&values));
+                let shown = last
+                    .filter(|values| !values.is_empty())
+                    .map_or("nothing".into(), |values| name_some(&values));
                 let end =
                     format!("but never returned it in a read. Its last read returned {shown}.");
                 ("received and not shown", end)
@@ -220,7 +230,9 @@ impl<'a> Way<'a> {
     /// No message to this node contained the value.
     fn explain_never_sent(&self, node: usize) -> Finding {
         let name = self.name(node);
-        let peer = (self.arrivals.iter())
+        let peer = self
+            .arrivals
+            .iter()
             .filter(|(holder, _)| !self.missing.contains(holder))
             .filter(|(holder, _)| self.values.links.contains(&(**holder, node)))
             .min_by_key(|(_, (since, _))| *since);

@@ -9,8 +9,10 @@ use crate::workloads::Mark;
 impl Values<'_> {
     /// Whether messages of this type carry values.
     pub(super) fn has_values(&self, message: &Message<'_>) -> bool {
-        let mut fields = self.carriers.fields.iter();
-        fields.any(|field| field.split('.').next() == Some(message.kind()))
+        self.carriers
+            .fields
+            .iter()
+            .any(|field| field.split('.').next() == Some(message.kind()))
     }
 
     /// Whether all values that the nodes returned arrived in recognized messages.
@@ -44,19 +46,19 @@ impl Values<'_> {
     pub(super) fn describe_returned(&self, node: usize, are_mentions: bool) -> String {
         let counts = self.returned.get_or_init(|| {
             let mut counts = vec![[(0, 0); 2]; self.run.nodes.len()];
-            for way in self.ways() {
-                for (node, read) in &way.last_reads {
-                    let received = match way.arrivals.get(node) {
+            for spread in self.spreads() {
+                for (node, read) in &spread.last_reads {
+                    let received = match spread.arrivals.get(node) {
                         Some((_, None)) => continue,
                         Some((at, _)) => Some((*at, 0)),
                         None => {
-                            let mention = way.find_mention(*node, Mark::default());
+                            let mention = spread.find_mention(*node, Mark::default());
                             mention.map(|(at, _)| (at, 1))
                         }
                     };
                     if let Some((_, kind)) = received.filter(|(at, _)| *at < read.begun) {
                         let (shown, all) = &mut counts[*node][kind];
-                        *shown += usize::from(read.shown.contains(way.item.number));
+                        *shown += usize::from(read.shown.contains(spread.item.number));
                         *all += 1;
                     }
                 }

@@ -1,4 +1,4 @@
-//! The messages that carry the first values of a run, for a moving picture.
+//! The messages that carry a run's first values, for the animation.
 
 use std::collections::BTreeSet;
 
@@ -14,9 +14,9 @@ pub struct Flights {
     pub values: usize,
     /// When the first client sent one of them.
     pub start: Instant,
-    /// The messages with them, in the order in which they were sent.
+    /// The messages that carry them, in send order.
     pub messages: Vec<Flight>,
-    /// For each node the times at which it got one value more, ascending.
+    /// When each node gained a value, ascending.
     pub arrivals: Vec<Vec<Instant>>,
 }
 
@@ -31,18 +31,17 @@ pub struct Flight {
     pub end: End,
 }
 
-/// The end of a message.
+/// What became of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// It brought a value that the node did not have.
+    /// It delivered a new value.
     New,
-    /// The node had all its values.
-    Old,
-    /// It was dropped.
-    Lost,
+    /// The receiver already had all its values.
+    Redundant,
+    Dropped,
 }
 
-/// Finds the messages with the first values of a run of `broadcast` or `g-set`, at most `count`.
+/// Finds the messages that carry the first `count` values of a `broadcast` or `g-set` run.
 ///
 /// # Errors
 ///
@@ -55,9 +54,8 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
     let Some(first) = items.first() else {
         return Err("no client sent a value: a picture needs broadcast or g-set".into());
     };
-    let of_items = &values.carriers.of_items;
-    let carriers = items.iter().flat_map(|item| of_items.get(*item));
-    let carriers: BTreeSet<usize> = carriers.collect();
+    let by_item = &values.carriers.by_item;
+    let carriers: BTreeSet<usize> = items.iter().flat_map(|item| by_item.get(*item)).collect();
     if carriers.is_empty() && run.nodes.len() > 1 {
         return Err("no message with these values was recognised".into());
     }
@@ -67,11 +65,11 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
         arrivals: vec![Vec::new(); run.nodes.len()],
         ..Flights::default()
     };
-    let mut bringers = BTreeSet::new();
+    let mut first_deliveries = BTreeSet::new();
     for item in &items {
-        for (node, (at, message)) in &values.way(*item).arrivals {
+        for (node, (at, message)) in &values.spread(*item).arrivals {
             flights.arrivals[*node].push(at.time);
-            bringers.extend(*message);
+            first_deliveries.extend(*message);
         }
     }
     for times in &mut flights.arrivals {
@@ -83,9 +81,9 @@ pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String>
             continue;
         };
         let (ended, end) = match (&message.arrived, &message.dropped) {
-            (Some(at), _) if bringers.contains(&index) => (at.time, End::New),
-            (Some(at), _) => (at.time, End::Old),
-            (None, Some((at, _))) => (at.time, End::Lost),
+            (Some(at), _) if first_deliveries.contains(&index) => (at.time, End::New),
+            (Some(at), _) => (at.time, End::Redundant),
+            (None, Some((at, _))) => (at.time, End::Dropped),
             (None, None) => continue,
         };
         flights.messages.push(Flight {

@@ -1,5 +1,5 @@
-//! The explanations of the values of `broadcast` and `g-set`: how a value spread from node to node, and
-//! where it stopped if it was lost.
+//! Explains `broadcast` and `g-set` values: how each spread from node to node, and where a lost one
+//! stopped.
 
 pub mod bill;
 mod cause;
@@ -18,32 +18,32 @@ use hubcast::time::Instant;
 use super::diagram::Sentence;
 use super::fields::{Carriers, Item, Read, find_carriers};
 use super::replay::replay;
-use super::{Cause, Explainer, Explanation, MAX_ITEMS, count_mistakes};
+use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::words::{duration, seconds};
 use crate::workloads::{Mark, plural};
 use crate::world::network::DropReason;
 
-/// The maximum time between events that are told in one sentence.
-const TOGETHER: Duration = Duration::from_millis(5);
+/// Events at most this far apart share a sentence.
+const SAME_MOMENT: Duration = Duration::from_millis(5);
 
-/// The minimum time that is told if a node kept a value before it sent it.
-const KEPT: Duration = Duration::from_millis(20);
+/// The shortest delay before forwarding a value that is worth mentioning.
+const MIN_HOLD: Duration = Duration::from_millis(20);
 
 /// All values of a run.
 pub struct Values<'a> {
     run: &'a Recorded<'a>,
     /// The values, ascending.
     items: Vec<Item>,
-    /// For each value the operation that sent it first.
+    /// The operation that first sent each value.
     operations: Vec<&'a Operation<'a>>,
-    /// All reads, in the order in which they began.
+    /// All reads, by start time.
     reads: Vec<Read>,
     /// Each node's last read.
     final_reads: BTreeMap<usize, Read>,
     carriers: Carriers,
-    /// The pairs of nodes of which the first sends messages to the second.
+    /// The (sender, receiver) pairs that exchanged messages.
     links: BTreeSet<(usize, usize)>,
     /// The result of [`Values::count_never_retried`].
     never_retried: OnceCell<Option<usize>>,
@@ -52,39 +52,39 @@ pub struct Values<'a> {
     returned: OnceCell<Vec<[(usize, usize); 2]>>,
 }
 
-/// The way of one value.
-struct Way<'a> {
+/// How one value spread.
+struct Spread<'a> {
     values: &'a Values<'a>,
     run: &'a Recorded<'a>,
     item: &'a Item,
     operation: &'a Operation<'a>,
-    /// The node to which the client sent the value.
+    /// The node that the client sent it to.
     origin: usize,
-    /// The messages with the value, in the order in which they were sent.
+    /// The messages that carry the value, in send order.
     carriers: Vec<usize>,
-    /// The same, with those that only [mention](Carriers::mentions) it.
+    /// The same, plus those that only [mention](Carriers::mentions) it.
     mentions: Vec<usize>,
-    /// When each node had the value for the first time, and the message that brought it: its index
-    /// among the run's messages. There is none if a client did.
+    /// When each node first had the value, and the index of the message that delivered it (`None`
+    /// if a client did).
     arrivals: BTreeMap<usize, (Mark, Option<usize>)>,
-    /// The last read of each node that was read after the client's request.
+    /// Each node's last read, if it started after the client's request.
     last_reads: BTreeMap<usize, &'a Read>,
     /// The nodes whose last read lacks the value.
     missing: Vec<usize>,
 }
 
-/// The reason why a message did not arrive.
+/// Why a message did not arrive.
 struct Drop {
     /// The subject: the network, a partition or a node.
     subject: String,
-    /// What it does with the message, and what it did.
+    /// What it does to the message, in the present and past tense.
     verbs: [&'static str; 2],
     /// When the fault ended, and a clause that says so.
     end: Option<(Instant, String)>,
 }
 
 impl<'a> Values<'a> {
-    /// Finds the values of a run, and the messages with them.
+    /// Finds a run's values and the messages that carry them.
     pub fn new(run: &'a Recorded<'a>) -> Values<'a> {
         let mut items: BTreeMap<i64, (Item, &Operation<'_>)> = BTreeMap::new();
         let mut reads = Vec::new();
@@ -121,9 +121,9 @@ impl<'a> Values<'a> {
         }
     }
 
-    fn way(&'a self, index: usize) -> Way<'a> {
+    fn spread(&'a self, index: usize) -> Spread<'a> {
         let (run, item, operation) = (self.run, &self.items[index], self.operations[index]);
-        let carriers = self.carriers.of_items.get(index);
+        let carriers = self.carriers.by_item.get(index);
         let mut arrivals = BTreeMap::new();
         for (at, node) in &item.given {
             arrivals.entry(*node).or_insert((*at, None));
@@ -135,9 +135,9 @@ impl<'a> Values<'a> {
             }
         }
         let is_later = |read: &&Read| read.begun > operation.begun;
-        let lacks_it = |read: &&Read| !read.shown.contains(item.number);
+        let lacks_value = |read: &&Read| !read.shown.contains(item.number);
         let later = self.final_reads.values().filter(is_later);
-        Way {
+        Spread {
             values: self,
             run,
             item,
@@ -147,17 +147,16 @@ impl<'a> Values<'a> {
             mentions: self.carriers.mentions.get(index),
             arrivals,
             last_reads: later.clone().map(|read| (read.node, read)).collect(),
-            missing: later.filter(lacks_it).map(|read| read.node).collect(),
+            missing: later.filter(lacks_value).map(|read| read.node).collect(),
         }
     }
 
-    /// The way of every value.
-    fn ways(&'a self) -> impl Iterator<Item = Way<'a>> {
-        (0..self.items.len()).map(|index| self.way(index))
+    fn spreads(&'a self) -> impl Iterator<Item = Spread<'a>> {
+        (0..self.items.len()).map(|index| self.spread(index))
     }
 }
 
-/// The end of an explanation: the mistake, the last sentence, and the nodes that matter for it.
+/// An explanation that has only its conclusion so far.
 fn conclude(mistake: Option<&'static str>, conclusion: String, nodes: &[usize]) -> Explanation {
     Explanation {
         mistake,
@@ -167,7 +166,7 @@ fn conclude(mistake: Option<&'static str>, conclusion: String, nodes: &[usize]) 
     }
 }
 
-/// Says how many items have the same mistake as the first of them. `all` are the numbers of the run.
+/// Says how many other items failed like the first. `all` are the run's values.
 fn describe_others(all: &[i64], items: &[String]) -> String {
     let count = items.len() - 1;
     let numbers: Option<Vec<i64>> = items.iter().map(|item| item.parse().ok()).collect();
@@ -182,8 +181,8 @@ fn describe_others(all: &[i64], items: &[String]) -> String {
 impl Explainer for Values<'_> {
     /// The value that took longest to reach its last node.
     fn find_example(&self) -> Option<String> {
-        let slowest = self.ways().max_by_key(Way::duration);
-        slowest.map(|way| way.item.number.to_string())
+        let slowest = self.spreads().max_by_key(Spread::duration);
+        slowest.map(|spread| spread.item.number.to_string())
     }
 
     fn items(&self) -> Vec<i64> {
@@ -191,10 +190,10 @@ impl Explainer for Values<'_> {
     }
 
     fn carriers(&self, item: usize) -> Vec<usize> {
-        self.carriers.of_items.get(item)
+        self.carriers.by_item.get(item)
     }
 
-    fn tell(&self, item: &str) -> Result<Explanation, String> {
+    fn explain(&self, item: &str) -> Result<Explanation, String> {
         let find = |number| self.items.binary_search_by_key(&number, |item| item.number);
         let Some(index) = item.parse().ok().and_then(|number| find(number).ok()) else {
             let sent = match &self.items[..] {
@@ -204,24 +203,25 @@ impl Explainer for Values<'_> {
             };
             return Err(format!("no client sent the value {item}; they sent {sent}"));
         };
-        let way = self.way(index);
-        let mut sentences = vec![way.describe_request()];
-        let arrivals = way.arrivals.values().filter_map(|(_, message)| *message);
-        sentences.extend(way.describe_deliveries(arrivals, |message| way.describe_wait(message)));
-        if way.missing.is_empty() {
-            sentences.extend(way.describe_deliveries(way.refills(), |_| " again".into()));
+        let spread = self.spread(index);
+        let mut sentences = vec![spread.describe_request()];
+        let arrivals = spread.arrivals.values().filter_map(|(_, message)| *message);
+        sentences
+            .extend(spread.describe_deliveries(arrivals, |message| spread.describe_wait(message)));
+        if spread.missing.is_empty() {
+            sentences.extend(spread.describe_deliveries(spread.refills(), |_| " again".into()));
         }
-        sentences.extend(way.describe_drops());
-        sentences.extend(way.describe_heal());
-        sentences.extend(way.describe_last_delivery());
-        sentences.extend(way.describe_last_reads());
-        let number = way.item.number.to_string();
+        sentences.extend(spread.describe_drops());
+        sentences.extend(spread.describe_heal());
+        sentences.extend(spread.describe_last_delivery());
+        sentences.extend(spread.describe_last_reads());
+        let number = spread.item.number.to_string();
         Ok(Explanation {
             title: format!("value {number}"),
             word: Some(number.clone()),
             item: number,
             sentences,
-            ..way.conclude()
+            ..spread.conclude()
         })
     }
 
@@ -231,16 +231,18 @@ impl Explainer for Values<'_> {
             let verdict = replay(self.run, Consistency::READ_COMMITTED);
             wrong = verdict.problems.items();
         }
-        let told = wrong.iter().take(MAX_ITEMS).filter_map(|item| {
-            let mut explanation = self.tell(item).ok()?;
+        let explained = wrong.iter().take(MAX_ITEMS).filter_map(|item| {
+            let mut explanation = self.explain(item).ok()?;
             explanation.add_outages(self.run);
             Some(explanation)
         });
-        count_mistakes(told, command, |items| describe_others(&self.items(), items))
+        group_by_failure(explained, command, |items| {
+            describe_others(&self.items(), items)
+        })
     }
 }
 
-impl<'a> Way<'a> {
+impl<'a> Spread<'a> {
     fn name(&self, node: usize) -> &'a str {
         &self.run.nodes[node]
     }
@@ -250,10 +252,10 @@ impl<'a> Way<'a> {
         indices.iter().map(|index| &run.messages[*index])
     }
 
-    /// Those of some messages that were sent to this node.
+    /// Those of `indices` that were sent to `node`.
     fn messages_to(&self, node: usize, indices: &[usize]) -> impl Iterator<Item = &'a Message<'a>> {
-        let messages = self.messages(indices);
-        messages.filter(move |each| each.dest == Party::Node(node))
+        self.messages(indices)
+            .filter(move |each| each.dest == Party::Node(node))
     }
 
     /// The time from the client's request until the last node had the value.
@@ -274,7 +276,8 @@ impl<'a> Way<'a> {
         Sentence::at_nodes(self.operation.begun.time, &[self.origin], '@', words)
     }
 
-    /// For each node that was killed after it had the value, the first message that brought it back.
+    /// For each node that was killed after it had the value, the first message that brought it
+    /// back.
     fn refills(&self) -> impl Iterator<Item = usize> {
         self.arrivals.iter().filter_map(|(&node, (had, _))| {
             let killed = self.run.next_kill(node, *had)?;
@@ -286,33 +289,35 @@ impl<'a> Way<'a> {
         })
     }
 
-    /// Describes the arrival of these messages, each followed by its `remark`. Nodes that got the
-    /// value from the same one at the same time share a sentence.
+    /// Describes the delivery of these messages, each followed by its `remark`. Nodes that got the
+    /// value from the same sender at the same time share a sentence.
     fn describe_deliveries(
         &self,
         messages: impl Iterator<Item = usize>,
         remark: impl Fn(usize) -> String,
     ) -> Vec<Sentence> {
-        let arrivals = messages.filter_map(|index| {
-            let message = &self.run.messages[index];
-            let (src, dest) = message.link()?;
-            Some((src, message.arrived?, dest, index))
-        });
-        let mut arrivals: Vec<(usize, Mark, usize, usize)> = arrivals.collect();
+        let mut arrivals: Vec<(usize, Mark, usize, usize)> = messages
+            .filter_map(|index| {
+                let message = &self.run.messages[index];
+                let (src, dest) = message.link()?;
+                Some((src, message.arrived?, dest, index))
+            })
+            .collect();
         arrivals.sort_unstable();
-        let groups = arrivals.chunk_by(|a, b| a.0 == b.0 && b.1.time - a.1.time <= TOGETHER);
-        let sentences = groups.map(|group| {
-            let (src, at, _, message) = group[0];
-            let mut nodes: Vec<usize> = group.iter().map(|(_, _, dest, _)| *dest).collect();
-            nodes.sort_unstable();
-            let receive = self.run.subject(&nodes, ["receives", "receive"]);
-            let words = format!("{receive} it from {}{}", self.name(src), remark(message));
-            Sentence::at_nodes(at.time, &nodes, '*', words).with_message(src, message)
-        });
-        sentences.collect()
+        arrivals
+            .chunk_by(|a, b| a.0 == b.0 && b.1.time - a.1.time <= SAME_MOMENT)
+            .map(|group| {
+                let (src, at, _, message) = group[0];
+                let mut nodes: Vec<usize> = group.iter().map(|(_, _, dest, _)| *dest).collect();
+                nodes.sort_unstable();
+                let receive = self.run.subject(&nodes, ["receives", "receive"]);
+                let words = format!("{receive} it from {}{}", self.name(src), remark(message));
+                Sentence::at_nodes(at.time, &nodes, '*', words).with_message(src, message)
+            })
+            .collect()
     }
 
-    /// Describes why a message did not bring the value earlier; empty if it came at once.
+    /// Says why a message did not deliver the value sooner; empty if there was no delay.
     fn describe_wait(&self, message: usize) -> String {
         let message = &self.run.messages[message];
         let earlier = self.messages(&self.carriers).filter(|each| {
@@ -321,14 +326,13 @@ impl<'a> Way<'a> {
         let had = message.link().and_then(|(src, _)| self.arrivals.get(&src));
         let kept = had.map_or(Duration::ZERO, |(had, _)| message.sent.time - had.time);
         match earlier.count() {
-            0 if kept < KEPT => String::new(),
+            0 if kept < MIN_HOLD => String::new(),
             0 => format!(" (held for {})", duration(kept)),
             failed => format!(" (attempt {})", failed + 1),
         }
     }
 
-    /// Describes the dropped messages to nodes that did not have the value. Those that were dropped for
-    /// the same reason share a sentence.
+    /// Describes the dropped messages to nodes that lacked the value, with one sentence per reason.
     fn describe_drops(&self) -> Vec<Sentence> {
         let mut drops: BTreeMap<String, Vec<(usize, usize, Instant, usize)>> = BTreeMap::new();
         for index in &self.carriers {
@@ -336,44 +340,56 @@ impl<'a> Way<'a> {
             if let Some((src, dest)) = message.link()
                 && let Some((at, _)) = &message.dropped
                 && let Some(Drop { subject, verbs, .. }) = self.find_drop(message)
-                && (self.arrivals.get(&dest)).is_none_or(|(had, _)| *had > message.sent)
+                && self
+                    .arrivals
+                    .get(&dest)
+                    .is_none_or(|(had, _)| *had > message.sent)
             {
                 let messages = drops.entry(format!("{subject} {}", verbs[0])).or_default();
                 messages.push((src, dest, at.time, *index));
             }
         }
-        let sentences = drops.into_iter().map(|(drops, messages)| {
-            let (src, _, at, first) = messages[0];
-            let last = messages.iter().map(|(_, _, at, _)| *at).max();
-            let until = last.filter(|last| *last - at > TOGETHER);
-            let until = until.map_or(String::new(), |last| format!("until {}, ", seconds(last)));
-            let sources: BTreeSet<usize> = messages.iter().map(|(src, ..)| *src).collect();
-            let nodes: BTreeSet<usize> = messages.iter().map(|(_, dest, ..)| *dest).collect();
-            let nodes: Vec<usize> = nodes.into_iter().collect();
-            let (from, to) = (self.run.names(&sources), self.run.names(&nodes));
-            let words = match messages.len() {
-                1 => format!("{drops} {from}'s message to {to}"),
-                count => format!("{until}{drops} {count} messages from {from} to {to}"),
-            };
-            Sentence::at_nodes(at, &nodes, 'x', words).with_message(src, first)
-        });
-        sentences.collect()
+        drops
+            .into_iter()
+            .map(|(drops, messages)| {
+                let (src, _, at, first) = messages[0];
+                let last = messages.iter().map(|(_, _, at, _)| *at).max();
+                let until = last.filter(|last| *last - at > SAME_MOMENT);
+                let until =
+                    until.map_or(String::new(), |last| format!("until {}, ", seconds(last)));
+                let sources: BTreeSet<usize> = messages.iter().map(|(src, ..)| *src).collect();
+                let nodes: BTreeSet<usize> = messages.iter().map(|(_, dest, ..)| *dest).collect();
+                let nodes: Vec<usize> = nodes.into_iter().collect();
+                let (from, to) = (self.run.names(&sources), self.run.names(&nodes));
+                let words = match messages.len() {
+                    1 => format!("{drops} {from}'s message to {to}"),
+                    count => format!("{until}{drops} {count} messages from {from} to {to}"),
+                };
+                Sentence::at_nodes(at, &nodes, 'x', words).with_message(src, first)
+            })
+            .collect()
     }
 
-    /// The reason why a message did not arrive; `None` if it arrived, or if nothing is known.
+    /// Why a message did not arrive; `None` if it did, or if the reason is unknown.
     fn find_drop(&self, message: &Message<'_>) -> Option<Drop> {
         let (at, why) = message.dropped.as_ref()?;
         let (subject, verbs, end) = match (why, message.dest) {
             (DropReason::Partition, _) => {
-                let mut partitions = self.run.partitions.iter().rev();
-                let partition = partitions.find(|partition| partition.start <= at.time);
+                let partition = self
+                    .run
+                    .partitions
+                    .iter()
+                    .rev()
+                    .find(|partition| partition.start <= at.time);
                 let end = partition
                     .and_then(|partition| Some((partition.end?, "the partition healed".into())));
                 ("a partition".into(), ["drops", "dropped"], end)
             }
             (DropReason::Down, Party::Node(node)) => {
-                let mut outages = self.run.outages[node].iter().rev();
-                let outage = outages.find(|outage| outage.start <= *at);
+                let outage = self.run.outages[node]
+                    .iter()
+                    .rev()
+                    .find(|outage| outage.start <= *at);
                 let is_paused = outage.is_some_and(|outage| !outage.is_kill);
                 let end = outage.and_then(|outage| {
                     Some((outage.end?.time, format!("{} came back", self.name(node))))
@@ -435,7 +451,7 @@ impl<'a> Way<'a> {
         Some(Sentence::at_nodes(at, missing, '@', words))
     }
 
-    /// Finds the cause if something is wrong with the value, and otherwise how it spread.
+    /// Finds the cause if the value was lost, and otherwise describes how it spread.
     fn conclude(&self) -> Explanation {
         let missing = &self.missing;
         let is_shown = missing.len() < self.last_reads.len();
@@ -456,9 +472,9 @@ impl<'a> Way<'a> {
                 let is_all = self.arrivals.len() == self.run.nodes.len();
                 let (all, time) = (if is_all { "all " } else { "" }, duration(self.duration()));
                 let path = self.find_path(*last);
-                let way: Vec<&str> = path.iter().map(|node| self.name(*node)).collect();
-                let (last, way) = (self.name(*last), way.join(" -> "));
-                let text = format!("reached {all}{nodes} in {time}; {last} was last, via {way}.");
+                let route: Vec<&str> = path.iter().map(|node| self.name(*node)).collect();
+                let (last, route) = (self.name(*last), route.join(" -> "));
+                let text = format!("reached {all}{nodes} in {time}; {last} was last, via {route}.");
                 return conclude(None, text, &path);
             }
             _ if self.run.nodes.len() == 1 => {
@@ -471,7 +487,7 @@ impl<'a> Way<'a> {
         conclude(None, text, &[self.origin])
     }
 
-    /// The nodes from the origin to this one, in the order in which the value came.
+    /// The value's path from its origin to `node`.
     fn find_path(&self, node: usize) -> Vec<usize> {
         let mut path = vec![node];
         while let Some((_, Some(message))) = self.arrivals.get(&path[path.len() - 1])

@@ -1,18 +1,18 @@
-//! Causes of lost values. The recordings are in the short form of [the other explanations](super::super::tests).
+//! Causes of lost values. Recordings use [the usual shorthand](super::super::tests).
 
 use std::fs;
 
 use crate::causes::tests::{conclusion, files};
-use crate::causes::{causes, tell};
+use crate::causes::{causes, explain};
 use crate::tests::in_scratch_folder;
 
-/// Checks the end of the explanation of the value 6.
+/// Checks the conclusion for value 6.
 fn check(recording: &str, expected: &str) {
     assert_eq!(conclusion(recording), expected, "{recording}");
 }
 
 #[test]
-fn a_value_that_was_not_sent_again_has_the_next_message_of_nodes_that_do_so_with_others() {
+fn an_unretried_drop_shows_what_the_sender_did_next() {
     let text = r#"
         100 c0 n0 broadcast 5
         100 n0 n1 loss {"type":"gossip","value":5}
@@ -32,7 +32,7 @@ fn a_value_that_was_not_sent_again_has_the_next_message_of_nodes_that_do_so_with
         &killed,
         &format!("{sent} The testbed killed n0 at 0.320 s."),
     );
-    // Now no lost message is sent again.
+    // Now no dropped message is retransmitted.
     let never = text
         .replace("200 n0 n1", "200 n0 n2")
         .replace("[[5,5],", "[");
@@ -40,15 +40,14 @@ fn a_value_that_was_not_sent_again_has_the_next_message_of_nodes_that_do_so_with
     check(&never, &format!("{sent} {count}"));
 }
 
-/// A run in which n1 lacks the values 5 and 6, although it received both later in this message.
-fn run_with_repetition(body: &str) -> String {
-    let lines = (7..40).map(|value| {
+/// A run in which n1 lacks 5 and 6, although it later received `body`.
+fn run_with_retransmission(body: &str) -> String {
+    let lines: String = (7..40).map(|value| {
         let at = 300 + 10 * value;
         format!(
             "{at} c0 n0 broadcast {value}\n{at} n0 n1 {{\"type\":\"gossip\",\"value\":{value}}}\n"
         )
-    });
-    let lines: String = lines.collect();
+    }).collect();
     format!(
         r#"
         100 c0 n0 broadcast 5
@@ -64,8 +63,8 @@ fn run_with_repetition(body: &str) -> String {
 }
 
 #[test]
-fn a_value_that_was_sent_again_in_a_message_that_its_receiver_ignores_was_sent_again() {
-    let text = run_with_repetition(r#"{"type":"sync","all":[5,6,10,11,12,13]}"#);
+fn an_ignored_retransmission_still_counts() {
+    let text = run_with_retransmission(r#"{"type":"sync","all":[5,6,10,11,12,13]}"#);
     check(
         &text,
         "n1 received it from n0 in a `sync` at 0.820 s, but never returned it in a read. Its last \
@@ -75,7 +74,7 @@ fn a_value_that_was_sent_again_in_a_message_that_its_receiver_ignores_was_sent_a
 }
 
 #[test]
-fn a_counter_with_the_same_number_as_a_value_does_not_send_it_again() {
+fn a_counter_equal_to_a_value_is_not_a_retransmission() {
     for body in [
         r#"{"type":"sync","round":6}"#,
         r#"{"type":"sync","clocks":[5,6,10]}"#,
@@ -85,13 +84,13 @@ fn a_counter_with_the_same_number_as_a_value_does_not_send_it_again() {
         820 n0 n1 {"type":"beat","data":7}
         830 n0 n1 {"type":"beat","data":8}"#,
     ] {
-        let conclusion = conclusion(&run_with_repetition(body));
+        let conclusion = conclusion(&run_with_retransmission(body));
         assert!(conclusion.contains("never retransmitted"), "{conclusion}");
     }
 }
 
 #[test]
-fn a_value_that_only_killed_nodes_had_is_lost_with_them() {
+fn a_value_is_lost_when_all_its_holders_are_killed() {
     let text = r#"
         100 c0 n0 broadcast 5
         100 n0 n1 {"type":"gossip","value":5}
@@ -125,7 +124,7 @@ fn a_value_that_only_killed_nodes_had_is_lost_with_them() {
 }
 
 #[test]
-fn a_node_that_keeps_a_value_is_told_what_it_sent_instead() {
+fn shows_what_a_node_sent_instead_of_the_value() {
     let run = |sent: &str| {
         let text = r#"
             100 c0 n0 broadcast 5
@@ -153,7 +152,7 @@ fn a_node_that_keeps_a_value_is_told_what_it_sent_instead() {
 }
 
 #[test]
-fn a_node_that_does_not_pass_a_value_on_may_have_been_told_so_by_a_message() {
+fn shows_the_payload_that_a_node_did_not_forward() {
     let text = r#"
         100 c0 n0 broadcast 5
         100 n0 n1 {"type":"flood","value":5,"hops":1}
@@ -172,7 +171,7 @@ fn a_node_that_does_not_pass_a_value_on_may_have_been_told_so_by_a_message() {
 }
 
 #[test]
-fn a_value_is_followed_to_a_node_that_has_no_final_read() {
+fn follows_a_value_to_a_node_without_a_final_read() {
     let text = r#"
         100 c0 n0 broadcast 5
         100 n0 n1 {"type":"gossip","value":5}
@@ -191,7 +190,7 @@ fn a_value_is_followed_to_a_node_that_has_no_final_read() {
 }
 
 #[test]
-fn nodes_that_never_send_another_one_a_message_are_named() {
+fn names_the_holders_of_a_value_that_was_never_sent_on() {
     let text = r#"
         100 c0 n0 broadcast 6
         100 n0 n1 {"type":"gossip","value":6}
@@ -203,11 +202,12 @@ fn nodes_that_never_send_another_one_a_message_are_named() {
 }
 
 #[test]
-fn nodes_that_replace_their_values_by_those_of_a_message_lose_their_own() {
-    let replaced = (0..4).map(|round| {
-        let (at, value) = (200 * round, 10 + round);
-        format!(
-            r#"
+fn shows_the_message_that_overwrote_a_nodes_state() {
+    let replaced: String = (0..4)
+        .map(|round| {
+            let (at, value) = (200 * round, 10 + round);
+            format!(
+                r#"
             {} c0 n0 broadcast {value}
             {} c0 n0 read [[{value},{value}]]
             {} n1 n0 {{"type":"state","values":[5]}}
@@ -215,15 +215,15 @@ fn nodes_that_replace_their_values_by_those_of_a_message_lose_their_own() {
             {} n1 n0 {{"type":"state","values":[]}}
             {} c0 n0 read []
             "#,
-            at + 110,
-            at + 120,
-            at + 125,
-            at + 150,
-            at + 155,
-            at + 180
-        )
-    });
-    let replaced: String = replaced.collect();
+                at + 110,
+                at + 120,
+                at + 125,
+                at + 150,
+                at + 155,
+                at + 180
+            )
+        })
+        .collect();
     let text = format!(
         r#"
         50 c1 n1 broadcast 5
@@ -241,8 +241,8 @@ fn nodes_that_replace_their_values_by_those_of_a_message_lose_their_own() {
 }
 
 #[test]
-fn a_node_that_falls_silent_has_the_error_in_its_log() {
-    in_scratch_folder(|folder| {
+fn quotes_the_error_logged_by_a_silent_node() {
+    in_scratch_folder(|dir| {
         let text = r#"
             100 c0 n0 broadcast 5
             100 n0 n1 {"type":"gossip","value":5}
@@ -251,13 +251,13 @@ fn a_node_that_falls_silent_has_the_error_in_its_log() {
             900 c1 n1 read [[5,5]]
         "#;
         let log = "Exception in thread gossip:\nRuntimeError: Set changed size\nbye\n";
-        let logs = folder.join("node-logs");
-        fs::create_dir_all(&logs).expect("a folder");
+        let logs = dir.join("node-logs");
+        fs::create_dir_all(&logs).expect("a directory");
         fs::write(logs.join("n0.log"), log).expect("a log");
         fs::write(logs.join("n0.times"), "0 101000\n28 101000\n59 800000\n").expect("its times");
         let mut files = files(text);
-        files.folder = folder.into();
-        let explanation = tell(&files.parse(), Some("6")).expect("a trace");
+        files.folder = dir.into();
+        let explanation = explain(&files.parse(), Some("6")).expect("a trace");
         let error = "At 0.101 s, n0 logged: RuntimeError: Set changed size";
         assert!(
             explanation.conclusion.ends_with(error),
@@ -268,23 +268,23 @@ fn a_node_that_falls_silent_has_the_error_in_its_log() {
 }
 
 #[test]
-fn what_nodes_write_on_stderr_is_in_the_explanation_of_a_value_or_counted_with_its_file() {
-    in_scratch_folder(|folder| {
+fn stderr_lines_are_either_shown_or_counted() {
+    in_scratch_folder(|dir| {
         let text = r#"
             100 c0 n0 broadcast 5
             100 n0 n1 {"type":"gossip","value":5}
             900 c0 n0 read [[5,5]]
             900 c1 n1 read [[5,5]]
         "#;
-        let logs = folder.join("node-logs");
-        fs::create_dir_all(&logs).expect("a folder");
+        let logs = dir.join("node-logs");
+        fs::create_dir_all(&logs).expect("a directory");
         let mut files = files(text);
-        files.folder = folder.into();
+        files.folder = dir.into();
         let describe = |log: &str, times: &str| {
             fs::write(logs.join("n1.log"), log).expect("a log");
             fs::write(logs.join("n1.times"), times).expect("its times");
             let run = files.parse();
-            let explanation = tell(&run, Some("5")).expect("a trace");
+            let explanation = explain(&run, Some("5")).expect("a trace");
             run.describe_hidden_lines(&[explanation])
         };
         assert_eq!(describe("got 5\n", "0 101000\n"), None);
@@ -298,7 +298,7 @@ fn what_nodes_write_on_stderr_is_in_the_explanation_of_a_value_or_counted_with_i
 }
 
 #[test]
-fn if_no_value_is_recognised_a_message_is_shown() {
+fn shows_a_sample_message_if_no_value_is_recognised() {
     let text = r#"
         100 c0 n0 broadcast 6
         200 n0 n1 {"type":"merge","from":"n0","elements":{}}
@@ -315,14 +315,16 @@ fn if_no_value_is_recognised_a_message_is_shown() {
 }
 
 #[test]
-fn the_first_cause_says_how_far_the_other_values_go() {
-    let lines = (0..8).map(|value| {
-        let at = 100 + 20 * value;
-        let sent = format!("{at} n0 n1 {{\"type\":\"gossip\",\"value\":{value}}}\n");
-        let sent = if value < 5 { sent } else { String::new() };
-        format!("{at} c0 n0 broadcast {value}\n{sent}")
-    });
-    let text = lines.collect::<String>() + "900 c0 n0 read [[0,7]]\n900 c1 n1 read [[0,4]]";
+fn the_first_cause_summarises_the_other_values() {
+    let text = (0..8)
+        .map(|value| {
+            let at = 100 + 20 * value;
+            let sent = format!("{at} n0 n1 {{\"type\":\"gossip\",\"value\":{value}}}\n");
+            let sent = if value < 5 { sent } else { String::new() };
+            format!("{at} c0 n0 broadcast {value}\n{sent}")
+        })
+        .collect::<String>()
+        + "900 c0 n0 read [[0,7]]\n900 c1 n1 read [[0,4]]";
     let files = files(&text);
     for (items, title) in [
         (&["5", "6", "7"][..], "value 5, and all 2 above it"),
@@ -361,7 +363,7 @@ fn a_trace_shows_how_a_restarted_node_got_the_value_back() {
         900 c1 n1 read [[5,6]]
         "#,
     );
-    let trace = tell(&files.parse(), Some("6")).expect("a trace");
+    let trace = explain(&files.parse(), Some("6")).expect("a trace");
     let rows: Vec<&str> = trace.sentences[1..].iter().map(|row| &*row.words).collect();
     let expected = [
         "n1 receives it from n0",

@@ -1,13 +1,13 @@
-//! Explainer of small recordings. They are written in a short form:
+//! Explains small recordings, written in this shorthand:
 //!
 //! ```text
-//! 100 c0 n0 broadcast 6        a client sends a value, and gets the answer
-//! 900 c1 n1 read [[0,5]]       a client reads; the answer has these ranges
-//! 900 c1 n1 read ?             it gets no answer
+//! 100 c0 n0 broadcast 6        a client sends a value and gets a reply
+//! 900 c1 n1 read [[0,5]]       a client reads these ranges
+//! 900 c1 n1 read ?             a read gets no reply
 //! 100 n0 n1 {"value":6}        a message, which takes 20 ms
 //! 100 n0 n1 partition {...}    a message that is dropped for this reason
-//! 100 c0 n0 {...}              a message of a client
-//! 100 n0 c0 {...}              a node's answer to a request that its client has given up
+//! 100 c0 n0 {...}              a message from a client
+//! 100 n0 c0 {...}              a reply after the client gave up
 //! 150 cut    200 heal    300 kill 1    400 start 1
 //! ```
 
@@ -17,10 +17,10 @@ use super::*;
 use crate::recording::reader::Files;
 use crate::recording::stream::Stream;
 
-/// The time that a message takes. Unit: ms.
+/// In milliseconds.
 const LATENCY: u64 = 20;
 
-/// The files of a run of three nodes.
+/// The files of a three-node run.
 pub fn files(text: &str) -> Files {
     let init = r#"{"type":"init","node_id":"n0","node_ids":["n0","n1","n2"]}"#;
     let mut messages = vec![(0, send(0, 0, "c0", "n0", init))];
@@ -33,14 +33,14 @@ pub fn files(text: &str) -> Files {
             [client, node, kind, value] if client.starts_with('c') => {
                 let field = if kind == "read" { "ranges" } else { "value" };
                 let request = format!("{{\"type\":\"{kind}\",\"msg_id\":{id}}}");
-                let answer = format!("{{\"type\":\"{kind}_ok\",\"in_reply_to\":{id}}}");
+                let reply = format!("{{\"type\":\"{kind}_ok\",\"in_reply_to\":{id}}}");
                 messages.push((at, send(at, 2 * id, client, node, &request)));
                 let events: &[&str] = match value {
                     "?" => &["invoke", "info"],
                     _ => &["invoke", "ok"],
                 };
                 if value != "?" {
-                    messages.push((at, send(at, 2 * id + 1, node, client, &answer)));
+                    messages.push((at, send(at, 2 * id + 1, node, client, &reply)));
                 }
                 for event in events {
                     let (t, is_shown) = (at * 1000, kind != "read" || *event == "ok");
@@ -93,12 +93,11 @@ fn send(at: u64, id: u64, src: &str, dest: &str, body: &str) -> String {
     format!("{{\"t\":{t},\"event\":\"send\",\"id\":{id},\"message\":{message}}}")
 }
 
-/// The explanation of an item in a recording.
 fn explanation(text: &str, item: &str) -> Explanation {
-    tell(&files(text).parse(), Some(item)).expect("a trace")
+    explain(&files(text).parse(), Some(item)).expect("a trace")
 }
 
-/// The end of the explanation of the value 6.
+/// The conclusion for value 6.
 pub fn conclusion(text: &str) -> String {
     conclusion_of(text, "6")
 }
@@ -122,10 +121,10 @@ const SENT_ONCE: &str = r#"
 "#;
 
 #[test]
-fn the_explanation_of_a_lost_value_names_the_message_that_was_dropped() {
+fn a_lost_value_names_the_dropped_message() {
     let files = files(SENT_ONCE);
     let run = files.parse();
-    let text = tell(&run, Some("6")).expect("a trace").text(&run);
+    let text = explain(&run, Some("6")).expect("a trace").text(&run);
     let expected = "   clock   n0   n1   n2    value 6
   0.300 s  @    |    |     c0 sends it to n0; acknowledged immediately
   0.320 s  |--->*    |     n1 receives it from n0
@@ -139,7 +138,7 @@ was never retransmitted, even after the partition healed at 0.500 s.
 }
 
 #[test]
-fn a_value_without_a_problem_has_the_way_to_its_last_node() {
+fn a_delivered_value_shows_the_path_to_its_last_node() {
     let explanation = explanation(SENT_ONCE, "5");
     assert_eq!(explanation.mistake, None);
     assert_eq!(
@@ -149,7 +148,7 @@ fn a_value_without_a_problem_has_the_way_to_its_last_node() {
 }
 
 #[test]
-fn a_node_that_does_not_pass_a_value_on_is_named_with_what_it_sent_instead() {
+fn names_the_node_that_did_not_forward_a_value() {
     let text = r#"
         100 c0 n0 broadcast 5
         100 n0 n1 {"type":"gossip","value":5}
@@ -171,7 +170,7 @@ fn a_node_that_does_not_pass_a_value_on_is_named_with_what_it_sent_instead() {
 }
 
 #[test]
-fn nodes_that_never_send_a_message_are_the_cause_of_all_losses() {
+fn nodes_that_send_nothing_explain_every_loss() {
     let text = "
         100 c0 n0 broadcast 5
         300 c0 n0 broadcast 6
@@ -190,25 +189,29 @@ fn nodes_that_never_send_a_message_are_the_cause_of_all_losses() {
     assert_eq!(cause.command, "trace RUN 5");
 }
 
-/// A run in which n0 sends ten values to n1 in messages with this body. `VALUE` and `ID` stand for
-/// the value and the number of the message.
+/// A run in which n0 sends n1 ten values with this body. `VALUE` and `ID` are placeholders for the
+/// value and the message's number.
 fn run_with(body: &str) -> String {
-    let lines = (0..10).map(|number| {
-        let (at, value) = (100 + 50 * number, 30 + 3 * number);
-        let body = body.replace("VALUE", &value.to_string());
-        let body = body.replace("ID", &(number + 1).to_string());
-        let read = (0..=number).map(|number| format!("[{0},{0}]", 30 + 3 * number));
-        let read = read.collect::<Vec<_>>().join(",");
-        format!(
-            "{at} c0 n0 broadcast {value}\n{at} n0 n1 {body}\n{} c1 n1 read [{read}]\n",
-            at + 30
-        )
-    });
-    lines.collect()
+    (0..10)
+        .map(|number| {
+            let (at, value) = (100 + 50 * number, 30 + 3 * number);
+            let body = body
+                .replace("VALUE", &value.to_string())
+                .replace("ID", &(number + 1).to_string());
+            let read = (0..=number)
+                .map(|number| format!("[{0},{0}]", 30 + 3 * number))
+                .collect::<Vec<_>>()
+                .join(",");
+            format!(
+                "{at} c0 n0 broadcast {value}\n{at} n0 n1 {body}\n{} c1 n1 read [{read}]\n",
+                at + 30
+            )
+        })
+        .collect()
 }
 
 #[test]
-fn values_are_found_in_many_forms_and_ids_are_no_values() {
+fn values_are_found_in_many_encodings_but_ids_are_ignored() {
     for body in [
         r#"{"type":"gossip","value":VALUE,"msg_id":ID}"#,
         r#"{"type":"gossip","seq":ID,"data":{"VALUE":true}}"#,
@@ -232,13 +235,13 @@ fn values_are_found_in_many_forms_and_ids_are_no_values() {
 }
 
 #[test]
-fn a_range_without_an_end_is_no_list_of_values() {
+fn an_unbounded_range_is_not_a_list_of_values() {
     let text = run_with(r#"{"type":"gossip","value":VALUE,"ranges":[[-9000000000000000000,ID]]}"#);
     assert!(conclusion_of(&text, "42").contains("n0 -> n1"));
 }
 
 #[test]
-fn a_counter_below_the_values_does_not_count_as_their_way() {
+fn a_small_counter_is_not_mistaken_for_values() {
     let lines = (0..12).map(|value| {
         let (at, round) = (100 + 50 * value, value / 3);
         format!(
@@ -257,7 +260,7 @@ fn a_counter_below_the_values_does_not_count_as_their_way() {
 }
 
 #[test]
-fn a_recording_with_strange_lines_and_without_its_end_is_read_as_far_as_it_goes() {
+fn reads_as_much_of_a_damaged_recording_as_possible() {
     let whole = files(SENT_ONCE);
     let cut = |start: &[u8], stream: &Stream| {
         let lines = stream.lines(0).flat_map(|line| line.expect("a line").text);
@@ -277,7 +280,7 @@ fn a_recording_with_strange_lines_and_without_its_end_is_read_as_far_as_it_goes(
     );
     let run = broken.parse();
     assert_eq!(run.operations.len(), 5);
-    let explanation = tell(&run, Some("5")).expect("a trace");
+    let explanation = explain(&run, Some("5")).expect("a trace");
     assert!(
         explanation.conclusion.contains("n0 -> n1 -> n2"),
         "{explanation:?}"
@@ -285,20 +288,20 @@ fn a_recording_with_strange_lines_and_without_its_end_is_read_as_far_as_it_goes(
 }
 
 #[test]
-fn an_unknown_item_is_refused_with_those_that_exist() {
-    let error = tell(&files(SENT_ONCE).parse(), Some("9")).expect_err("no such value");
+fn rejects_an_unknown_item_and_lists_the_known_ones() {
+    let error = explain(&files(SENT_ONCE).parse(), Some("9")).expect_err("no such value");
     assert_eq!(error, "no client sent the value 9; they sent 5 to 6");
-    let error = tell(&files("").parse(), None).expect_err("an empty run");
+    let error = explain(&files("").parse(), None).expect_err("an empty run");
     assert_eq!(error, "the recording has no request that changes something");
 }
 
-/// An answer that comes only when the input has ended was in a buffer, unless the node has written
-/// something else meanwhile: that would have emptied the buffer.
+/// A reply that appears only at EOF was buffered, unless the node wrote something else meanwhile,
+/// which would have flushed it.
 #[test]
-fn a_node_that_is_too_slow_is_not_told_to_flush_its_lines() {
+fn a_slow_node_is_not_told_to_flush() {
     let mistake = |meanwhile: &str| {
-        let answer = r#"{"type":"read_ok","in_reply_to":1}"#;
-        let text = format!("100 c0 n0 read ?\n{meanwhile}\n9000 input-end\n9000 n0 c0 {answer}");
+        let reply = r#"{"type":"read_ok","in_reply_to":1}"#;
+        let text = format!("100 c0 n0 read ?\n{meanwhile}\n9000 input-end\n9000 n0 c0 {reply}");
         let files = files(&text);
         let silences = unanswered::find_silences(&files.parse());
         silences[0].explanation.conclusion.clone()
@@ -310,7 +313,7 @@ fn a_node_that_is_too_slow_is_not_told_to_flush_its_lines() {
 }
 
 #[test]
-fn silence_after_the_testbed_stops_reading_is_not_blamed_on_the_node() {
+fn an_ignored_node_is_not_blamed_for_its_silence() {
     let text = "100 c0 n0 broadcast 6\n300 c0 n0 read ?\n400 c0 n0 read ?\n900 c1 n1 read []";
     let files = files(text);
     let mut run = files.parse();
@@ -332,7 +335,7 @@ fn silence_after_the_testbed_stops_reading_is_not_blamed_on_the_node() {
     let expected = "Like Maelstrom, the testbed ignored n0's output from 0.100 s, because n0 wrote \
                     a malformed line; the line was: oops.";
     assert!(cause.why.starts_with(expected), "{cause}");
-    let value = tell(&run, Some("6")).expect("a trace").conclusion;
+    let value = explain(&run, Some("6")).expect("a trace").conclusion;
     assert!(value.contains("the testbed stopped reading"), "{value}");
 }
 
@@ -353,6 +356,6 @@ fn a_known_cause_keeps_its_timeline_even_if_most_are_unknown() {
         mistake,
         ..Default::default()
     });
-    let causes = super::count_mistakes(explanations.into_iter(), "trace", |_| String::new());
+    let causes = super::group_by_failure(explanations.into_iter(), "trace", |_| String::new());
     assert!(causes[0].is_known() && causes[0].timeline.is_some());
 }

@@ -1,6 +1,6 @@
-//! Small recordings for the tests of explanations.
+//! A builder for small test recordings.
 
-use crate::causes::{Explanation, tell};
+use crate::causes::{Explanation, explain};
 use crate::recording::reader::{Files, Recorded};
 
 /// A recording with two or more nodes. All times are in milliseconds.
@@ -11,7 +11,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// A recording with these nodes, in which nothing has happened yet.
+    /// An empty recording with these nodes.
     pub fn new(nodes: &[&str]) -> Sample {
         let mut sample = Sample {
             messages: Vec::new(),
@@ -27,7 +27,6 @@ impl Sample {
         sample
     }
 
-    /// A message that is sent at the first time and arrives at the second one.
     pub fn send(&mut self, [sent, arrived]: [u64; 2], src: &str, dest: &str, body: &str) {
         let id = self.messages.len();
         self.messages.push((
@@ -48,8 +47,8 @@ impl Sample {
         *arrival = arrival.replace("\"recv\"", "\"drop\",\"why\":\"partition\"");
     }
 
-    /// A node's request to a service, which answers at once.
-    pub fn ask(&mut self, at: u64, node: &str, service: &str, request: &str, answer: &str) {
+    /// A node's request to a service, which replies immediately.
+    pub fn ask(&mut self, at: u64, node: &str, service: &str, request: &str, reply: &str) {
         let id = self.messages.len();
         self.send(
             [at, at],
@@ -61,23 +60,22 @@ impl Sample {
             [at, at],
             service,
             node,
-            &format!(r#"{answer},"in_reply_to":{id}"#),
+            &format!(r#"{reply},"in_reply_to":{id}"#),
         );
     }
 
-    /// A successful operation of the client with this number. `request` and `answer` are fields of the
-    /// history.
+    /// A successful operation. `request` and `reply` are history fields.
     pub fn operate(
         &mut self,
         times: [u64; 2],
         client_and_node: (usize, &str),
         request: &str,
-        answer: &str,
+        reply: &str,
     ) {
-        self.operate_with_outcome(times, client_and_node, request, ("ok", answer));
+        self.operate_with_outcome(times, client_and_node, request, ("ok", reply));
     }
 
-    /// An operation that ends with this event of the history: `ok`, `fail` or `info`.
+    /// An operation that ends with `ok`, `fail` or `info`.
     pub fn operate_with_outcome(
         &mut self,
         [begun, ended]: [u64; 2],
@@ -88,8 +86,9 @@ impl Sample {
         let name = format!("c{client}");
         let kind = request
             .split(',')
-            .find(|field| field.starts_with(r#""op":"#));
-        let kind = kind.expect("an operation").replace(r#""op""#, r#""type""#);
+            .find(|field| field.starts_with(r#""op":"#))
+            .expect("an operation")
+            .replace(r#""op""#, r#""type""#);
         self.send([begun, begun], &name, node, &kind);
         self.send([ended, ended], node, &name, r#""type":"answer""#);
         for (at, event, fields) in [(begun, "invoke", request), (ended, end.0, end.1)] {
@@ -105,7 +104,6 @@ impl Sample {
         }
     }
 
-    /// Passes the recording to a function.
     pub fn read<T>(mut self, read: impl FnOnce(&Recorded<'_>) -> T) -> T {
         self.messages.sort_by_key(|(at, _)| *at);
         self.history.sort_by_key(|(at, _)| *at);
@@ -117,8 +115,8 @@ impl Sample {
         read(&files.parse())
     }
 
-    /// The explanation of an item, or the most instructive one.
-    pub fn tell(self, item: Option<&str>) -> Explanation {
-        self.read(|run| tell(run, item).expect("a trace"))
+    /// Explains an item, or the most instructive one.
+    pub fn explain(self, item: Option<&str>) -> Explanation {
+        self.read(|run| explain(run, item).expect("a trace"))
     }
 }

@@ -7,10 +7,10 @@ use hubcast::json::Json;
 use super::Focus;
 use crate::recording::reader::content;
 
-/// A longer value is shortened. Unit: characters.
+/// Values with more characters than this are shortened.
 const MAX_VALUE: usize = 56;
 
-/// The maximum length of all fields of a message. Unit: characters.
+/// The most characters shown for all of a message's fields.
 const MAX_FIELDS: usize = 160;
 
 /// The numbers in a string, other than those in names of nodes such as `n1`.
@@ -60,7 +60,7 @@ pub fn clip(text: &str) -> String {
     cut(text, MAX_VALUE)
 }
 
-/// Replaces the middle of a text of more than `limit` characters with dots.
+/// Replaces the middle of a string with dots if it exceeds `limit` characters.
 fn cut(text: &str, limit: usize) -> String {
     let length = text.chars().count();
     if length <= limit {
@@ -80,11 +80,11 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
     match value {
         Json::Array(elements) => {
             let count = elements.len();
-            let hits = (0..count).filter(|&at| mentions(&elements[at], &focus.values));
-            let kept = hits
+            let kept: BTreeSet<usize> = (0..count)
+                .filter(|&at| mentions(&elements[at], &focus.values))
                 .take(3)
-                .chain([0, 1, count.saturating_sub(2), count - 1]);
-            let kept: BTreeSet<usize> = kept.collect();
+                .chain([0, 1, count.saturating_sub(2), count - 1])
+                .collect();
             let is_whole = kept.range(..count).count() == count;
             let parts = join(count, kept, |at| shorten(&elements[at], focus));
             let total = if is_whole {
@@ -96,8 +96,9 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
         }
         Json::Object(members) => {
             let count = members.len();
-            let hits = (0..count).filter(|&at| focus.keys.iter().any(|key| *key == members[at].0));
-            let mut kept: BTreeSet<usize> = hits.collect();
+            let mut kept: BTreeSet<usize> = (0..count)
+                .filter(|&at| focus.keys.iter().any(|key| *key == members[at].0))
+                .collect();
             if kept.is_empty() {
                 kept.extend(0..5);
             }
@@ -111,7 +112,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
     }
 }
 
-/// Joins the kept ones of `count` parts with commas, and puts dots where others are left out.
+/// Joins the `kept` parts with commas, with dots for the omitted ones.
 fn join(count: usize, kept: BTreeSet<usize>, describe: impl Fn(usize) -> String) -> String {
     let (mut parts, mut next) = (Vec::new(), 0);
     for &at in kept.range(..count) {

@@ -144,7 +144,7 @@ impl<'a> Exchanges<'a> {
         Some(&self.run.messages[self.reply(request)?]).filter(|reply| reply.kind() == "error")
     }
 
-    /// What the services held, and the calls that deserve a mark.
+    /// What the services held, and which calls to annotate.
     pub fn ledger(&self) -> &Ledger {
         self.ledger.get_or_init(|| Ledger::new(self))
     }
@@ -176,11 +176,14 @@ impl<'a> Exchanges<'a> {
             let fact = "The nodes sent no messages to each other or to a service.";
             return Vec::from_iter((self.run.nodes.len() > 1).then(|| fact.into()));
         }
-        let traffic = sent.iter().map(|(service, kinds)| {
-            let receiver = service.map_or("each other", |service| NAMES[service]);
-            format!("{} to {receiver}", list_kinds(kinds))
-        });
-        let traffic = traffic.collect::<Vec<_>>().join("; ");
+        let traffic = sent
+            .iter()
+            .map(|(service, kinds)| {
+                let receiver = service.map_or("each other", |service| NAMES[service]);
+                format!("{} to {receiver}", list_kinds(kinds))
+            })
+            .collect::<Vec<_>>()
+            .join("; ");
         let mut totals = vec![format!("In the whole run, the nodes sent {traffic}.")];
         for ((service, kind), (count, codes)) in rejected.into_iter().take(MAX_KINDS) {
             let calls = plural(sent[&Some(service)][kind], &format!("{} call", clip(kind)));

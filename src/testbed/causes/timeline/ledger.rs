@@ -1,4 +1,4 @@
-//! What `lin-kv` and `seq-kv` held at each moment, and the calls that deserve a mark because of it.
+//! What `lin-kv` and `seq-kv` held at each moment, and which calls that makes worth annotating.
 //!
 //! The testbed is the service, so it records which replies were stale. The latest values follow
 //! from the successful writes.
@@ -21,17 +21,17 @@ const MAX_SEARCHED: usize = 64;
 /// A key of a service: the service's index, and the key as JSON.
 pub type Key = (usize, String);
 
-/// A mark on a message, and the earlier write that it refers to.
+/// An annotation on a message, and the earlier write that it refers to.
 #[derive(Debug)]
 pub struct Note {
     pub text: String,
     pub write: Option<usize>,
 }
 
-/// The marks of a run. Messages are indices into [`Recorded::messages`].
+/// A run's annotations. Messages are indices into [`Recorded::messages`].
 #[derive(Debug, Default)]
 pub struct Ledger {
-    /// The replies from an old state.
+    /// Replies served from an old state.
     pub stale: BTreeMap<usize, Note>,
     /// The writes that replaced a value which their senders had not seen.
     pub overwrites: BTreeMap<usize, Note>,
@@ -39,7 +39,7 @@ pub struct Ledger {
     pub calls: BTreeMap<Key, Vec<usize>>,
 }
 
-/// The history of one key, as far as the marks need it. Values are JSON.
+/// As much of a key's history as the annotations need. Values are JSON.
 #[derive(Default)]
 struct Register {
     /// The latest value, the write that stored it, and since when the key has had that value.
@@ -102,14 +102,16 @@ impl Ledger {
                 _ => continue,
             };
             register.written.insert(node, value.clone());
-            let unchanged = register.latest.take().filter(|(old, ..)| *old == value);
-            let since = unchanged.map_or(reply.sent.time, |(.., since)| since);
+            let since = register
+                .latest
+                .take()
+                .filter(|(old, ..)| *old == value)
+                .map_or(reply.sent.time, |(.., since)| since);
             register.latest = Some((value, call, since));
         }
         ledger
     }
 
-    /// The mark on a message, if it has one.
     pub fn note(&self, index: usize) -> Option<&Note> {
         self.stale.get(&index).or(self.overwrites.get(&index))
     }
@@ -142,7 +144,8 @@ impl Register {
     }
 }
 
-/// Whether a node had two updates in progress at the first moment, and one of them still at the second.
+/// Whether a node had two updates in progress at the first moment, and one of them still at the
+/// second.
 fn were_concurrent(run: &Recorded<'_>, node: Party, [first, second]: [Mark; 2]) -> bool {
     let begun = run.operations.partition_point(|each| each.begun < first);
     let is_open = |each: &Operation<'_>, at| each.ended.is_none_or(|ended| ended > at);

@@ -1,5 +1,5 @@
-//! The evidence for a failure: a few real messages in the order in which they were sent, followed by
-//! plain counts. It works for any protocol, and draws no conclusions.
+//! The evidence for a failure: a few real messages in the order in which they were sent, followed
+//! by plain counts. It works for any protocol, and draws no conclusions.
 //!
 //! A [`Focus`] names the operations in question. [`select`] picks the messages around them, and
 //! [`body`] shortens what they contain.
@@ -34,7 +34,7 @@ const MAX_FAULTS: usize = 4;
 /// A message that takes longer than this is marked with its arrival time.
 const SLOW_DELIVERY: Duration = Duration::from_millis(3);
 
-/// The narrowest column of text, however narrow the terminal is. Unit: columns.
+/// The minimum text width in columns, however narrow the terminal is.
 const MIN_WIDTH: usize = 20;
 
 /// What a reader needs to know about a stale reply.
@@ -83,7 +83,7 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// The timeline of these operations. One [`Exchanges`] serves all timelines of a run.
+    /// Builds the timeline for `focus`. One [`Exchanges`] serves all timelines of a run.
     pub fn around(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Timeline {
         let mut focus = focus.clone();
         let excess = focus.operations.len().saturating_sub(MAX_MESSAGES / 2);
@@ -100,7 +100,7 @@ impl Timeline {
         }
     }
 
-    /// The timeline of these messages. `excess` operations had no room.
+    /// A timeline of the `shown` messages. `excess` operations did not fit.
     fn of(
         exchanges: &Exchanges<'_>,
         focus: &Focus<'_>,
@@ -122,8 +122,10 @@ impl Timeline {
         rows.extend(faults);
         rows.sort_by_key(|row| row.at);
 
-        let folded = shown.iter().filter_map(|&index| exchanges.reply(index));
-        let folded = folded.filter(|reply| *reply < last && !shown.contains(reply));
+        let folded = shown
+            .iter()
+            .filter_map(|&index| exchanges.reply(index))
+            .filter(|reply| *reply < last && !shown.contains(reply));
         let hidden_messages = last + 1 - first - shown.len() - folded.count();
         let hidden: Vec<String> = [
             (hidden_messages, "other message"),
@@ -163,7 +165,7 @@ impl Timeline {
         self.rows.iter().map(wrap).collect()
     }
 
-    /// Each fact, most telling first, indented and wrapped to `width` columns.
+    /// Each fact, most informative first, indented and wrapped to `width` columns.
     pub fn fact_texts(&self, width: usize) -> impl Iterator<Item = String> {
         self.facts
             .iter()
@@ -296,8 +298,10 @@ fn describe_omissions(
     shown: &BTreeSet<usize>,
 ) -> Option<String> {
     let run = exchanges.run;
-    let sent = exchanges.sent_during(operation, Duration::ZERO).into_iter();
-    let hidden = sent.filter(|index| !shown.contains(index));
+    let hidden = exchanges
+        .sent_during(operation, Duration::ZERO)
+        .into_iter()
+        .filter(|index| !shown.contains(index));
     let counts = count_kinds(hidden.map(|index| &run.messages[index]));
     (!counts.is_empty()).then(|| format!("not shown: {}", list_kinds(&counts)))
 }

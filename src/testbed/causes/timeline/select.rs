@@ -1,9 +1,9 @@
 //! Picks the messages of a timeline.
 //!
-//! The operations' own requests and replies come first, with the service calls that produced the wrong
-//! answer. The rest of the room goes to the exchanges
-//! that score highest: those sent during an operation, containing its key or value, or reaching the
-//! node in question. Each repetition of a kind of message is worth less than the one before.
+//! The operations' own requests and replies come first, with the service calls that produced the
+//! wrong result. The remaining rows go to the exchanges that score highest: those sent during an
+//! operation, containing its key or value, or reaching the node in question. Each repetition of a
+//! kind of message is worth less than the one before.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -33,28 +33,31 @@ struct Candidate<'a> {
     score: u32,
 }
 
-/// The most service calls that are shown as the source of one answer.
+/// The most service calls that are shown as the source of one result.
 const MAX_SOURCES: usize = 3;
 
-/// The calls to services that produced an operation's answer, stale ones first. For a read, that is the
-/// last read of each key. For anything else, it is the last call that changed or failed to change a key
-/// in focus, or else the last one.
+/// The service calls that produced an operation's result, stale ones first. For a read, that is the
+/// last read of each key. Otherwise it is the last attempt to change a key in focus, or else the
+/// last call.
 fn find_sources(
     exchanges: &Exchanges<'_>,
     focus: &Focus<'_>,
     operation: &Operation<'_>,
 ) -> Vec<usize> {
-    let (run, [_, answer]) = (exchanges.run, exchanges.of_operation(operation));
-    let replied = |call: usize| exchanges.reply(call).filter(|reply| Some(*reply) < answer);
-    let calls = ends(exchanges.sent_during(operation, Duration::ZERO))
+    let (run, [_, response]) = (exchanges.run, exchanges.of_operation(operation));
+    let replied = |call: usize| {
+        exchanges
+            .reply(call)
+            .filter(|reply| Some(*reply) < response)
+    };
+    let calls: Vec<_> = ends(exchanges.sent_during(operation, Duration::ZERO))
         .into_iter()
-        .rev();
-    let calls = calls.filter_map(|call| Some((call, replied(call)?, key_of(run, call)?)));
-    let calls: Vec<_> = calls
+        .rev()
+        .filter_map(|call| Some((call, replied(call)?, key_of(run, call)?)))
         .filter(|(.., key)| !is_other_key(focus, key))
         .collect();
     let is_read = |call: usize| run.messages[call].kind() == "read";
-    let is_telling = |&(call, reply, _): &(usize, usize, Key)| {
+    let is_informative = |&(call, reply, _): &(usize, usize, Key)| {
         let bodies = [call, reply].map(|index| run.messages[index].body.load());
         bodies
             .iter()
@@ -64,10 +67,10 @@ fn find_sources(
     if !["read", "poll", "list_committed_offsets"].contains(&&*operation.kind) {
         let last = calls
             .iter()
-            .max_by_key(|each| (!is_read(each.0), is_telling(each), each.0));
+            .max_by_key(|each| (!is_read(each.0), is_informative(each), each.0));
         return Vec::from_iter(last.map(|(call, ..)| *call));
     }
-    // A node that reads with a `cas` has the answer from there.
+    // A node may also read with a `cas`.
     let has_reads = calls.iter().any(|(call, ..)| is_read(*call));
     let mut keys = BTreeSet::new();
     let mut sources: Vec<_> = calls
@@ -75,7 +78,7 @@ fn find_sources(
         .filter(|(call, ..)| is_read(*call) || !has_reads)
         .filter(|(.., key)| keys.insert(key))
         .collect();
-    sources.sort_by_cached_key(|each| (!run.messages[each.1].is_stale, !is_telling(each)));
+    sources.sort_by_cached_key(|each| (!run.messages[each.1].is_stale, !is_informative(each)));
     let count = if focus.keys.is_empty() {
         MAX_SOURCES
     } else {
@@ -84,18 +87,17 @@ fn find_sources(
     sources.iter().take(count).map(|(call, ..)| *call).collect()
 }
 
-/// The rows of a message: itself, its reply unless that says nothing, and any write that a mark refers
-/// to.
+/// A message's rows: itself, its reply unless that is empty, and any write that a note refers to.
 fn rows_of(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<usize> {
     let run = exchanges.run;
-    let is_telling = |reply: &usize| {
+    let is_informative = |reply: &usize| {
         let reply = &run.messages[*reply];
         reply.is_stale || content(&reply.body.load()).next().is_some()
     };
     let mut rows = Vec::from_iter(
         [index]
             .into_iter()
-            .chain(exchanges.reply(index).filter(is_telling)),
+            .chain(exchanges.reply(index).filter(is_informative)),
     );
     if key_of(run, index).is_some_and(|key| is_followed(focus, &key)) {
         let notes = rows.iter().filter_map(|row| exchanges.ledger().note(*row));
@@ -104,7 +106,7 @@ fn rows_of(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<us
     rows
 }
 
-/// The messages that must be shown, and groups of further ones, most telling first. There are at most
+/// The messages that must be shown, and optional groups, most informative first: at most
 /// [`MAX_MESSAGES`] in all.
 pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>, Vec<Vec<usize>>) {
     let own = focus
@@ -146,9 +148,13 @@ pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>,
         }
         fits
     };
-    // The calls behind the other operations' answers are the other half of a contradiction.
-    let earlier = focus.operations.iter().rev().skip(1);
-    let earlier = earlier.filter_map(|each| find_sources(exchanges, focus, each).first().copied());
+    // The calls behind the other operations' results are the other half of a contradiction.
+    let earlier = focus
+        .operations
+        .iter()
+        .rev()
+        .skip(1)
+        .filter_map(|each| find_sources(exchanges, focus, each).first().copied());
     for call in earlier.chain(other_sources.iter().copied()) {
         add(rows_of(exchanges, focus, call));
     }

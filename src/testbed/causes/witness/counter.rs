@@ -1,9 +1,9 @@
 //! The witnesses of `g-counter` and `pn-counter`. An item is an increment's number, counted from 1,
 //! or a node's name, which stands for its last read.
 //!
-//! A wrong sum does not say which increment is missing, so the checker names only the read. The witness
-//! follows the keys that the sum came from. Unless stale replies account for all of the error, it
-//! adds the increments at which the sum first went astray.
+//! A wrong sum does not say which increment is missing, so the checker names only the read. The
+//! witness follows the keys that the sum came from. Unless stale replies account for all of the
+//! error, it adds the increments at which the sum first diverged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -25,7 +25,7 @@ const MAX_PEERS: usize = 2;
 
 pub struct Increments<'a> {
     run: &'a Recorded<'a>,
-    /// The increments, in the order in which they began.
+    /// The increments, by start time.
     adds: Vec<&'a Operation<'a>>,
     /// The wrong final reads, each with its node, in the checker's order.
     wrong: Vec<(usize, Contradiction)>,
@@ -54,23 +54,27 @@ impl<'a> Increments<'a> {
     }
 
     fn acknowledged(&self) -> impl DoubleEndedIterator<Item = &'a Operation<'a>> {
-        let adds = self.adds.iter().copied();
-        adds.filter(|add| add.outcome == Outcome::Ok && delta(add) != 0)
+        self.adds
+            .iter()
+            .copied()
+            .filter(|add| add.outcome == Outcome::Ok && delta(add) != 0)
     }
 
     fn reads(&self, node: usize) -> impl DoubleEndedIterator<Item = &'a Operation<'a>> {
-        let operations = self.run.operations.iter();
-        operations.filter(move |each| each.node == Some(node) && each.kind == "read")
+        self.run
+            .operations
+            .iter()
+            .filter(move |each| each.node == Some(node) && each.kind == "read")
     }
 
     /// The node's last read, preferring one that succeeded.
     fn last_read(&self, node: usize) -> Option<&'a Operation<'a>> {
-        let answered = self.reads(node).rfind(|read| read.outcome == Outcome::Ok);
-        answered.or_else(|| self.reads(node).next_back())
+        let succeeded = self.reads(node).rfind(|read| read.outcome == Outcome::Ok);
+        succeeded.or_else(|| self.reads(node).next_back())
     }
 
-    /// The keys that a read's sum came from. If the node answered from memory, they are all the keys
-    /// that it has read.
+    /// The keys that a read's sum came from. If the node replied from memory, these are all the
+    /// keys that it has read.
     fn find_keys(&self, exchanges: &Exchanges<'a>, read: &Operation<'_>) -> Vec<Key> {
         let messages = &self.run.messages;
         let during = exchanges.sent_during(read, Duration::ZERO).into_iter();
@@ -84,13 +88,14 @@ impl<'a> Increments<'a> {
         }
         let is_own = |call: &usize| Some(messages[*call].src) == read.node.map(Party::Node);
         let calls = exchanges.ledger().calls.iter();
-        let read =
-            calls.filter(|(_, calls)| calls.iter().any(|call| is_read(call) && is_own(call)));
-        read.map(|(key, _)| key.clone()).collect()
+        calls
+            .filter(|(_, calls)| calls.iter().any(|call| is_read(call) && is_own(call)))
+            .map(|(key, _)| key.clone())
+            .collect()
     }
 
-    /// The node's last read of each followed key before it replied, if that read was stale, and how much
-    /// these reads were behind in total.
+    /// The node's last read of each followed key before it replied, if that read was stale, and how
+    /// much these reads were behind in total.
     fn find_stale_reads(&self, exchanges: &Exchanges<'a>, focus: &Focus<'a>) -> (Vec<usize>, i64) {
         let (messages, ledger, read) =
             (&self.run.messages, exchanges.ledger(), focus.operations[0]);
@@ -107,16 +112,16 @@ impl<'a> Increments<'a> {
             .iter()
             .filter_map(|key| ledger.calls.get(key))
         {
-            let mut replies = calls
+            let last = calls
                 .iter()
                 .rev()
-                .filter_map(|&call| Some((call, exchanges.reply(call)?)));
-            let last = replies.find(|&(call, reply)| {
-                messages[call].kind() == "read"
-                    && messages[reply]
-                        .delivery()
-                        .is_some_and(|(node, at)| Some(node) == read.node && Some(at) < read.ended)
-            });
+                .filter_map(|&call| Some((call, exchanges.reply(call)?)))
+                .find(|&(call, reply)| {
+                    messages[call].kind() == "read"
+                        && messages[reply].delivery().is_some_and(|(node, at)| {
+                            Some(node) == read.node && Some(at) < read.ended
+                        })
+                });
             if let Some((call, reply)) = last
                 && let Some(write) = ledger.stale.get(&reply).and_then(|note| note.write)
             {
@@ -127,10 +132,11 @@ impl<'a> Increments<'a> {
         (rows, lag)
     }
 
-    /// The first update of a followed key that went astray, after the write that it replaced: one that
-    /// overwrote an unseen value, did not move the number by its increment's delta, or failed although
-    /// the increment was acknowledged. Returns the increment, if only one fits, and the calls.
-    fn find_stray_update(
+    /// The first bad update of a followed key, along with the write that it replaced: one that
+    /// overwrote an unseen value, did not change the number by its increment's delta, or failed
+    /// although the increment was acknowledged. Returns the increment, if only one fits, and the
+    /// calls.
+    fn find_bad_update(
         &self,
         exchanges: &Exchanges<'a>,
         keys: &[Key],
@@ -154,7 +160,7 @@ impl<'a> Increments<'a> {
                     _ => None,
                 };
                 let (before, body) = (stored, messages[call].body.load());
-                let is_stray = if exchanges.error(call).is_some() {
+                let is_bad = if exchanges.error(call).is_some() {
                     add.is_some_and(|add| {
                         exchanges
                             .sent_during(add, Duration::ZERO)
@@ -170,7 +176,7 @@ impl<'a> Increments<'a> {
                         _ => ledger.overwrites.contains_key(&call),
                     }
                 };
-                if is_stray {
+                if is_bad {
                     // The read that the update was based on.
                     let is_basis = |read: &&usize| {
                         messages[**read].kind() == "read"
@@ -189,8 +195,9 @@ impl<'a> Increments<'a> {
                     // If several increments were open, their requests show that they overlap.
                     let writes = rows[..2].iter().flatten().filter(|_| add.is_none());
                     let open = writes.filter_map(|write| owners.get(write)).flatten();
-                    let requests = open.filter_map(|add| exchanges.of_operation(add)[0]);
-                    let requests: BTreeSet<usize> = requests.collect();
+                    let requests: BTreeSet<usize> = open
+                        .filter_map(|add| exchanges.of_operation(add)[0])
+                        .collect();
                     let rows = rows.into_iter().flatten().chain(error);
                     return Some((
                         add,
@@ -200,10 +207,9 @@ impl<'a> Increments<'a> {
             }
             None
         };
-        let found = keys
-            .iter()
-            .filter_map(|key| find_in(ledger.calls.get(key)?));
-        found.min_by_key(|(_, rows)| rows[0])
+        keys.iter()
+            .filter_map(|key| find_in(ledger.calls.get(key)?))
+            .min_by_key(|(_, rows)| rows[0])
     }
 
     /// An increment from just after the node's last exact read: if possible, one that accounts for
@@ -283,8 +289,8 @@ impl<'a> Increments<'a> {
 
 impl<'a> Items<'a> for Increments<'a> {
     fn wrong(&self) -> Vec<String> {
-        let nodes = self.wrong.iter();
-        nodes
+        self.wrong
+            .iter()
             .map(|(node, _)| self.run.nodes[*node].clone())
             .collect()
     }
@@ -310,8 +316,9 @@ impl<'a> Items<'a> for Increments<'a> {
         };
         let title = format!("{item}'s last read");
         let Some((_, found)) = self.wrong.iter().find(|(other, _)| *other == node) else {
-            let read = self.last_read(node);
-            let read = read.ok_or_else(|| format!("no client read from {item}"))?;
+            let read = self
+                .last_read(node)
+                .ok_or_else(|| format!("no client read from {item}"))?;
             let summary = match sum(read) {
                 Some(sum) => format!("{item} returned {sum}"),
                 None => outcome(self.run, read),
@@ -330,7 +337,7 @@ impl<'a> Items<'a> for Increments<'a> {
         let is_explained = lag != 0 && sum(read).and_then(|sum| sum.checked_add(lag)) == Some(due);
         if is_explained {
             focus.messages = stale;
-        } else if let Some((add, rows)) = self.find_stray_update(exchanges, &focus.followed) {
+        } else if let Some((add, rows)) = self.find_bad_update(exchanges, &focus.followed) {
             focus.messages = rows;
             witness.add_context(add);
         } else {

@@ -15,9 +15,11 @@ pub struct Echoes<'a> {
 
 impl<'a> Echoes<'a> {
     pub fn new(run: &'a Recorded<'a>, problems: Problems) -> Echoes<'a> {
-        let wrong = problems.contradictions().iter();
-        let wrong = wrong.filter_map(|found| Some((found.operations.last()?.begun, found.clone())));
-        let wrong = wrong.collect();
+        let wrong = problems
+            .contradictions()
+            .iter()
+            .filter_map(|found| Some((found.operations.last()?.begun, found.clone())))
+            .collect();
         Echoes { run, wrong }
     }
 }

@@ -53,8 +53,10 @@ impl<'a> Items<'a> for Ids<'a> {
         let title = format!("id {id}");
         let Some(&(at, count)) = self.duplicates.get(id) else {
             let is_it = |each: &&Operation<'_>| id_of(each).as_deref() == Some(id);
-            let only = operations.iter().find(is_it);
-            let only = only.ok_or_else(|| format!("no node returned the id {item}"))?;
+            let only = operations
+                .iter()
+                .find(is_it)
+                .ok_or_else(|| format!("no node returned the id {item}"))?;
             let summary = "it was returned once".into();
             return Ok(Witness::new(title, summary, vec![only]));
         };
@@ -64,7 +66,7 @@ impl<'a> Items<'a> for Ids<'a> {
         let Some(&last) = witness.focus.operations.last() else {
             return Ok(witness);
         };
-        // The node's neighbouring ids show the pattern. Calls to services need the room more.
+        // The node's neighbouring ids show the pattern, but service calls take priority.
         let mut early = self.run.messages.iter().take(1000);
         if !early.any(Message::is_between_servers) {
             let at = operations.partition_point(|each| each.begun < last.begun);

@@ -20,7 +20,7 @@ const COMMITTED: &str = "committed";
 
 pub struct Logs<'a> {
     run: &'a Recorded<'a>,
-    /// The sends to each key, in the order in which they began.
+    /// The sends to each key, by start time.
     sends: BTreeMap<String, Vec<&'a Operation<'a>>>,
     /// The first contradiction about each message, by [`rank`].
     anomalies: BTreeMap<String, Contradiction>,
@@ -28,15 +28,19 @@ pub struct Logs<'a> {
 
 /// The offsets and messages that a poll returned, by key.
 pub fn read_entries<'a>(poll: &'a Operation<'_>) -> BTreeMap<&'a str, Vec<(i64, i64)>> {
-    let logs = poll.answer.get("msgs").and_then(Json::as_object);
-    let logs = logs.unwrap_or_default().iter().map(|(key, entries)| {
-        let entries = entries.as_array().unwrap_or_default().iter();
-        (&**key, entries.filter_map(read_pair).collect())
-    });
-    logs.collect()
+    poll.answer
+        .get("msgs")
+        .and_then(Json::as_object)
+        .unwrap_or_default()
+        .iter()
+        .map(|(key, entries)| {
+            let entries = entries.as_array().unwrap_or_default().iter();
+            (&**key, entries.filter_map(read_pair).collect())
+        })
+        .collect()
 }
 
-/// The first list of committed offsets in a story that is behind an earlier commit, among the nodes
+/// The first `list_committed_offsets` in a story that misses an earlier commit, among the nodes
 /// that `are_compared`. Returns the offset, the commit and the list.
 pub fn find_missed_commit<'a>(
     run: &'a Recorded<'a>,
@@ -119,8 +123,11 @@ impl<'a> Logs<'a> {
     /// A send without an anomaly of its own, with the first poll that returned its message, and a
     /// node's last poll if that asked for the message and did not return it.
     fn follow(&self, title: String, key: &str, send: &'a Operation<'a>) -> Witness<'a> {
-        let polls = self.run.operations.iter();
-        let polls = polls.filter(|each| each.kind == "poll" && each.outcome == Outcome::Ok);
+        let polls = self
+            .run
+            .operations
+            .iter()
+            .filter(|each| each.kind == "poll" && each.outcome == Outcome::Ok);
         let entries = |poll| read_entries(poll).remove(key).unwrap_or_default();
         let first = polls.clone().find(|poll| {
             let mut entries = entries(poll).into_iter();
@@ -159,14 +166,19 @@ impl<'a> Items<'a> for Logs<'a> {
             (rank(found), ids.iter().min(), ids.last())
         });
         let forgotten = find_missed_commit(self.run, |a, b| a == b).map(|_| COMMITTED.into());
-        let items = found.into_iter().map(|(item, _)| item.clone());
-        items.chain(forgotten).collect()
+        found
+            .into_iter()
+            .map(|(item, _)| item.clone())
+            .chain(forgotten)
+            .collect()
     }
 
     /// The message of the slowest send.
     fn example(&self) -> Option<String> {
-        let sends = self.sends.iter();
-        let sends = sends.flat_map(|(key, sends)| sends.iter().map(move |send| (key, send)));
+        let sends = self
+            .sends
+            .iter()
+            .flat_map(|(key, sends)| sends.iter().map(move |send| (key, send)));
         let (key, slowest) = sends.max_by_key(|(_, send)| send.duration())?;
         Some(format!("{key}/{}", message_of(slowest)?))
     }
@@ -195,8 +207,13 @@ impl<'a> Items<'a> for Logs<'a> {
             let is_earlier = |send: &&Operation<'_>| send.begun < found.operations[0].begun;
             let own = self.sends.get(key).into_iter().flatten().copied();
             witness.add_context(own.rev().find(is_earlier));
-            let all = self.sends.values().flatten().copied().filter(is_earlier);
-            let same = all.filter(|send| message_of(send) == message.parse().ok());
+            let same = self
+                .sends
+                .values()
+                .flatten()
+                .copied()
+                .filter(is_earlier)
+                .filter(|send| message_of(send) == message.parse().ok());
             witness.add_context(same.max_by_key(|send| send.begun));
             witness.focus.keys.push(key.into());
             witness.focus.values.push(message.into());
@@ -222,7 +239,7 @@ impl<'a> Items<'a> for Logs<'a> {
             None => self.follow(title, key, sends[at]),
         };
         if let Some(AnomalyKind::LostMessage | AnomalyKind::UnseenMessage) = witness.anomaly {
-            // The cause of a loss is often in a send next to it.
+            // An adjacent send often explains a loss.
             witness.add_context(sends[..at].last().or(sends.get(at + 1)).copied());
         }
         if witness.anomaly.is_some() && sends.iter().any(|send| offset_of(send).is_some()) {

@@ -1,8 +1,8 @@
 //! Explains the workloads whose failures are a few operations that contradict each other.
 //!
-//! The checker exports those operations as a [`Contradiction`]. Each workload's file turns them into
-//! a [`Witness`], and all witnesses are shown the same way: the violated rule, then a timeline.
-//! A workload only decides which operations to look at. It does not diagnose them.
+//! The checker exports those operations as a [`Contradiction`]. Each workload's file turns them
+//! into a [`Witness`], and all witnesses are shown the same way: the violated rule, then a
+//! timeline. A workload only decides which operations to look at. It does not diagnose them.
 
 mod counter;
 mod echo;
@@ -38,8 +38,10 @@ struct Witness<'a> {
 impl<'a> Witness<'a> {
     /// The witness that a checker found.
     fn of(run: &'a Recorded<'a>, title: String, found: &Contradiction) -> Witness<'a> {
-        let operations = found.operations.iter();
-        let operations = operations.filter_map(|id| find_operation(run, *id));
+        let operations = found
+            .operations
+            .iter()
+            .filter_map(|id| find_operation(run, *id));
         Witness {
             anomaly: Some(found.kind),
             ..Witness::new(title, found.text.clone(), operations.collect())
@@ -69,7 +71,7 @@ impl<'a> Witness<'a> {
 
 /// The items of one workload.
 trait Items<'a> {
-    /// The items with an anomaly, the most telling first.
+    /// The items with an anomaly, most informative first.
     fn wrong(&self) -> Vec<String>;
 
     /// An item to show if nothing is wrong.
@@ -102,7 +104,7 @@ impl<'a> Witnesses<'a> {
         Some(Witnesses { items, exchanges })
     }
 
-    fn explain(&self, item: &str, witness: Witness<'a>) -> Explanation {
+    fn describe(&self, item: &str, witness: Witness<'a>) -> Explanation {
         Explanation {
             item: item.into(),
             title: witness.title,
@@ -123,9 +125,9 @@ impl Explainer for Witnesses<'_> {
         self.items.example()
     }
 
-    fn tell(&self, item: &str) -> Result<Explanation, String> {
+    fn explain(&self, item: &str) -> Result<Explanation, String> {
         let witness = self.items.witness(item, &self.exchanges)?;
-        Ok(self.explain(item, witness))
+        Ok(self.describe(item, witness))
     }
 
     /// One cause for each kind of anomaly. Only the first has a timeline, as the others often
@@ -146,7 +148,7 @@ impl Explainer for Witnesses<'_> {
                 cause.others = format!(" (and {at_least}{} more like this)", cause.count);
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
-                let mut cause = Cause::new(self.explain(item, witness), command);
+                let mut cause = Cause::new(self.describe(item, witness), command);
                 cause.kind = CauseKind::Rule;
                 cause.timeline.take_if(|_| !causes.is_empty());
                 causes.push(cause);

@@ -14,7 +14,7 @@ const MAX_OPERATIONS: usize = 3;
 
 pub struct Keys<'a> {
     run: &'a Recorded<'a>,
-    /// The operations on each key, in the order in which they began.
+    /// The operations on each key, by start time.
     operations: BTreeMap<i64, Vec<&'a Operation<'a>>>,
     problems: Problems,
 }
@@ -55,8 +55,11 @@ impl<'a> Items<'a> for Keys<'a> {
     }
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
-        let all = item.parse().ok().and_then(|key| self.operations.get(&key));
-        let all = all.ok_or_else(|| format!("no client used the key {item}"))?;
+        let all = item
+            .parse()
+            .ok()
+            .and_then(|key| self.operations.get(&key))
+            .ok_or_else(|| format!("no client used the key {item}"))?;
         let title = format!("key {item}");
         let mut found = self.problems.contradictions().iter();
         let mut witness = match found.find(|found| found.item.as_deref() == Some(item)) {

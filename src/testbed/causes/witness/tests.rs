@@ -4,11 +4,13 @@ use crate::causes::tests::sample::Sample;
 const READ: &str = r#""op":"read""#;
 const WRITE_OK: &str = r#""type":"write_ok""#;
 
-/// Asserts that the rows and facts contain these texts, in this order.
+/// Asserts that the rows and facts contain these strings, in order.
 #[track_caller]
 fn assert_shows(explanation: &Explanation, expected: &[&str]) {
-    let rows = explanation.sentences.iter().map(|row| &row.words);
-    let lines: Vec<&String> = rows
+    let lines: Vec<&String> = explanation
+        .sentences
+        .iter()
+        .map(|row| &row.words)
         .chain([&explanation.conclusion])
         .chain(&explanation.facts)
         .collect();
@@ -19,7 +21,7 @@ fn assert_shows(explanation: &Explanation, expected: &[&str]) {
 }
 
 #[test]
-fn a_wrong_sum_is_shown_with_the_first_update_that_went_astray() {
+fn a_wrong_sum_is_shown_with_the_first_bad_update() {
     let mut sample = Sample::new(&["n0", "n1"]);
     for (at, client, delta, sum) in [
         (10, 0, 2, 2),
@@ -41,7 +43,7 @@ fn a_wrong_sum_is_shown_with_the_first_update_that_went_astray() {
         r#""type":"read_ok","value":4"#,
     );
     sample.ask(901, "n0", "seq-kv", read, reply);
-    let explanation = sample.tell(None);
+    let explanation = sample.explain(None);
     assert_shows(
         &explanation,
         &["n0's final read returned 4, but the acknowledged increments add up to 8."],
@@ -65,7 +67,7 @@ fn a_shared_offset_is_shown_with_both_writes() {
         sample.ask(30 + message, node, "lin-kv", &write, WRITE_OK);
     }
     sample.ask(40, "n0", "lin-kv", r#""type":"write","key":"8""#, WRITE_OK);
-    let explanation = sample.tell(None);
+    let explanation = sample.explain(None);
     assert_shows(
         &explanation,
         &["offset 0 of key 7 was assigned twice: to messages 1 and 2."],
@@ -75,14 +77,14 @@ fn a_shared_offset_is_shown_with_both_writes() {
 }
 
 #[test]
-fn a_message_that_only_some_nodes_have_names_the_last_poll_without_it() {
+fn names_the_last_poll_that_missed_a_message() {
     let mut sample = Sample::new(&["n0", "n1"]);
     let send = r#""op":"send","key":"7","msg":21"#;
     sample.operate([10, 11], (0, "n0"), send, r#""offset":0"#);
     let poll = r#""op":"poll","offsets":{"7":0}"#;
     sample.operate([50, 51], (1, "n1"), poll, r#""msgs":{"7":[]}"#);
     sample.operate([60, 61], (0, "n0"), poll, r#""msgs":{"7":[[0,21]]}"#);
-    let explanation = sample.tell(Some("7/21"));
+    let explanation = sample.explain(Some("7/21"));
     assert_eq!(explanation.mistake, None);
     assert_shows(
         &explanation,
@@ -113,7 +115,7 @@ fn a_stale_read_is_shown_with_the_write_that_it_missed() {
         "n1 -> c1",
         "n1 sent no message",
     ];
-    assert_shows(&sample.tell(None), &expected);
+    assert_shows(&sample.explain(None), &expected);
 }
 
 #[test]
@@ -129,7 +131,7 @@ fn only_a_duplicate_number_above_2_to_the_53_gets_the_float_hint() {
             let id = format!(r#""id":{id}"#);
             sample.operate([at, at + 1], (client, node), r#""op":"generate""#, &id);
         }
-        let explanation = sample.tell(None);
+        let explanation = sample.explain(None);
         assert_shows(&explanation, &["n0 -> c0", "n1 -> c1", "sent no messages"]);
         assert_eq!(explanation.paragraph().contains("2^53"), has_hint);
     }
@@ -147,7 +149,7 @@ fn a_cycle_names_its_transactions_and_the_weakest_violated_model() {
         let reply = format!(r#""shown":[{shown}]"#);
         sample.operate([at, at + 5], (client, node), &request, &reply);
     }
-    let explanation = sample.tell(None);
+    let explanation = sample.explain(None);
     assert!(
         explanation
             .conclusion
@@ -163,18 +165,18 @@ fn a_wrong_echo_is_shown_with_the_request_before_it() {
         let echo = format!(r#""op":"echo","value":"{text}""#);
         sample.operate([at, at + 1], (0, "n0"), &echo, r#""echo":"a""#);
     }
-    let explanation = sample.tell(None);
+    let explanation = sample.explain(None);
     assert_eq!(explanation.title, "echo 2");
     assert_eq!(explanation.sentences.len(), 4);
 }
 
 #[test]
-fn a_message_that_nobody_sent_is_shown_with_the_last_send_to_its_key() {
+fn an_unsent_message_is_shown_with_the_last_send_to_its_key() {
     let mut sample = Sample::new(&["n0"]);
     let send = r#""op":"send","key":"7","msg":21"#;
     sample.operate([10, 11], (0, "n0"), send, r#""offset":0"#);
     let poll = r#""op":"poll","offsets":{"7":0}"#;
     sample.operate([50, 51], (1, "n0"), poll, r#""msgs":{"7":[[21,0]]}"#);
     let expected = ["c0 -> n0", "n0 -> c1", "returned message 0 for key 7"];
-    assert_shows(&sample.tell(None), &expected);
+    assert_shows(&sample.explain(None), &expected);
 }

@@ -1,4 +1,5 @@
-//! The witnesses of `txn-rw-register` and `txn-list-append`. An item is a transaction, such as `T7`.
+//! The witnesses of `txn-rw-register` and `txn-list-append`. An item is a transaction, such as
+//! `T7`.
 //!
 //! The history is checked against one consistency model after another, from weak to strong, so that
 //! a transaction is shown with the weakest model that it violates.
@@ -34,18 +35,25 @@ pub struct Transactions<'a> {
 
 /// The key of each step of a transaction, with the value if the step writes or appends one.
 fn steps<'a>(operation: &'a Operation<'_>) -> impl Iterator<Item = (i64, Option<i64>)> + 'a {
-    let steps = operation.request.get("txn").and_then(Json::as_array);
-    let steps = steps.unwrap_or_default().iter();
-    steps.filter_map(|step| match step.as_array()? {
-        [_, key, value] => Some((key.as_int()?, value.as_int())),
-        _ => None,
-    })
+    operation
+        .request
+        .get("txn")
+        .and_then(Json::as_array)
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|step| match step.as_array()? {
+            [_, key, value] => Some((key.as_int()?, value.as_int())),
+            _ => None,
+        })
 }
 
 impl<'a> Transactions<'a> {
     pub fn new(run: &'a Recorded<'a>) -> Transactions<'a> {
-        let sent = run.operations.iter().filter(|each| each.node.is_some());
-        let named = sent.filter_map(|each| Some((each.request.get("name")?.as_str()?, each)));
+        let named = run
+            .operations
+            .iter()
+            .filter(|each| each.node.is_some())
+            .filter_map(|each| Some((each.request.get("name")?.as_str()?, each)));
         Transactions {
             run,
             by_name: named.collect(),
@@ -88,9 +96,12 @@ impl<'a> Items<'a> for Transactions<'a> {
 
     fn witness(&self, item: &str, _: &Exchanges<'a>) -> Result<Witness<'a>, String> {
         let Some(&transaction) = self.by_name.get(item) else {
-            let numbers = self.by_name.keys();
-            let numbers = numbers.filter_map(|name| name.strip_prefix('T')?.parse::<usize>().ok());
-            let last = numbers.max().unwrap_or(0);
+            let last = self
+                .by_name
+                .keys()
+                .filter_map(|name| name.strip_prefix('T')?.parse::<usize>().ok())
+                .max()
+                .unwrap_or(0);
             return Err(format!(
                 "there is no transaction {item}: they are called T0 to T{last}"
             ));
@@ -116,14 +127,15 @@ impl<'a> Items<'a> for Transactions<'a> {
         let focus = &mut witness.focus;
         let operations = &focus.operations;
         for (key, value) in operations.iter().flat_map(|each| steps(each)) {
-            let users = operations.iter();
-            let users = users.filter(|each| steps(each).any(|(other, _)| other == key));
+            let users = operations
+                .iter()
+                .filter(|each| steps(each).any(|(other, _)| other == key));
             if users.count() >= operations.len().min(2) {
                 focus.keys.push(key.to_string());
                 focus.values.extend(value.map(|value| value.to_string()));
             }
         }
-        // A value that one of them wrote and another one read is the most telling.
+        // A value that one of them wrote and another read is the best evidence.
         let is_read = |value: &String| {
             let replies = operations
                 .iter()

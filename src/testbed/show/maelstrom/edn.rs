@@ -1,32 +1,31 @@
-//! EDN, the notation of Clojure, with the line breaks of Clojure's pretty printer.
+//! EDN, Clojure's data notation, with the line breaks of Clojure's pretty printer.
 //!
-//! People read `results.edn` with `grep -A 9`, `awk` and even `sed -n 30p`. So each value must stand
-//! on the line where Maelstrom writes it. One rule places all of them: a value that ends before
-//! column [`WIDTH`] stands on one line, and of any other each element begins a line of its own.
+//! People read `results.edn` with `grep -A 9`, `awk` and even `sed -n 30p`, so each value must be
+//! on the same line as in Maelstrom's output. One rule achieves that: a value that ends before
+//! column [`WIDTH`] stays on one line, and any other has one element per line.
 
-/// The column before which a value on one line must end, without the brackets behind it.
+/// The column limit for a single-line value, not counting the closing brackets after it.
 const WIDTH: usize = 70;
 
-/// A value in EDN.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Edn {
-    /// A number, a keyword, `true`, `nil`, or a text with its quotes.
+    /// A number, a keyword, `true`, `nil`, or a quoted string.
     Word(String),
     /// Elements in order, between these two brackets.
     List([char; 2], Vec<Edn>),
-    /// Pairs of a key and its value, in order.
+    /// Key-value pairs, in order.
     Map(Vec<(Edn, Edn)>),
-    /// A value behind its type, such as `#jepsen.history.Op`.
+    /// A value after a type tag, such as `#jepsen.history.Op`.
     Tagged(&'static str, Box<Edn>),
 }
 
 impl Edn {
-    /// A word as it is written.
+    /// A token, written verbatim.
     pub fn word(word: impl ToString) -> Edn {
         Edn::Word(word.to_string())
     }
 
-    /// A text, which gets quotes.
+    /// A quoted string.
     pub fn text(text: &str) -> Edn {
         Edn::Word(format!(
             "\"{}\"",
@@ -57,8 +56,8 @@ impl Edn {
         out
     }
 
-    /// The value as Maelstrom writes it to a file, with a line break at the end.
-    pub fn page(&self) -> String {
+    /// Pretty-prints the value as Maelstrom does, with a trailing newline.
+    pub fn pretty(&self) -> String {
         let mut out = String::new();
         self.write(Some(0), &mut out);
         out.push('\n');
@@ -116,16 +115,16 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_ends_in_column_70_stands_on_one_line_and_a_longer_one_does_not() {
+    fn breaks_a_value_that_ends_after_column_70() {
         let value = Edn::vector([Edn::word("a".repeat(34)), Edn::word("b".repeat(33))]);
-        assert_eq!(value.page().len(), 71, "with the line break");
-        assert_eq!(value.page().lines().count(), 1);
+        assert_eq!(value.pretty().len(), 71, "with the line break");
+        assert_eq!(value.pretty().lines().count(), 1);
         let value = Edn::vector([Edn::word("a".repeat(34)), Edn::word("b".repeat(34))]);
-        assert_eq!(value.page().lines().count(), 2);
+        assert_eq!(value.pretty().lines().count(), 2);
     }
 
     #[test]
-    fn the_elements_of_a_long_value_stand_below_each_other() {
+    fn aligns_the_elements_of_a_long_value() {
         let clients = ["send", "recv", "msg"].map(|name| {
             let key = format!(":{name}-count");
             (Edn::word(key), Edn::word(3960))
@@ -139,11 +138,11 @@ mod tests {
  :lost (0
         1
 "#;
-        let page = value.page();
-        assert!(page.starts_with(expected), "{page}");
+        let pretty = value.pretty();
+        assert!(pretty.starts_with(expected), "{pretty}");
         assert!(
-            page.ends_with("        24),\n :errors (\"n0 said \\\"\\\\\\\"\")}\n"),
-            "{page}"
+            pretty.ends_with("        24),\n :errors (\"n0 said \\\"\\\\\\\"\")}\n"),
+            "{pretty}"
         );
     }
 }

@@ -7,8 +7,8 @@
 //!
 //! (There is a tab between the columns.)
 //!
-//! A *process* in Jepsen does one thing after another. If the outcome of its operation is unknown,
-//! the operation may still happen, so a new process takes the place of this one.
+//! A Jepsen *process* runs one operation at a time. An operation with an unknown outcome may still
+//! take effect, so a new process takes over.
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -25,30 +25,30 @@ use crate::workloads::errors::find_error;
 use hubcast::json::{self, Json};
 use hubcast::time::Instant;
 
-/// The maximum length of `history.txt`. Unit: bytes.
+/// The maximum size of `history.txt`, in bytes.
 ///
-/// Each read of a set lists all its values, so the length grows with the square of the run's time.
-/// The standard run has 3 MB.
+/// Each set read lists all values, so the size is quadratic in the run's length. The standard run
+/// takes 3 MB.
 const MAX_LENGTH: usize = 256 << 20;
 
-/// The content of `history.txt` if it would be longer.
+/// What `history.txt` says instead if it would be too large.
 const TOO_LONG: &str = "The history is too long for this form. history.jsonl has all of it.\n";
 
-/// Writes both files to the run's folder, from its `history.jsonl`. `clients` is their number.
-/// `observe` is called with each event, its index and its details. Returns whether the history is
+/// Converts the run's `history.jsonl` to both files. `clients` is the number of clients, and
+/// `observe` is called with each event's index, op and details. Returns whether the history is
 /// complete.
 ///
 /// # Errors
 ///
-/// An error of the file system.
+/// If a file cannot be read or written.
 pub fn write(
     clients: usize,
-    folder: &Path,
+    dir: &Path,
     mut observe: impl FnMut(usize, &Op, &Json<'_>),
 ) -> io::Result<bool> {
     let mut is_complete = true;
-    let history = Stream::open(&folder.join(HISTORY))?;
-    let create = |name| File::create(folder.join(name)).map(BufWriter::new);
+    let history = Stream::open(&dir.join(HISTORY))?;
+    let create = |name| File::create(dir.join(name)).map(BufWriter::new);
     let (mut text, mut edn) = (create("history.txt")?, create("history.edn")?);
     let (mut processes, mut index, mut length) = (Processes::new(clients), 0, 0);
     history.for_each(|entry| {
@@ -69,25 +69,25 @@ pub fn write(
     text.flush()?;
     edn.flush()?;
     if length > MAX_LENGTH {
-        fs::remove_file(folder.join("history.edn"))?;
-        fs::write(folder.join("history.txt"), TOO_LONG)?;
+        fs::remove_file(dir.join("history.edn"))?;
+        fs::write(dir.join("history.txt"), TOO_LONG)?;
     }
     Ok(is_complete)
 }
 
-/// The beginning or the end of an operation, which Jepsen calls an op.
+/// An operation's invocation or completion, which Jepsen calls an op.
 #[derive(Debug)]
 pub struct Op {
-    /// Unit: microseconds.
+    /// In microseconds.
     pub time: i64,
     /// `invoke`, `ok`, `fail` or `info`.
     pub kind: &'static str,
     pub process: usize,
-    /// The client, and when it began the operation.
+    /// The client, and when it invoked the operation.
     pub client: usize,
     pub begun: Instant,
     pub operation: String,
-    /// Empty for a read of a set until it is needed, because that can be long.
+    /// Filled lazily for set reads, which can be long.
     value: OnceCell<Edn>,
     shown: Option<Shown>,
     pub error: Option<Edn>,
@@ -96,7 +96,7 @@ pub struct Op {
 impl Op {
     fn value(&self) -> &Edn {
         self.value.get_or_init(|| {
-            // Reads are most of the history, so they are written without an `Edn` for each number.
+            // Reads make up most of the history, so avoid an `Edn` per number.
             let mut text = vec![b'['];
             for value in self.shown.iter().flat_map(Shown::values) {
                 json::encode_int(value, &mut text);
@@ -110,12 +110,15 @@ impl Op {
     fn line(&self) -> String {
         let (process, kind, operation) = (self.process, self.kind, &self.operation);
         let value = self.value().line();
-        let error = self.error.iter().map(|error| format!("\t{}", error.line()));
-        let error: String = error.collect();
+        let error: String = self
+            .error
+            .iter()
+            .map(|error| format!("\t{}", error.line()))
+            .collect();
         format!("{process}\t:{kind}\t:{operation}\t{value}{error}\n")
     }
 
-    /// The event as a map of `history.edn`, with this name for its operation.
+    /// The event as a map for `history.edn`, with `name` as its operation.
     pub fn edn(&self, index: usize, name: &str) -> Edn {
         let mut pairs = vec![
             (":index", Edn::word(index)),
@@ -130,26 +133,26 @@ impl Op {
     }
 }
 
-/// The processes, and what each of them does.
+/// Tracks what each process is doing.
 #[derive(Debug)]
 pub struct Processes {
     clients: usize,
     reads: ReadDecoder,
     /// Each client's process, and the name, value and start of its current operation.
-    present: BTreeMap<usize, (usize, String, Edn, Instant)>,
+    current: BTreeMap<usize, (usize, String, Edn, Instant)>,
 }
 
 impl Processes {
-    /// The processes of a run with this number of clients, before its first event.
     pub fn new(clients: usize) -> Processes {
         Processes {
             clients,
             reads: ReadDecoder::default(),
-            present: BTreeMap::new(),
+            current: BTreeMap::new(),
         }
     }
 
-    /// The op for a recorded event, and the event's details. `None` if it is not about an operation.
+    /// The op for a recorded event, and the event's details. `None` if it is not about an
+    /// operation.
     pub fn event<'a>(&mut self, entry: &Entry<'a>) -> Option<(Op, &'a Json<'a>)> {
         let Event::Operation {
             client,
@@ -160,10 +163,10 @@ impl Processes {
             return None;
         };
         let nothing = || (client, String::new(), Edn::word("nil"), entry.time);
-        let present = self.present.entry(client);
-        let (process, operation, value, begun) = present.or_insert_with(nothing);
+        let current = self.current.entry(client);
+        let (process, operation, value, begun) = current.or_insert_with(nothing);
         if let Some(name) = line.get("op").and_then(Json::as_str) {
-            // A client of `kafka` chooses its keys, and asks where to begin.
+            // A `kafka` client picks its keys and asks where to start.
             *operation = name.replace("list_committed_offsets", "assign");
             *value = operation_value(line);
         }
@@ -176,7 +179,7 @@ impl Processes {
             Step::Invoke => ("invoke", None),
             Step::Ok => ("ok", None),
             Step::Fail => ("fail", Some(error(line))),
-            // A read without an answer has certainly changed nothing.
+            // A read that times out has certainly changed nothing.
             Step::Timeout if is_read => ("fail", Some(Edn::word(":net-timeout"))),
             Step::Timeout => ("info", Some(Edn::word(":net-timeout"))),
             Step::Info | Step::Replaced => ("info", line.get("code").map(|_| error(line))),
@@ -202,7 +205,7 @@ impl Processes {
     }
 }
 
-/// The error in an answer: its name, and its text if there is one.
+/// An error reply's name and optional text.
 fn error(line: &Json<'_>) -> Edn {
     let code = line.get("code").and_then(Json::as_int).unwrap_or_default();
     let name = find_error(code).map_or(code.to_string(), |error| format!(":{}", error.name));
@@ -210,7 +213,7 @@ fn error(line: &Json<'_>) -> Edn {
     Edn::vector([Edn::word(name)].into_iter().chain(text))
 }
 
-/// The value of an operation, as Maelstrom's clients note it.
+/// An operation's value, as Maelstrom's clients record it.
 fn operation_value(line: &Json<'_>) -> Edn {
     let field = |name: &str| line.get(name).map_or(Edn::word("nil"), value);
     let pair = |first: &str, second: Edn| Edn::vector([field(first), second]);
@@ -232,8 +235,11 @@ fn operation_value(line: &Json<'_>) -> Edn {
         }
         "list_committed_offsets" => field("keys"),
         "txn" => {
-            let steps = line.get("shown").or(line.get("txn"));
-            let steps = steps.and_then(Json::as_array).unwrap_or_default();
+            let steps = line
+                .get("shown")
+                .or(line.get("txn"))
+                .and_then(Json::as_array)
+                .unwrap_or_default();
             Edn::vector(steps.iter().map(|each| match each.as_array() {
                 Some([name, key, read]) => {
                     let name = name.as_str().unwrap_or_default();
@@ -255,8 +261,9 @@ pub fn value(json: &Json<'_>) -> Edn {
         Json::String(text) => Edn::text(text),
         Json::Array(elements) => Edn::vector(elements.iter().map(value)),
         Json::Object(members) => {
-            let members = members.iter();
-            let members = members.map(|(name, member)| (Edn::text(name), value(member)));
+            let members = members
+                .iter()
+                .map(|(name, member)| (Edn::text(name), value(member)));
             Edn::Map(members.collect())
         }
         other => Edn::word(other),
@@ -267,7 +274,7 @@ pub fn value(json: &Json<'_>) -> Edn {
 mod tests {
     use super::*;
 
-    /// The lines of `history.txt` for these lines of `history.jsonl`, in a run with three clients.
+    /// Converts a three-client `history.jsonl` to `history.txt`.
     fn lines(history: &str) -> String {
         let mut processes = Processes::new(3);
         let mut lines = String::new();
@@ -280,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn each_operation_has_the_value_that_maelstroms_clients_note() {
+    fn records_values_as_maelstroms_clients_do() {
         let history = r#"{"t":5,"client":"c0","event":"invoke","op":"read"}
 {"t":5,"client":"c0","event":"ok","op":"read","ranges":[[0,2],[5,5]]}
 {"t":5,"client":"c1","event":"invoke","op":"cas","key":0,"from":1,"to":2}
@@ -308,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_process_takes_the_place_of_one_whose_operation_has_an_unknown_outcome() {
+    fn an_unknown_outcome_starts_a_new_process() {
         let history = r#"{"t":5,"client":"c2","event":"invoke","op":"broadcast","value":7}
 {"t":9,"client":"c2","event":"timeout"}
 {"t":9,"client":"c2","event":"invoke","op":"read"}

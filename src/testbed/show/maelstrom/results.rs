@@ -21,7 +21,7 @@ pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {
     ];
     let availability = [
         (":valid?", Edn::word(result.is_available())),
-        (":ok-fraction", quotient(result.availability.unwrap_or(1.0))),
+        (":ok-fraction", ratio(result.availability.unwrap_or(1.0))),
     ];
     Edn::map([
         (":perf", Edn::map(perf)),
@@ -43,16 +43,18 @@ fn validity(result: &RunResult, is_valid: bool) -> (&'static str, Edn) {
     }
 }
 
-/// A quotient with the fewest digits that a 32-bit number needs, as in Maelstrom.
-fn quotient(value: f64) -> Edn {
+/// Formats a ratio as Maelstrom does: with the fewest digits that identify a 32-bit float.
+fn ratio(value: f64) -> Edn {
     Edn::word(format!("{:?}", value as f32))
 }
 
-/// The operations, all together and by kind.
+/// Operation counts, in total and by kind.
 fn stats(result: &RunResult) -> Edn {
-    let kinds = result.counts.kinds.iter();
-    let mut kinds: Vec<(&str, &KindCounts)> = kinds
-        .filter_map(|kind| Some((maelstroms_name(kind)?, kind)))
+    let mut kinds: Vec<(&str, &KindCounts)> = result
+        .counts
+        .kinds
+        .iter()
+        .filter_map(|kind| Some((maelstrom_name(kind)?, kind)))
         .collect();
     kinds.sort_by_key(|(name, _)| *name);
     let counts = |valid: bool, kinds: &[(&str, &KindCounts)]| {
@@ -69,12 +71,14 @@ fn stats(result: &RunResult) -> Edn {
         ]
     };
     let has_success = |kind: &KindCounts| kind.outcomes.ok > 0;
-    let by_kind = kinds.iter().filter(|(_, kind)| kind.outcomes.all() > 0);
-    let by_kind = by_kind.map(|(name, kind)| {
-        let counts = counts(has_success(kind), &[(name, kind)]);
-        (Edn::word(format!(":{name}")), Edn::map(counts))
-    });
-    // A crash of a client never succeeds, and is no mistake.
+    let by_kind = kinds
+        .iter()
+        .filter(|(_, kind)| kind.outcomes.all() > 0)
+        .map(|(name, kind)| {
+            let counts = counts(has_success(kind), &[(name, kind)]);
+            (Edn::word(format!(":{name}")), Edn::map(counts))
+        });
+    // A client crash never succeeds, and that is not an error.
     let mut required = result.counts.kinds_with(Role::Required);
     let is_valid = required.all(|kind| kind.outcomes.all() == 0 || has_success(kind));
     let mut stats = counts(is_valid, &kinds);
@@ -82,17 +86,17 @@ fn stats(result: &RunResult) -> Edn {
     Edn::map(stats)
 }
 
-/// The name of a kind of operations in Maelstrom. `None` if it is no operation there.
-fn maelstroms_name(kind: &KindCounts) -> Option<&'static str> {
+/// Maelstrom's name for a kind of operation, or `None` if it is not an operation there.
+fn maelstrom_name(kind: &KindCounts) -> Option<&'static str> {
     match (kind.role, kind.name) {
         (Role::SubRequest, _) => None,
-        // A client of `kafka` chooses its keys, and asks where to begin.
+        // A `kafka` client picks its keys and asks where to start.
         (_, "list_committed_offsets") => Some("assign"),
         (_, name) => Some(name),
     }
 }
 
-/// The messages: all, those of the clients, and those between servers.
+/// Message counts: total, client and inter-server.
 fn net(result: &RunResult) -> Edn {
     let counts = &result.counts;
     let (clients, server) = (counts.client_messages, counts.server);
@@ -104,19 +108,19 @@ fn net(result: &RunResult) -> Edn {
             (":msg-count", Edn::word(sent)),
         ]
     };
-    let with_quotient = |sent: u64, received: u64| {
+    let with_ratio = |sent: u64, received: u64| {
         let mut messages = messages(sent, received);
         if counts.ops > 0 {
             let per_operation = sent as f64 / counts.ops as f64;
-            messages.push((":msgs-per-op", quotient(per_operation)));
+            messages.push((":msgs-per-op", ratio(per_operation)));
         }
         Edn::map(messages)
     };
-    let all = with_quotient(clients + server.total, clients + received);
+    let all = with_ratio(clients + server.total, clients + received);
     Edn::map([
         (":all", all),
         (":clients", Edn::map(messages(clients, clients))),
-        (":servers", with_quotient(server.total, received)),
+        (":servers", with_ratio(server.total, received)),
         (":valid?", Edn::word(true)),
     ])
 }
@@ -124,11 +128,12 @@ fn net(result: &RunResult) -> Edn {
 /// How many duplicated ids are listed.
 const MAX_DUPLICATED: usize = 48;
 
-/// The ids that were given most often, ascending, each with the number of times.
+/// The most often duplicated ids, ascending, with their counts.
 fn duplicated(ids: &BTreeMap<String, u64>) -> Edn {
-    let ids = ids.iter();
-    let ids = ids.filter_map(|(id, count)| Some((Json::parse(id.as_bytes()).ok()?, *count)));
-    let mut ids: Vec<(Json<'_>, u64)> = ids.collect();
+    let mut ids: Vec<(Json<'_>, u64)> = ids
+        .iter()
+        .filter_map(|(id, count)| Some((Json::parse(id.as_bytes()).ok()?, *count)))
+        .collect();
     ids.sort_by_key(|(_, count)| Reverse(*count));
     ids.truncate(MAX_DUPLICATED);
     ids.sort_by(|(one, _), (other, _)| compare_ids(one, other));
@@ -136,7 +141,7 @@ fn duplicated(ids: &BTreeMap<String, u64>) -> Edn {
     Edn::Map(pairs.collect())
 }
 
-/// The anomalies of transactions: their types, and the problems of each type.
+/// Transaction anomalies: their types, and the problems of each type.
 fn anomalies(result: &RunResult) -> Pairs {
     let rules = Rule::deciding(result.options.is_strict());
     let mut types: BTreeMap<String, Vec<Edn>> = BTreeMap::new();
@@ -156,10 +161,12 @@ fn anomalies(result: &RunResult) -> Pairs {
     vec![(":anomaly-types", names), (":anomalies", anomalies)]
 }
 
-/// The sums that the final reads of a counter show, and those that they may show.
+/// The sums that a counter's final reads returned, and the acceptable ones.
 fn sums(sums: &PossibleSums) -> Pairs {
-    let ranges = sums.ranges.iter();
-    let ranges = ranges.map(|(first, last)| Edn::vector([first, last].map(Edn::word)));
+    let ranges = sums
+        .ranges
+        .iter()
+        .map(|(first, last)| Edn::vector([first, last].map(Edn::word)));
     let reads = sums.final_reads.iter().map(Edn::word);
     vec![
         (":final-reads", Edn::list(reads)),
@@ -167,7 +174,7 @@ fn sums(sums: &PossibleSums) -> Pairs {
     ]
 }
 
-/// What the checker of the workload has found.
+/// What the workload's checker found.
 fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
     let verdict = &result.verdict;
     let valid = validity(result, result.validity == Validity::Valid);
@@ -177,7 +184,7 @@ fn workload(result: &RunResult, statistics: &Statistics) -> Edn {
     let errors = || (":errors", Edn::list(problems.clone()));
     let mut pairs = statistics.results(verdict);
     match result.options.workload {
-        // The order is that of a hash map.
+        // Maelstrom's order comes from a hash map.
         Name::Broadcast | Name::GSet => pairs.insert(2, valid),
         Name::UniqueIds => {
             let counts = [
@@ -215,19 +222,21 @@ mod tests {
     use crate::run::result::Counts;
     use crate::workloads::{AnomalyKind, Verdict};
 
-    /// The keys of a map in order, each with those of its value.
+    /// A map's keys in order, including nested ones.
     fn keys(value: &Edn) -> String {
         let Edn::Map(pairs) = value else {
             return String::new();
         };
-        let keys = pairs.iter().map(|(key, value)| match value {
-            Edn::Map(_) => format!("{}{{{}}}", key.line(), keys(value)),
-            _ => key.line(),
-        });
-        keys.collect::<Vec<_>>().join(" ")
+        pairs
+            .iter()
+            .map(|(key, value)| match value {
+                Edn::Map(_) => format!("{}{{{}}}", key.line(), keys(value)),
+                _ => key.line(),
+            })
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
-    /// The result of a run with these problems.
     fn run(workload: Name, problems: &[&str]) -> RunResult {
         let options = Options {
             workload,
@@ -252,9 +261,10 @@ mod tests {
             ..Counts::default()
         };
         RunResult {
-            validity: match problems.is_empty() {
-                true => Validity::Valid,
-                false => Validity::NotValid,
+            validity: if problems.is_empty() {
+                Validity::Valid
+            } else {
+                Validity::NotValid
             },
             problems: problems.iter().map(|text| text.to_string()).collect(),
             stable_latency: Some([0; 5]),
@@ -262,7 +272,7 @@ mod tests {
         }
     }
 
-    /// The results of the workload in a run without a history.
+    /// The `:workload` entry for a run without a history.
     fn of_workload(name: Name, problems: &[&str]) -> Edn {
         workload(
             &run(name, problems),
@@ -271,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn the_keys_outside_the_workload_are_maelstroms_in_maelstroms_order() {
+    fn common_keys_match_maelstroms_names_and_order() {
         let counts = ":valid? :count :ok-count :fail-count :info-count";
         let messages = ":send-count :recv-count :msg-count";
         let expected = format!(
@@ -288,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn each_workload_has_maelstroms_keys_and_an_invalid_run_has_its_errors_too() {
+    fn each_workload_has_maelstroms_keys_plus_errors_if_invalid() {
         let set = ":worst-stale :duplicated-count :valid? :lost-count :lost :stable-count \
                    :stale-count :stale :never-read-count :attempt-count :never-read :duplicated{}";
         let ids =
@@ -333,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn the_anomalies_of_transactions_have_their_names() {
+    fn transaction_anomalies_use_elles_names() {
         let error = "no txn succeeded, of 3: n0 replied with cannot call get(key)";
         let mut result = run(Name::TxnListAppend, &[error]);
         let problems = &mut result.verdict.problems;

@@ -1,4 +1,4 @@
-//! The places of the nodes: a grid as a grid, a tree as a tree, and a star as a star.
+//! Positions the nodes, so that a grid, a tree or a star looks like one.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -7,22 +7,21 @@ use std::iter::repeat;
 
 use crate::world::topology::Topology;
 
-/// The share of the messages that must fit a shape. A few others may look for a backup hub.
+/// The fraction of messages that must fit a shape. The rest may be looking for a backup hub.
 const MIN_SHARE: f64 = 0.9;
 
-/// A place in a square whose sides are 1.
-pub type Place = (f64, f64);
+/// A point in the unit square.
+pub type Point = (f64, f64);
 
 /// The shape of a network.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Layout {
-    pub places: Vec<Place>,
+    pub points: Vec<Point>,
     /// The pairs of neighbours, the lower node first.
     pub edges: BTreeSet<(usize, usize)>,
 }
 
-/// The shape of a network in which so many nodes send each other these messages (source,
-/// destination).
+/// Infers the network's shape from its messages, given as (source, destination).
 pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
     let share = |fits: &dyn Fn(usize, usize) -> bool| {
         let count = messages
@@ -34,7 +33,7 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
     let hub = busiest(nodes, messages);
     if nodes > 2 && share(&|src, dest| src == hub || dest == hub) >= MIN_SHARE {
         return Layout {
-            places: star(nodes, hub),
+            points: star(nodes, hub),
             edges: edges((0..nodes).map(|leaf| (hub, leaf))),
         };
     }
@@ -46,16 +45,16 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
             .flat_map(|node| repeat(node).zip(topology.neighbours(nodes, node)))
             .collect();
         if share(&|src, dest| links.contains(&(src, dest))) >= MIN_SHARE {
-            let places = match topology {
+            let points = match topology {
                 Topology::Tree(fan) => tree(nodes, fan),
                 _ => grid(nodes),
             };
             let edges = edges(links);
-            return Layout { places, edges };
+            return Layout { points, edges };
         }
     }
     Layout {
-        places: circle(nodes),
+        points: circle(nodes),
         edges: edges(messages.iter().copied()),
     }
 }
@@ -69,7 +68,7 @@ fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> BTreeSet<(usize, us
         .collect()
 }
 
-/// The node with most messages.
+/// The node with the most messages.
 fn busiest(nodes: usize, messages: &[(usize, usize)]) -> usize {
     let mut counts = vec![0; nodes];
     for (src, dest) in messages {
@@ -81,7 +80,7 @@ fn busiest(nodes: usize, messages: &[(usize, usize)]) -> usize {
         .unwrap_or_default()
 }
 
-fn grid(nodes: usize) -> Vec<Place> {
+fn grid(nodes: usize) -> Vec<Point> {
     let side = (nodes as f64).sqrt().ceil() as usize;
     let part = |index: usize| index as f64 / (side - 1).max(1) as f64;
     (0..nodes)
@@ -89,60 +88,57 @@ fn grid(nodes: usize) -> Vec<Place> {
         .collect()
 }
 
-/// A point on the circle in the square. `turn` is 0 at the top, and goes clockwise to 1.
-fn on_circle(turn: f64) -> Place {
+/// A point on the inscribed circle. `turn` runs clockwise from 0 at the top to 1.
+fn on_circle(turn: f64) -> Point {
     let angle = turn * TAU;
     (0.5 + 0.5 * angle.sin(), 0.5 - 0.5 * angle.cos())
 }
 
-fn circle(nodes: usize) -> Vec<Place> {
+fn circle(nodes: usize) -> Vec<Point> {
     (0..nodes)
         .map(|node| on_circle(node as f64 / nodes as f64))
         .collect()
 }
 
-/// The hub in the middle, and the leaves around it in their order.
-fn star(nodes: usize, hub: usize) -> Vec<Place> {
-    let mut places = circle(nodes - 1);
-    places.insert(hub, (0.5, 0.5));
-    places
+/// The hub in the centre, with the leaves in order around it.
+fn star(nodes: usize, hub: usize) -> Vec<Point> {
+    let mut points = circle(nodes - 1);
+    points.insert(hub, (0.5, 0.5));
+    points
 }
 
-/// The root above, and each node in the middle above its children.
-fn tree(nodes: usize, fan: usize) -> Vec<Place> {
-    let mut places = vec![(0.0, 0.0); nodes];
+/// The root at the top, and each node centred above its children.
+fn tree(nodes: usize, fan: usize) -> Vec<Point> {
+    let mut points = vec![(0.0, 0.0); nodes];
     let mut leaves = 0.0;
-    place_branch(0, 0.0, fan, &mut leaves, &mut places);
-    let lowest = places.iter().map(|(_, depth)| *depth).fold(1.0, f64::max);
+    place_branch(0, 0.0, fan, &mut leaves, &mut points);
+    let lowest = points.iter().map(|(_, depth)| *depth).fold(1.0, f64::max);
     let last = f64::max(leaves - 1.0, 1.0);
-    for (x, y) in &mut places {
+    for (x, y) in &mut points {
         (*x, *y) = (*x / last, *y / lowest);
     }
-    places
+    points
 }
 
-/// Places a node and all below it. `leaves` counts the nodes without children so far.
-fn place_branch(node: usize, depth: f64, fan: usize, leaves: &mut f64, places: &mut [Place]) {
-    let children = node * fan + 1..(node * fan + fan + 1).min(places.len());
-    let x = match children.is_empty() {
-        true => {
-            *leaves += 1.0;
-            *leaves - 1.0
-        }
-        false => {
-            let (first, last) = (children.start, children.end - 1);
-            children.for_each(|child| place_branch(child, depth + 1.0, fan, leaves, places));
-            (places[first].0 + places[last].0) / 2.0
-        }
+/// Positions a subtree. `leaves` counts the leaves placed so far.
+fn place_branch(node: usize, depth: f64, fan: usize, leaves: &mut f64, points: &mut [Point]) {
+    let children = node * fan + 1..(node * fan + fan + 1).min(points.len());
+    let x = if children.is_empty() {
+        *leaves += 1.0;
+        *leaves - 1.0
+    } else {
+        let (first, last) = (children.start, children.end - 1);
+        children.for_each(|child| place_branch(child, depth + 1.0, fan, leaves, points));
+        (points[first].0 + points[last].0) / 2.0
     };
-    places[node] = (x, depth);
+    points[node] = (x, depth);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// The messages of a flood through this network.
+    /// The messages that flooding sends in this topology.
     fn flood(topology: Topology, nodes: usize) -> Vec<(usize, usize)> {
         let edges = |node| {
             let neighbours = topology.neighbours(nodes, node).into_iter();
@@ -152,24 +148,24 @@ mod tests {
     }
 
     #[test]
-    fn the_nodes_of_a_grid_a_tree_and_a_star_have_their_usual_places() {
-        let places = |nodes, messages: &[_]| layout(nodes, messages).places;
-        let grid = places(25, &flood(Topology::Grid, 25));
+    fn lays_out_grids_trees_and_stars() {
+        let points = |nodes, messages: &[_]| layout(nodes, messages).points;
+        let grid = points(25, &flood(Topology::Grid, 25));
         assert_eq!(
             (grid[0], grid[6], grid[24]),
             ((0.0, 0.0), (0.25, 0.25), (1.0, 1.0))
         );
-        let tree = places(7, &flood(Topology::Tree(2), 7));
+        let tree = points(7, &flood(Topology::Tree(2), 7));
         assert_eq!(
             (tree[0], tree[3], tree[6]),
             ((0.5, 0.0), (0.0, 1.0), (1.0, 1.0))
         );
-        let star = places(25, &flood(Topology::Tree(24), 25));
+        let star = points(25, &flood(Topology::Tree(24), 25));
         assert_eq!((star[0], star[1]), ((0.5, 0.5), (0.5, 0.0)));
     }
 
     #[test]
-    fn an_edge_without_a_message_is_there_and_one_that_does_not_fit_is_not() {
+    fn edges_follow_the_shape_rather_than_the_messages() {
         let mut messages = flood(Topology::Tree(4), 25);
         messages.retain(|pair| ![(5, 24), (24, 5)].contains(pair));
         messages.push((3, 9));
@@ -179,13 +175,13 @@ mod tests {
     }
 
     #[test]
-    fn no_two_nodes_share_a_place() {
+    fn nodes_never_overlap() {
         for (_, topology) in Topology::ALL {
-            let places = layout(25, &flood(topology, 25)).places;
-            for (index, one) in places.iter().enumerate() {
-                let is_near = |other: &Place| (one.0 - other.0).hypot(one.1 - other.1) < 0.04;
+            let points = layout(25, &flood(topology, 25)).points;
+            for (index, one) in points.iter().enumerate() {
+                let is_near = |other: &Point| (one.0 - other.0).hypot(one.1 - other.1) < 0.04;
                 assert!(
-                    !places[..index].iter().any(is_near),
+                    !points[..index].iter().any(is_near),
                     "{topology:?}: node {index}"
                 );
             }

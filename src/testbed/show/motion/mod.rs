@@ -1,8 +1,7 @@
-//! A run as a moving picture: messages travel, nodes fill up with values, and a number counts.
+//! Animates a run: messages travel, nodes fill up with values, and a counter ticks.
 //!
-//! It is an SVG file without scripts, in which only CSS moves things. So GitHub plays it in a README,
-//! in the reader's light or dark colours. A reader who wants no motion sees the end. The alternative
-//! text says what the picture shows.
+//! The SVG uses only CSS animation, so GitHub plays it in a README, in light or dark mode. Readers
+//! who prefer reduced motion see the final frame, and the alt text describes the picture.
 
 mod layout;
 
@@ -14,12 +13,12 @@ use crate::causes::flights::{End, Flight, Flights};
 use crate::style::in_html;
 use crate::workloads::plural;
 use hubcast::time::Instant;
-use layout::{Place, layout};
+use layout::{Point, layout};
 
-/// The side of the square with the nodes of one run. Unit: pixels, as for all sizes here.
+/// The side of the square that holds one run's nodes. All sizes here are in pixels.
 const SIDE: f64 = 310.0;
 
-/// The space beside the square, on both sides.
+/// The space on each side of the square.
 const MARGIN: f64 = 40.0;
 
 /// The space above the square, for the title.
@@ -28,26 +27,24 @@ const TOP: f64 = 66.0;
 /// The space below the square, for the count.
 const BOTTOM: f64 = 64.0;
 
-/// How long the picture plays if the user names no speed, without the pause. Unit: s.
+/// The default playing time in seconds, excluding the pause.
 const PLAY_TIME: f64 = 6.0;
 
-/// The pause at the end, before the picture begins again. Unit: s.
+/// The pause before the animation loops, in seconds.
 const PAUSE: f64 = 1.5;
 
-/// The number of moments at which a node or a count can change.
-const MOMENTS: f64 = 50.0;
+/// The number of frames at which a node or a count can change.
+const FRAMES: f64 = 50.0;
 
-/// A run in the picture.
+/// One run to animate.
 #[derive(Debug)]
 pub struct Scene {
     pub title: String,
-    /// The names of the nodes.
     pub nodes: Vec<String>,
     pub flights: Flights,
 }
 
-/// The colours in the light, and then those in the dark. `m`, `u` and `x` are messages that bring
-/// something new, that do not, and that are dropped.
+/// The light and dark colours. `m`, `u` and `x` are useful, redundant and dropped messages.
 const COLOURS: &str = "\
 text{text-anchor:middle;fill:#1f2328;font-size:18px}.s{font-size:11px}.b{fill:#fff}\
 .e{stroke:#d1d9e0;stroke-width:1.2}.n{fill:#fff;stroke:#57606a;stroke-width:1.5}.f{fill:#9ecae9}\
@@ -56,28 +53,33 @@ text{text-anchor:middle;fill:#1f2328;font-size:18px}.s{font-size:11px}.b{fill:#f
 .n{stroke:#9198a1}.f{fill:#1f6feb}#m{fill:#ffa657}#u{fill:#656c76}#x{stroke:#ff7b72}}
 ";
 
-/// The motion of everything, and what a reader sees who wants none.
-const STILL: &str = "@media(prefers-reduced-motion:reduce){*{animation:none!important}}";
+/// Disables the animation for readers who prefer reduced motion.
+const REDUCED_MOTION: &str = "@media(prefers-reduced-motion:reduce){*{animation:none!important}}";
 
-/// The clock of a picture.
+/// Maps run time to animation time.
 struct Clock {
     /// How many times slower than the run it plays.
     slower: f64,
-    /// The length of one round. Unit: s.
+    /// The length of one loop, in seconds.
     round: f64,
-    /// The length of the run in the picture. Unit: s.
+    /// The run time that is shown, in seconds.
     length: f64,
 }
 
 impl Clock {
     fn new(scenes: &[Scene], slower: Option<f64>) -> Clock {
-        let length = scenes.iter().map(|scene| {
-            let flights = scene.flights.messages.iter().map(|flight| flight.ended);
-            let arrivals = scene.flights.arrivals.iter().flatten().copied();
-            let last = flights.chain(arrivals).max();
-            last.map_or(Duration::ZERO, |last| last - scene.flights.start)
-        });
-        let length = length.max().unwrap_or_default().as_secs_f64().max(0.001);
+        let length = scenes
+            .iter()
+            .map(|scene| {
+                let flights = scene.flights.messages.iter().map(|flight| flight.ended);
+                let arrivals = scene.flights.arrivals.iter().flatten().copied();
+                let last = flights.chain(arrivals).max();
+                last.map_or(Duration::ZERO, |last| last - scene.flights.start)
+            })
+            .max()
+            .unwrap_or_default()
+            .as_secs_f64()
+            .max(0.001);
         let slower = slower.unwrap_or(PLAY_TIME / length);
         Clock {
             slower,
@@ -86,28 +88,28 @@ impl Clock {
         }
     }
 
-    /// The moment at this time, from 0 on.
-    fn moment(&self, time: Duration) -> usize {
-        (time.as_secs_f64() / self.length * MOMENTS).round() as usize
+    /// The frame at this time, starting at 0.
+    fn frame(&self, time: Duration) -> usize {
+        (time.as_secs_f64() / self.length * FRAMES).round() as usize
     }
 
-    /// The share of a round after this time of the run. Unit: percent.
+    /// The percentage of a loop that this much run time takes.
     fn percent(&self, seconds: f64) -> f64 {
         seconds * self.slower / self.round * 100.0
     }
 }
 
-/// Draws these runs side by side. `slower` says how many times slower than the runs the picture
-/// plays; without it, the picture takes some seconds.
+/// Draws these runs side by side, slowed down by the factor `slower`. By default, the animation
+/// takes a few seconds.
 pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
     let clock = Clock::new(scenes, slower);
-    let (mut body, mut moments, mut lengths) = (String::new(), BTreeSet::new(), BTreeSet::new());
+    let (mut body, mut frames, mut lengths) = (String::new(), BTreeSet::new(), BTreeSet::new());
     for (index, scene) in scenes.iter().enumerate() {
         let left = index as f64 * (SIDE + 2.0 * MARGIN) + MARGIN;
         let mut panel = Panel::new(scene, &clock, left);
         panel.draw();
         body += &panel.out;
-        moments.extend(panel.moments);
+        frames.extend(panel.frames);
         lengths.extend(panel.lengths);
     }
     let width = scenes.len() as f64 * (SIDE + 2.0 * MARGIN);
@@ -117,25 +119,24 @@ pub fn picture(scenes: &[Scene], slower: Option<f64>) -> String {
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {width} {height}\" \
          width=\"{width}\" role=\"img\" aria-label=\"{label}\" \
          font-family=\"-apple-system,Segoe UI,Helvetica,Arial,sans-serif\">\n\
-         <style>{COLOURS}{}{STILL}</style>\n\
+         <style>{COLOURS}{}{REDUCED_MOTION}</style>\n\
          <defs><circle id=\"m\" r=\"4\"/><circle id=\"u\" r=\"4\"/>\
          <path id=\"x\" d=\"M-5-5L5 5M-5 5L5-5\"/></defs>\n\
          <rect class=\"b\" width=\"{width}\" height=\"{height}\" rx=\"8\"/>\n{body}</svg>\n",
-        motion(&clock, &moments, &lengths)
+        motion(&clock, &frames, &lengths)
     )
 }
 
-/// The rules that move things: one for each moment at which something appears, and one for each
-/// length of a message's way.
-fn motion(clock: &Clock, moments: &BTreeSet<usize>, lengths: &BTreeSet<usize>) -> String {
+/// The CSS animations: one per frame in which something appears, and one per flight duration.
+fn motion(clock: &Clock, frames: &BTreeSet<usize>, lengths: &BTreeSet<usize>) -> String {
     let round = clock.round;
     let mut css = String::from("use{opacity:0}\n");
-    for moment in moments {
-        let at = clock.percent(*moment as f64 / MOMENTS * clock.length);
+    for frame in frames {
+        let at = clock.percent(*frame as f64 / FRAMES * clock.length);
         let _ = writeln!(
             css,
-            "@keyframes k{moment}{{0%,{at:.1}%{{opacity:0}}{:.1}%,to{{opacity:1}}}}\
-             .k{moment}{{animation:k{moment} {round:.2}s infinite}}",
+            "@keyframes k{frame}{{0%,{at:.1}%{{opacity:0}}{:.1}%,to{{opacity:1}}}}\
+             .k{frame}{{animation:k{frame} {round:.2}s infinite}}",
             at + 0.1
         );
     }
@@ -152,100 +153,111 @@ fn motion(clock: &Clock, moments: &BTreeSet<usize>, lengths: &BTreeSet<usize>) -
     css
 }
 
-/// The alternative text: all that the picture shows, in one or two sentences.
+/// The alt text, which describes the whole picture in a sentence or two.
 fn describe(scenes: &[Scene]) -> String {
     let count = |scene: &Scene, end: End| {
         let messages = scene.flights.messages.iter();
         messages.filter(|flight| flight.end == end).count()
     };
-    let facts = scenes.iter().map(|scene| {
-        let all = plural(scene.flights.messages.len(), "message");
-        let (old, lost) = (count(scene, End::Old), count(scene, End::Lost));
-        let full = scene.flights.arrivals.iter();
-        let full = full
-            .filter(|times| times.len() == scene.flights.values)
-            .count();
-        let mut text = format!(
-            "{full} of {} get all of them, with {all}",
-            plural(scene.nodes.len(), "node")
-        );
-        let mut add = |count: usize, one: &str, several: &str| match count {
-            0 => {}
-            1 => text += &format!(", one of which {one}"),
-            count => text += &format!(", {count} of which {several}"),
-        };
-        add(old, "brings nothing new", "bring nothing new");
-        add(lost, "is lost", "are lost");
-        match scene.title.is_empty() {
-            true => text,
-            false => format!("{}: {text}", scene.title),
-        }
-    });
-    let facts: Vec<String> = facts.collect();
+    let facts: Vec<String> = scenes
+        .iter()
+        .map(|scene| {
+            let all = plural(scene.flights.messages.len(), "message");
+            let (old, lost) = (count(scene, End::Redundant), count(scene, End::Dropped));
+            let full = scene
+                .flights
+                .arrivals
+                .iter()
+                .filter(|times| times.len() == scene.flights.values)
+                .count();
+            let mut text = format!(
+                "{full} of {} get all of them, with {all}",
+                plural(scene.nodes.len(), "node")
+            );
+            let mut add = |count: usize, one: &str, several: &str| match count {
+                0 => {}
+                1 => text += &format!(", one of which {one}"),
+                count => text += &format!(", {count} of which {several}"),
+            };
+            add(old, "brings nothing new", "bring nothing new");
+            add(lost, "is lost", "are lost");
+            if scene.title.is_empty() {
+                text
+            } else {
+                format!("{}: {text}", scene.title)
+            }
+        })
+        .collect();
     let values = scenes.iter().map(|scene| scene.flights.values).max();
     let values = plural(values.unwrap_or_default(), "value");
     format!("How {values} spread. {}.", facts.join(". "))
 }
 
-/// The picture of one run.
+/// Draws one run.
 struct Panel<'a> {
     scene: &'a Scene,
     clock: &'a Clock,
-    /// The places of the nodes in the picture.
-    places: Vec<Place>,
+    /// The nodes' positions, in pixels.
+    points: Vec<Point>,
     /// The pairs of neighbours.
     edges: BTreeSet<(usize, usize)>,
     /// The radius of a node.
     radius: f64,
-    /// The middle of the panel.
-    middle: f64,
+    /// The panel's horizontal centre.
+    centre: f64,
     out: String,
-    /// The moments at which something appears.
-    moments: BTreeSet<usize>,
-    /// The lengths of the messages' ways. Unit: thousandths of a round.
+    /// The frames in which something appears.
+    frames: BTreeSet<usize>,
+    /// Flight durations, in thousandths of a loop.
     lengths: BTreeSet<usize>,
 }
 
 impl<'a> Panel<'a> {
     fn new(scene: &'a Scene, clock: &'a Clock, left: f64) -> Panel<'a> {
-        let messages = scene.flights.messages.iter();
-        let messages: Vec<_> = messages.map(|flight| (flight.src, flight.dest)).collect();
+        let messages: Vec<_> = scene
+            .flights
+            .messages
+            .iter()
+            .map(|flight| (flight.src, flight.dest))
+            .collect();
         let layout = layout(scene.nodes.len(), &messages);
-        let places: Vec<Place> = (layout.places.iter())
+        let points: Vec<Point> = layout
+            .points
+            .iter()
             .map(|(x, y)| (left + x * SIDE, TOP + y * SIDE))
             .collect();
         let mut nearest = SIDE;
-        for (index, one) in places.iter().enumerate() {
-            for other in &places[..index] {
+        for (index, one) in points.iter().enumerate() {
+            for other in &points[..index] {
                 nearest = nearest.min((one.0 - other.0).hypot(one.1 - other.1));
             }
         }
         Panel {
             scene,
             clock,
-            places,
+            points,
             edges: layout.edges,
             radius: (nearest * 0.4).clamp(3.0, 18.0),
-            middle: left + SIDE / 2.0,
+            centre: left + SIDE / 2.0,
             out: String::new(),
-            moments: BTreeSet::new(),
+            frames: BTreeSet::new(),
             lengths: BTreeSet::new(),
         }
     }
 
     fn draw(&mut self) {
         let title = in_html(&self.scene.title);
-        let middle = self.middle;
+        let centre = self.centre;
         let _ = writeln!(
             self.out,
-            "<text x=\"{middle}\" y=\"32\" font-weight=\"600\">{title}</text>"
+            "<text x=\"{centre}\" y=\"32\" font-weight=\"600\">{title}</text>"
         );
         self.draw_edges();
-        // A message comes out from under its sender, and ends under its receiver.
+        // Messages are drawn first, so they pass under the nodes.
         for flight in &self.scene.flights.messages {
             self.draw_flight(flight);
         }
-        for node in 0..self.places.len() {
+        for node in 0..self.points.len() {
             self.draw_node(node);
         }
         self.draw_count();
@@ -254,22 +266,22 @@ impl<'a> Panel<'a> {
     fn draw_edges(&mut self) {
         self.out += "<path class=\"e\" d=\"";
         for (one, other) in &self.edges {
-            let ((x, y), (p, q)) = (self.places[*one], self.places[*other]);
+            let ((x, y), (p, q)) = (self.points[*one], self.points[*other]);
             let _ = write!(self.out, "M{x:.0} {y:.0}L{p:.0} {q:.0}");
         }
         self.out += "\"/>\n";
     }
 
-    /// Returns the class of what appears at this time.
+    /// Returns the CSS class that makes an element appear at this time.
     fn appear(&mut self, at: Instant) -> String {
-        let moment = self.clock.moment(at - self.scene.flights.start);
-        self.moments.insert(moment);
-        format!("k{moment}")
+        let frame = self.clock.frame(at - self.scene.flights.start);
+        self.frames.insert(frame);
+        format!("k{frame}")
     }
 
-    /// Draws a node that fills up: its area grows with the number of its values.
+    /// Draws a node whose filled area grows with its value count.
     fn draw_node(&mut self, node: usize) {
-        let ((x, y), radius) = (self.places[node], self.radius);
+        let ((x, y), radius) = (self.points[node], self.radius);
         let _ = write!(
             self.out,
             "<circle class=\"n\" cx=\"{x:.0}\" cy=\"{y:.0}\" r=\"{radius:.0}\"/>"
@@ -300,15 +312,15 @@ impl<'a> Panel<'a> {
 
     fn draw_flight(&mut self, flight: &Flight) {
         let start = self.scene.flights.start;
-        let ((x, y), (p, q)) = (self.places[flight.src], self.places[flight.dest]);
-        // A lost message ends in the middle of its way.
+        let ((x, y), (p, q)) = (self.points[flight.src], self.points[flight.dest]);
+        // A dropped message stops halfway.
         let (kind, part) = match flight.end {
             End::New => ("m", 1.0),
-            End::Old => ("u", 1.0),
-            End::Lost => ("x", 0.5),
+            End::Redundant => ("u", 1.0),
+            End::Dropped => ("x", 0.5),
         };
-        let way = (flight.ended - flight.sent).as_secs_f64();
-        let length = (self.clock.percent(way) * 10.0).round().max(5.0) as usize;
+        let duration = (flight.ended - flight.sent).as_secs_f64();
+        let length = (self.clock.percent(duration) * 10.0).round().max(5.0) as usize;
         self.lengths.insert(length);
         let delay = (flight.sent - start).as_secs_f64() * self.clock.slower;
         let _ = writeln!(
@@ -320,24 +332,31 @@ impl<'a> Panel<'a> {
         );
     }
 
-    /// Draws the number of messages so far. Each one covers the one before.
+    /// Draws the running message count. Each number covers the previous one.
     fn draw_count(&mut self) {
-        let (middle, y) = (self.middle, TOP + SIDE + 44.0);
-        let sent: Vec<Instant> = (self.scene.flights.messages.iter())
+        let (centre, y) = (self.centre, TOP + SIDE + 44.0);
+        let sent: Vec<Instant> = self
+            .scene
+            .flights
+            .messages
+            .iter()
             .map(|flight| flight.sent)
             .collect();
-        let _ = writeln!(self.out, "<text x=\"{middle}\" y=\"{y}\">0 messages</text>");
+        let _ = writeln!(self.out, "<text x=\"{centre}\" y=\"{y}\">0 messages</text>");
         for (index, at) in sent.iter().enumerate() {
             let class = self.appear(*at);
-            if (sent.get(index + 1)).is_some_and(|next| self.appear(*next) == class) {
+            if sent
+                .get(index + 1)
+                .is_some_and(|next| self.appear(*next) == class)
+            {
                 continue;
             }
             let count = plural(index + 1, "message");
             let _ = writeln!(
                 self.out,
                 "<g class=\"{class}\"><rect class=\"b\" x=\"{}\" y=\"{}\" width=\"200\" height=\"24\"/>\
-                 <text x=\"{middle}\" y=\"{y}\">{count}</text></g>",
-                middle - 100.0,
+                 <text x=\"{centre}\" y=\"{y}\">{count}</text></g>",
+                centre - 100.0,
                 y - 18.0
             );
         }
@@ -348,7 +367,7 @@ impl<'a> Panel<'a> {
 mod tests {
     use super::*;
 
-    /// Two nodes, of which the second one gets one of two values, and not the other.
+    /// Two nodes, the second of which gets only one of two values.
     fn scene(title: &str) -> Scene {
         let at = |ms: u64| Instant::from_micros(ms * 1000);
         let flight = |sent, end| Flight {
@@ -366,8 +385,8 @@ mod tests {
                 start: at(50),
                 messages: vec![
                     flight(50, End::New),
-                    flight(60, End::Old),
-                    flight(70, End::Lost),
+                    flight(60, End::Redundant),
+                    flight(70, End::Dropped),
                 ],
                 arrivals: vec![vec![at(50), at(60)], vec![at(150)]],
             },
@@ -375,7 +394,7 @@ mod tests {
     }
 
     #[test]
-    fn the_alternative_text_says_what_the_picture_shows() {
+    fn the_alt_text_describes_the_picture() {
         let text = describe(&[scene("mine")]);
         assert_eq!(
             text,
@@ -385,7 +404,7 @@ mod tests {
     }
 
     #[test]
-    fn a_picture_has_no_script_and_its_texts_stay_text() {
+    fn has_no_scripts_and_escapes_its_text() {
         let svg = picture(&[scene("<script>&"), scene("")], Some(10.0));
         assert!(svg.contains("&lt;script&gt;&amp;") && !svg.contains("<script"));
         assert_eq!(svg.matches("<use ").count(), 6);

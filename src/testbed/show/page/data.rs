@@ -1,4 +1,4 @@
-//! The data of the page as JSON: the lines of the run, and its results.
+//! The report's data as JSON: the run's lines and results.
 
 use std::io;
 use std::path::Path;
@@ -11,30 +11,33 @@ use crate::terminal::strip_controls;
 use crate::workloads;
 use hubcast::{json, tree};
 
-/// The maximum number of stable latencies in the page's chart.
+/// The maximum number of stable latencies in the chart.
 const MAX_STABLE: usize = 25_000;
 
-/// The largest integer that a number in JavaScript has without loss: 2^53 - 1.
+/// The largest integer that JavaScript represents exactly: 2^53 - 1.
 const MAX_SAFE: i64 = (1 << 53) - 1;
 
-/// A member of the page's data: its name, and its value as JSON.
+/// A name and a JSON value in the report's data.
 pub type Member = (&'static str, String);
 
-/// All data of the page, as a JSON object. `others` are the members that only some pages have.
+/// All the report's data, as a JSON object. `others` are the optional members.
 ///
 /// # Errors
 ///
-/// An error of the file system.
-pub fn data(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Result<String> {
+/// If the recording cannot be read.
+pub fn data(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
     let names = options.node_ids();
     let workload = workloads::entry(options.workload);
-    let (lines, has_all_lines) = pack_lines(folder, &names)?;
-    let old_answers = result.verdict.old_answers.iter();
-    let old_answers = old_answers.map(|(node, request)| format!("[{},{request}]", string(node)));
+    let (lines, has_all_lines) = pack_lines(dir, &names)?;
+    let old_answers = result
+        .verdict
+        .old_answers
+        .iter()
+        .map(|(node, request)| format!("[{},{request}]", string(node)));
     let stable = result.verdict.stable.iter().take(MAX_STABLE).map(|item| {
         let value = item.value.clamp(-MAX_SAFE, MAX_SAFE);
-        // In whole milliseconds like the quantiles, so that the page cannot round differently.
+        // Whole milliseconds, like the quantiles, so that the report cannot round differently.
         let (known, latency) = (item.known.as_micros(), item.latency_ms() * 1000);
         format!("[{value},{known},{latency}]")
     });
@@ -55,7 +58,8 @@ pub fn data(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Resul
         ("lines", string(&lines)),
     ]);
     members.extend(others);
-    let members: Vec<String> = (members.iter())
+    let members: Vec<String> = members
+        .iter()
         .map(|(name, json)| format!("\"{name}\":{json}"))
         .collect();
     Ok(format!("{{\n{}\n}}", members.join(",\n")))
@@ -102,7 +106,7 @@ pub fn program(options: &Options) -> String {
     name.map_or("hubcast".into(), |name| name.to_string_lossy().into_owned())
 }
 
-/// Text for a page, as a JSON string without control codes.
+/// Encodes a JSON string, without control codes.
 pub fn string(text: &str) -> String {
     let mut out = Vec::new();
     json::encode_str(&strip_controls(text), &mut out);

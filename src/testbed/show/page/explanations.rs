@@ -1,4 +1,4 @@
-//! The explanations of the run's items, and the messages that carry each item, for any node.
+//! The report's explanations, and the messages that carry each item, for any node.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -11,24 +11,24 @@ use crate::causes::{self, Explainer};
 use crate::recording::reader::{Files, Recorded};
 use crate::run::result::RunResult;
 
-/// The maximum length of the explanations, before they are packed. Unit: bytes. All of the standard run have
-/// room.
+/// The most bytes of explanations before packing. All of the standard run's fit.
 const MAX_EXPLANATIONS: usize = 400_000;
 
-/// The maximum length of a recording with explanations. Unit: bytes. To read a longer one takes seconds.
+/// The largest recording that gets explanations, in bytes. A larger one takes seconds to read.
 const MAX_RECORDING: u64 = 30_000_000;
 
-/// The maximum length of the lists of carriers, before they are packed. Unit: bytes.
+/// The most bytes of carrier lists before packing.
 const MAX_CARRIERS: usize = 12_000_000;
 
-/// The suffix that turns a node's name into the item for its last read. The name alone is ambiguous:
-/// if the node has left requests unanswered, it leads to those. `recording.js` uses the same suffix.
+/// The suffix that turns a node's name into the item for its last read. The name alone is
+/// ambiguous: if the node has left requests unanswered, it leads to those. `recording.js` uses the
+/// same suffix.
 const LAST_READ: &str = ":read";
 
-/// The explanations, and the messages of each item. There are none if the recording is too long, or if its
-/// workload has no explanations.
-pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
-    let Ok(files) = Files::read(folder) else {
+/// The explanations and each item's messages; empty if the recording is too long or the workload
+/// has no explanations.
+pub fn members(result: &RunResult, dir: &Path) -> Vec<Member> {
+    let Ok(files) = Files::read(dir) else {
         return Vec::new();
     };
     let incomplete = ("lacks_traces", "true".to_owned());
@@ -44,12 +44,12 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
     if wrong.is_empty() && !result.causes.is_empty() {
         wrong = all.find_wrong_items();
     }
-    let explanations = tell(&*all, &run, &wanted(result, &wrong));
+    let explanations = explain(&*all, &run, &wanted(result, &wrong));
     let mut members = vec![
         ("stories", packed(&explanations)),
         ("wrong_items", strings(&wrong)),
     ];
-    // The page knows the fields of hubcast's messages.
+    // The report already knows hubcast's message fields.
     if result.options.bin.is_some() {
         let (carriers, is_complete) = carriers(&*all, &run);
         members.push(("carriers", packed(&carriers)));
@@ -58,34 +58,40 @@ pub fn members(result: &RunResult, folder: &Path) -> Vec<Member> {
     members
 }
 
-/// The items that a reader will pick: first those with a problem, then the slowest ones. A node to
-/// which `seq-kv` has shown an old state has an explanation of its own.
+/// The items that a reader is likely to pick: those with a problem, then the slowest. A node that
+/// got a stale read from `seq-kv` has its own explanation.
 fn wanted(result: &RunResult, wrong: &[String]) -> Vec<String> {
     let causes = result.causes.iter().map(|cause| cause.item.clone());
     let mut stable: Vec<_> = result.verdict.stable.iter().collect();
     stable.sort_by_key(|item| std::cmp::Reverse(item.latency));
     let stable = stable.into_iter().map(|item| item.value.to_string());
-    let old_answers = result.verdict.old_answers.iter();
-    let misled = old_answers.map(|(node, _)| format!("{node}{LAST_READ}"));
+    let misled = result
+        .verdict
+        .old_answers
+        .iter()
+        .map(|(node, _)| format!("{node}{LAST_READ}"));
     let mut seen = BTreeSet::new();
-    let items = causes.chain(misled).chain(wrong.iter().cloned());
-    let items = items.chain(stable);
-    items.filter(|item| seen.insert(item.clone())).collect()
+    causes
+        .chain(misled)
+        .chain(wrong.iter().cloned())
+        .chain(stable)
+        .filter(|item| seen.insert(item.clone()))
+        .collect()
 }
 
-/// Tells the explanations of these items, as long as there is room. Each has its item, its title, its
-/// conclusion, and its sentences.
-fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
-    let (mut told, mut length) = (Vec::new(), 0);
+/// Explains as many of these items as fit. Each entry has the item, title, conclusion and
+/// sentences.
+fn explain(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
+    let (mut explained, mut length) = (Vec::new(), 0);
     let silent = causes::silent_nodes(run);
     for item in items {
         let silent = silent
             .iter()
             .find(|explanation| explanation.item == *item)
             .cloned()
-            .or_else(|| causes::tell_errors(run, item));
+            .or_else(|| causes::explain_errors(run, item));
         let subject = item.strip_suffix(LAST_READ).unwrap_or(item);
-        let Some(mut explanation) = silent.or_else(|| all.tell(subject).ok()) else {
+        let Some(mut explanation) = silent.or_else(|| all.explain(subject).ok()) else {
             continue;
         };
         if subject != item {
@@ -108,11 +114,11 @@ fn tell(all: &dyn Explainer, run: &Recorded<'_>, items: &[String]) -> String {
         if length > MAX_EXPLANATIONS {
             break;
         }
-        told.push((start, explanation));
+        explained.push((start, explanation));
     }
-    // In the order of time, numbers differ less, so the packed text is shorter.
-    told.sort();
-    list(told.into_iter().map(|(_, explanation)| explanation))
+    // In chronological order, numbers differ less and so compress better.
+    explained.sort();
+    list(explained.into_iter().map(|(_, explanation)| explanation))
 }
 
 fn sentence_json(run: &Recorded<'_>, sentence: &Sentence) -> String {
@@ -128,8 +134,7 @@ fn sentence_json(run: &Recorded<'_>, sentence: &Sentence) -> String {
     )
 }
 
-/// For each item its text, and the messages on the page that carry it. Also returns whether there
-/// was room for all items.
+/// Each item, with the report's messages that carry it. Also returns whether all items fit.
 fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
     let (mut entries, mut length) = (Vec::new(), 0);
     for (index, item) in all.items().into_iter().enumerate() {
@@ -148,7 +153,7 @@ fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
     (list(entries), length <= MAX_CARRIERS)
 }
 
-/// The line of `messages.jsonl` with the sending of a message. The page finds messages by it.
+/// The line of `messages.jsonl` that records a message's send. The report uses it as an id.
 fn line_of(run: &Recorded<'_>, message: usize) -> usize {
     run.messages[message].sent.index as usize
 }

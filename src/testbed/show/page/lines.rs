@@ -1,5 +1,4 @@
-//! The lines of a run that its page has: those of `messages.jsonl`, and among them those of the nodes'
-//! logs, in the order of time.
+//! The lines embedded in a report: `messages.jsonl`, interleaved by time with the nodes' logs.
 //!
 //! ```text
 //! {"t":8496123,"event":"recv","id":81}
@@ -16,25 +15,24 @@ use crate::recording::MESSAGES;
 use crate::recording::stream::Stream;
 use crate::terminal::strip_controls;
 
-/// The maximum length of the lines on a page. Unit: bytes.
+/// The most bytes of lines in a report.
 ///
-/// There is room for 21 000 messages of hubcast: 200 s of the standard run. A browser needs about a
-/// second more for such a page than for a short one.
+/// This fits 21,000 hubcast messages, or 200 s of the standard run. Such a report takes a browser
+/// about a second longer to load than a short one.
 pub const MAX_LINES: usize = 12_000_000;
 
-/// The maximum length of the packed lines. Unit: bytes.
+/// The most bytes of packed lines.
 ///
-/// Only lines that hardly repeat reach it, such as messages with random texts.
+/// Only incompressible lines reach it, such as messages with random strings.
 const MAX_PACKED: usize = 4_000_000;
 
-/// Returns the first lines of the run in this folder in their short form, and whether these are all
-/// lines. `nodes` are the names of the nodes.
+/// Packs as many of the run's first lines as fit, and says whether that is all of them.
 ///
 /// # Errors
 ///
-/// An error of the file system.
-pub fn pack_lines(folder: &Path, nodes: &[String]) -> io::Result<(String, bool)> {
-    let mut lines = read_lines(folder, nodes)?;
+/// If the recording cannot be read.
+pub fn pack_lines(dir: &Path, nodes: &[String]) -> io::Result<(String, bool)> {
+    let mut lines = read_lines(dir, nodes)?;
     let (all, mut max) = (lines.len(), MAX_LINES);
     loop {
         let start = &lines.as_bytes()[..max.min(lines.len())];
@@ -48,10 +46,10 @@ pub fn pack_lines(folder: &Path, nodes: &[String]) -> io::Result<(String, bool)>
     }
 }
 
-/// Reads the lines. If there are more than [`MAX_LINES`] bytes, the last ones are missing.
-fn read_lines(folder: &Path, nodes: &[String]) -> io::Result<String> {
-    let recording = Stream::open(&folder.join(MESSAGES))?;
-    let mut log = read_logs(folder, nodes).into_iter().peekable();
+/// Reads the lines, stopping after [`MAX_LINES`] bytes.
+fn read_lines(dir: &Path, nodes: &[String]) -> io::Result<String> {
+    let recording = Stream::open(&dir.join(MESSAGES))?;
+    let mut log = read_logs(dir, nodes).into_iter().peekable();
     let mut lines = String::new();
     for line in recording.lines(0) {
         if lines.len() > MAX_LINES {
@@ -68,11 +66,11 @@ fn read_lines(folder: &Path, nodes: &[String]) -> io::Result<String> {
     Ok(lines)
 }
 
-/// The lines of all nodes' logs in the order of time, each with its time in microseconds.
-fn read_logs(folder: &Path, nodes: &[String]) -> Vec<(u64, String)> {
+/// All nodes' log lines in chronological order, each with its time in microseconds.
+fn read_logs(dir: &Path, nodes: &[String]) -> Vec<(u64, String)> {
     let mut lines = Vec::new();
     for node in nodes {
-        for (at, line) in read_log(folder, node) {
+        for (at, line) in read_log(dir, node) {
             let line = format!("{node} t={:.6} {line}\n", at.as_secs_f64());
             lines.push((at.as_micros(), line));
         }
@@ -92,12 +90,12 @@ mod tests {
     use crate::world::rng::Rng;
     use hubcast::time::Instant;
 
-    /// The page's lines of a run with this recording and this log of n0, and whether these are all.
+    /// The embedded lines for this recording and n0's log, and whether they are complete.
     fn lines_of(recording: &str, log: &[(u64, &[u8])]) -> (String, bool) {
-        in_scratch_folder(|folder| {
-            fs::create_dir_all(folder.join("node-logs")).expect("a folder");
-            fs::write(folder.join("messages.jsonl"), recording).expect("a recording");
-            let mut file = NodeLog::open(folder, "n0").expect("a log");
+        in_scratch_folder(|dir| {
+            fs::create_dir_all(dir.join("node-logs")).expect("a directory");
+            fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
+            let mut file = NodeLog::open(dir, "n0").expect("a log");
             for (micros, line) in log {
                 let line = [line, &b"\n"[..]].concat();
                 file.write(Instant::from_micros(*micros), &line, true)
@@ -106,14 +104,14 @@ mod tests {
             file.flush().expect("a disk");
             // n1 did not start, so it has no log.
             let nodes = ["n0".into(), "n1".into()];
-            let (packed, is_whole) = pack_lines(folder, &nodes).expect("the recording is there");
+            let (packed, is_whole) = pack_lines(dir, &nodes).expect("the recording is there");
             assert!(packed.len() <= MAX_PACKED);
             (unpack(&packed), is_whole)
         })
     }
 
     #[test]
-    fn a_line_of_a_log_stands_before_the_next_line_of_the_recording() {
+    fn interleaves_log_lines_with_the_recording() {
         let recording = "{\"t\":5,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n";
         let log: [(u64, &[u8]); 3] = [
             (5, b"level=info event=init node=n0"),
@@ -129,7 +127,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn a_long_recording_ends_early_with_a_whole_line() {
+    fn truncates_a_long_recording_at_a_line_boundary() {
         let line = "{\"t\":1500000,\"event\":\"recv\",\"id\":1}\n";
         let recording = line.repeat(MAX_LINES / line.len() + 1);
         let log: [(u64, &[u8]); 2] = [
@@ -144,7 +142,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn a_recording_that_hardly_repeats_ends_even_earlier() {
+    fn truncates_an_incompressible_recording_earlier() {
         let mut rng = Rng::new(1, "texts");
         let mut line = |_| {
             format!(

@@ -1,22 +1,22 @@
-//! The report page, on which a run can be watched.
+//! The HTML report, which replays a run.
 //!
-//! After each run, [`fn@write`] writes `report.html` beside `results.json`. The file has a replay, a
-//! space-time diagram, metrics and charts, and needs no network. The key T shows only the sentence,
-//! the tree and the diagram on one screen, for a talk.
+//! After each run, [`fn@write`] writes `report.html` beside `results.json`. The file has a replay,
+//! a space-time diagram, metrics and charts, and needs no network. The key T shows only the
+//! sentence, the tree and the diagram on one screen, for a talk.
 //!
-//! The page consists of a template (`page.html`), a stylesheet (`page.css`), a program (`script/`),
-//! the results of the run, and its [`lines`]. These are the recording and the log events as they are,
-//! in a [shorter form](pack). The program reads them (`recording.js`), and derives everything else
-//! from them, in their order: for example links, batches and the backlog. If the run is long, the page
-//! has its beginning, and says so.
+//! The report consists of a template (`page.html`), a stylesheet (`page.css`), a script
+//! (`script/`), the run's results, and its [`lines`]: the raw recording and log events,
+//! [compressed](pack). The script reads them in order (`recording.js`) and derives everything else,
+//! such as links, batches and the backlog. For a long run, the report has only the start, and says
+//! so.
 //!
-//! **Traces.** The page shows what happened to an item, for any node. The reader picks the item in a
-//! chart or below the problems, and a failed run opens with the trace of its first cause. The
-//! [`explanations`] come from [`causes`](crate::causes), and so do the items in the messages of
-//! other programs.
+//! **Traces.** The report shows what happened to an item, for any node. The reader picks the item
+//! in a chart or below the problems, and a failed run opens with the trace of its first cause. The
+//! [`explanations`] come from [`causes`](crate::causes), which also finds the items in other
+//! programs' messages.
 //!
-//! **Other programs.** Their messages have their own types, and move on the links that the nodes use.
-//! A node fills with the result of its reads.
+//! **Other programs.** Their messages keep their own types, and travel along the links that the
+//! nodes use. A node fills up according to its reads.
 
 mod data;
 
@@ -40,52 +40,50 @@ use crate::workloads::{Verdict, plural};
 use data::{Member, data};
 use hubcast::json::Json;
 
-/// The page without its stylesheet, its program and its data.
 const TEMPLATE: &str = include_str!("page.html");
 
 const STYLE: &str = include_str!("page.css");
 
-/// Joins files of `script/`.
+/// Concatenates files from `script/`.
 macro_rules! script {
     ($($name:literal)*) => {
         concat!($(include_str!(concat!("script/", $name, ".js")), "\n"),*)
     };
 }
 
-/// The program of the page. Its files share one scope, and each uses those before it while the page is
-/// loaded.
+/// The files share one scope, and at load time each may use the earlier ones.
 const SCRIPT: &str = script!(
     // The run.
     "basics" "unpack" "recording" "run" "links" "history" "notes"
     // Pictures.
     "drawing" "tree" "diagram" "descriptions" "legend" "charts" "latency_chart" "message_charts"
-    // The reader's picks.
+    // The reader's selection.
     "details" "message_details" "request_details" "node_details" "picking"
     // Time, texts and controls.
     "story" "playback" "texts" "disorders" "results" "legends" "controls" "appearance" "start"
 );
 
-/// Writes `report.html` into the run's folder, which has its `messages.jsonl` already.
+/// Writes `report.html` to the run's directory, which must already hold `messages.jsonl`.
 ///
 /// # Errors
 ///
-/// An error of the file system.
-pub fn write(result: &RunResult, folder: &Path) -> io::Result<()> {
-    let traces = explanations::members(result, folder);
-    fs::write(folder.join("report.html"), page(result, folder, traces)?)
+/// If a file cannot be read or written.
+pub fn write(result: &RunResult, dir: &Path) -> io::Result<()> {
+    let traces = explanations::members(result, dir);
+    fs::write(dir.join("report.html"), page(result, dir, traces)?)
 }
 
-/// Writes `report.html` for a run that a `failure` has ended. The page has all events before it.
+/// Writes `report.html` for a run that ended with a `failure`, with all events up to it.
 ///
 /// # Errors
 ///
-/// An error of the file system.
-pub fn write_failure(options: &Options, failure: &str, folder: &Path) -> io::Result<()> {
+/// If a file cannot be read or written.
+pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result<()> {
     let mut counts = empty_counts(options);
     counts.problems.add(failure.to_owned());
     let nodes = options.node_ids();
-    // The counts of the run are lost, so the recording is counted.
-    Stream::open(&folder.join(MESSAGES))?.for_each(|entry| {
+    // The run's counts are gone, so recount from the recording.
+    Stream::open(&dir.join(MESSAGES))?.for_each(|entry| {
         let Event::Send { message, .. } = entry.event else {
             return Ok(());
         };
@@ -93,20 +91,23 @@ pub fn write_failure(options: &Options, failure: &str, folder: &Path) -> io::Res
             let name = message.get(end).and_then(Json::as_str);
             name.is_some_and(|name| name.starts_with('c') && !nodes.iter().any(|node| node == name))
         };
-        let kind = message.get("body").and_then(|body| body.get("type"));
-        let kind = kind.and_then(Json::as_str).unwrap_or_default();
+        let kind = message
+            .get("body")
+            .and_then(|body| body.get("type"))
+            .and_then(Json::as_str)
+            .unwrap_or_default();
         let is_operation = is_client("src") && !["init", "topology"].contains(&kind);
         counts.ops += u64::from(is_operation);
         counts.server.total += u64::from(!is_client("src") && !is_client("dest"));
         Ok(())
     })?;
     let result = RunResult::new(options, counts, Verdict::default());
-    // The page opens where the run ended.
+    // The report opens where the run ended.
     let ended = vec![("has_failed", "true".into())];
-    fs::write(folder.join("report.html"), page(&result, folder, ended)?)
+    fs::write(dir.join("report.html"), page(&result, dir, ended)?)
 }
 
-/// Counts of a run without operations, for all kinds of requests of its load.
+/// Zero counts for each kind of request in the workload.
 fn empty_counts(options: &Options) -> Counts {
     let kind = |&name: &&'static str| KindCounts {
         name,
@@ -118,8 +119,8 @@ fn empty_counts(options: &Options) -> Counts {
     }
 }
 
-/// The page of a run. `others` are the members of its data that only some pages have.
-fn page(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Result<String> {
+/// Renders a run's report. `others` are the optional members of its data.
+fn page(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
     let title = format!(
         "{}, {}, seed {}",
@@ -127,18 +128,18 @@ fn page(result: &RunResult, folder: &Path, others: Vec<Member>) -> io::Result<St
         plural(options.nodes, "node"),
         options.seed
     );
-    let data = data(result, folder, others)?;
+    let data = data(result, dir, others)?;
     let program = data::program(options);
     Ok(fill(&program, &title, &result.text(), &data))
 }
 
-/// Fills the gaps of the template. `data` is JSON.
+/// Fills in the template's placeholders. `data` is JSON.
 fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
     let header = style::header(program, "", r#"<span class="badge" id="badge"></span>"#);
     let (program, title) = (in_html(program), in_html(title));
     let (text, data) = (in_html(text), in_script(data));
-    // They have the order of the template, so that a filling is not searched for the next mark.
-    let gaps = [
+    // In template order, so that inserted text is never searched for the next placeholder.
+    let slots = [
         ("<!--PROGRAM-->", program.as_str()),
         ("<!--TITLE-->", &title),
         ("<!--STYLE-->", &[style::STYLESHEET, STYLE].concat()),
@@ -148,19 +149,19 @@ fn fill(program: &str, title: &str, text: &str, data: &str) -> String {
         ("<!--SCRIPT-->", SCRIPT),
     ];
     let (mut page, mut rest) = (String::new(), TEMPLATE);
-    for (mark, filling) in gaps {
-        let Some((before, after)) = rest.split_once(mark) else {
+    for (marker, content) in slots {
+        let Some((before, after)) = rest.split_once(marker) else {
             unreachable!("page.html has each mark once, in this order; a test fills it");
         };
         page += before;
-        page += filling;
+        page += content;
         rest = after;
     }
     page + rest
 }
 
-/// Returns JSON that is safe inside a script element. In JSON, a `<` occurs only in strings, where it
-/// can be an escape. Without it, there is no `</script>` and no `<!--`.
+/// Makes JSON safe inside a script element. A `<` occurs only in strings, where it can be escaped,
+/// and that rules out `</script>` and `<!--`.
 fn in_script(json: &str) -> String {
     json.replace('<', "\\u003c")
 }
@@ -171,7 +172,6 @@ mod tests {
     use crate::run::options::Job;
     use crate::tests::in_scratch_folder;
 
-    /// The page of a run with this recording.
     fn page_of(recording: &str, bin: Option<&str>) -> String {
         let options = Options {
             nodes: 3,
@@ -180,15 +180,15 @@ mod tests {
             ..Options::new(Job::Partition)
         };
         let result = RunResult::new(&options, Counts::default(), Verdict::default());
-        in_scratch_folder(|folder| {
-            fs::create_dir_all(folder).expect("a folder");
-            fs::write(folder.join("messages.jsonl"), recording).expect("a recording");
-            page(&result, folder, Vec::new()).expect("a page")
+        in_scratch_folder(|dir| {
+            fs::create_dir_all(dir).expect("a directory");
+            fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
+            page(&result, dir, Vec::new()).expect("a page")
         })
     }
 
     #[test]
-    fn text_of_a_message_cannot_end_the_script_element_of_the_data() {
+    fn a_message_cannot_close_the_script_element() {
         let text =
             "</script><script>alert(1)</script><!-- \u{2028} \u{FEFF} \u{1F600} \\ud800 \\u0000";
         let line =
@@ -206,14 +206,14 @@ mod tests {
     }
 
     #[test]
-    fn another_program_has_its_name_on_the_page() {
+    fn names_the_program_under_test() {
         let page = page_of("", Some("solutions/my.py"));
         assert!(page.contains("<title>my.py: partition"), "{page}");
         assert!(page.contains("<h1>my.py <small"));
     }
 
     #[test]
-    fn no_filling_can_break_the_template() {
+    fn inserted_text_cannot_break_the_template() {
         let page = fill(
             "my.py",
             "a <b> & \"c\" <!--DATA-->",
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_loads_no_other_file() {
+    fn the_report_is_self_contained() {
         let page = fill("my.py", "a run", "PASS", "{}");
         for part in ["http:", "https:", "src=", "@import", "url(", "fetch("] {
             assert!(!page.contains(part), "{part}");

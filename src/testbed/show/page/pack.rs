@@ -1,4 +1,4 @@
-//! Compresses the data on a page, in two steps. `script/unpack.js` reverses them. A packed string
+//! Compresses a report's data in two steps, which `script/unpack.js` reverses. A packed string
 //! starts with the original length in decimal, and a space. Lengths and distances count bytes.
 //!
 //! **Delta encoding.** Each number is replaced by its difference from the last number that followed
@@ -29,7 +29,7 @@ const MAX_DIGITS: usize = 15;
 
 /// The shortest repetition worth replacing, in bytes.
 ///
-/// A distance takes about four letters. This value gives the smallest page for the standard run.
+/// A distance takes about four letters. This value minimises the standard run's report.
 const MIN_LENGTH: usize = 14;
 
 /// The number of values that [`hash`] can return.
@@ -64,29 +64,30 @@ fn replace_numbers(text: &str) -> String {
     out + rest
 }
 
-/// Replaces text that occurs again.
+/// Replaces repeated text with back-references.
 fn replace_repetitions(text: &str) -> String {
     let bytes = text.as_bytes();
-    // For each text of the minimum length, the place where it has begun last. Several texts may share
-    // an entry, so the bytes decide whether it is the same text.
-    let mut places = vec![0; HASHES];
+    // The last position of each `MIN_LENGTH`-byte sequence, by hash. Hashes can collide, so the
+    // bytes are compared too.
+    let mut positions = vec![0; HASHES];
     let mut packed = String::new();
     push_number(&mut packed, bytes.len());
-    // The new text goes from `new` to `at`, and the repeated one from there to `end`.
+    // The literal is `new..at`, and the match is `at..end`.
     let (mut new, mut end) = (0, 0);
     for at in 0..(bytes.len() + 1).saturating_sub(MIN_LENGTH) {
         let entry = hash(&bytes[at..at + MIN_LENGTH]);
-        let place = std::mem::replace(&mut places[entry], at);
+        let position = std::mem::replace(&mut positions[entry], at);
         if at < end {
             continue;
         }
-        // Only ASCII is repeated, so that no character is cut.
-        let pairs = bytes[at..].iter().zip(&bytes[place..]);
-        let length = pairs
+        // Only ASCII is matched, so that no character is split.
+        let length = bytes[at..]
+            .iter()
+            .zip(&bytes[position..])
             .take_while(|(own, other)| own == other && own.is_ascii())
             .count();
-        if place < at && length >= MIN_LENGTH {
-            push_step(&mut packed, &text[new..at], at - place, length);
+        if position < at && length >= MIN_LENGTH {
+            push_step(&mut packed, &text[new..at], at - position, length);
             end = at + length;
             new = end;
         }
@@ -126,7 +127,7 @@ pub use tests::unpack;
 mod tests {
     use super::*;
 
-    /// Restores a packed text, as `script/unpack.js` does.
+    /// Unpacks a string, as `script/unpack.js` does.
     pub fn unpack(packed: &str) -> String {
         let (length, packed) = packed.split_once(' ').expect("a length");
         let text = restore_numbers(&restore_repetitions(packed));
@@ -150,8 +151,8 @@ mod tests {
         while rest.len() > 0 {
             let new = number(&mut rest);
             text.extend(rest.by_ref().take(new));
-            let place = text.len() - number(&mut rest);
-            for at in place..place + number(&mut rest) {
+            let position = text.len() - number(&mut rest);
+            for at in position..position + number(&mut rest) {
                 text.push(text[at]);
             }
         }
@@ -188,7 +189,7 @@ mod tests {
     use crate::world::rng::Rng;
 
     #[test]
-    fn a_repeated_text_becomes_its_distance_and_its_length() {
+    fn repeated_text_becomes_a_distance_and_a_length() {
         let text = "n3 event=suspect peer=n0, n4 event=suspect peer=n0";
         let packed = "bYbCn3 event=suspect peer=n0, n4bAWAAA";
         assert_eq!(replace_repetitions(text), packed);
@@ -196,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_becomes_its_difference_to_the_last_one_behind_the_same_text() {
+    fn numbers_are_delta_encoded_by_their_preceding_text() {
         for (text, packed) in [
             (" t:5 t:8 t:6 id:6", " t:10 t:6 t:3 id:12"),
             ("t:0.050 x:-1", "t:0.0050 x:-2"),
@@ -212,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn every_text_is_restored() {
+    fn any_string_round_trips() {
         let mut rng = Rng::new(1, "texts");
         // Overlapping repetitions, extreme numbers, and characters of one to four bytes.
         let parts = [

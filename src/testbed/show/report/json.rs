@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::floor;
-use crate::causes::Bill;
+use crate::causes::MessageBreakdown;
 use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, RunResult, Validity, compared};
 use crate::workloads::quantile;
 use crate::world::nemesis::Tool;
@@ -21,7 +21,9 @@ impl RunResult {
         let availability = self
             .availability
             .map(|part| Json::Number(format!("{:.5}", floor(part, 5)).into()));
-        let links = (counts.links.iter())
+        let links = counts
+            .links
+            .iter()
             .map(|(name, count)| (name.clone().into(), Json::Int(*count)))
             .collect();
         let lost = self.verdict.lost.iter().map(|&value| Json::Int(value));
@@ -64,7 +66,10 @@ impl RunResult {
             ("latency_judged", Json::Bool(self.is_latency_conclusive())),
             ("problems", strings(&self.problems)),
             ("causes", self.causes_json()),
-            ("bill", or_null(self.bill.as_ref().map(Bill::to_json))),
+            (
+                "bill",
+                or_null(self.bill.as_ref().map(MessageBreakdown::to_json)),
+            ),
             ("warnings", strings(&self.warnings())),
             ("stricter", strings(&stricter)),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
@@ -97,7 +102,7 @@ impl RunResult {
         Json::Array(causes.collect())
     }
 
-    /// The operations that have no order, for each such key.
+    /// The operations that cannot be linearized, by key.
     fn disorders_json(&self) -> Json<'static> {
         let seconds = |time: Instant| Json::Number(format!("{:.6}", time.as_secs_f64()).into());
         let disorders = self.verdict.disorders.iter().map(|disorder| {
@@ -133,7 +138,7 @@ impl RunResult {
         Json::Array(stalls.collect())
     }
 
-    /// The promise, or `null` if the node has none. `kept` is `null` if it is unchecked or
+    /// The latency target, or `null` if the node has none. `kept` is `null` if it is unchecked or
     /// inconclusive.
     fn promise_json(&self) -> Json<'static> {
         let Some(promise) = self.options.promise() else {
@@ -150,8 +155,9 @@ impl RunResult {
 
     /// How many operations of this kind began; 0 if the load has no such kind.
     fn begun(&self, name: &str) -> u64 {
-        let mut kinds = self.counts.kinds.iter();
-        kinds
+        self.counts
+            .kinds
+            .iter()
             .find(|kind| kind.name == name)
             .map_or(0, |kind| kind.begun)
     }
@@ -183,33 +189,36 @@ impl RunResult {
     /// All faults, or only those of one tool. Other programs read the list of partitions.
     /// [`spread`](crate::run::spread) defines `given`, `reached` and the two times.
     fn faults_json(&self, only: Option<Tool>) -> Json<'static> {
-        let faults = self.counts.faults.iter();
-        let faults = faults.filter(|fault| only.is_none_or(|only| fault.tool == only));
-        let faults = faults.map(|fault| {
-            let end = fault.end.map(|end| float(end.as_secs_f64()));
-            let nodes = fault.nodes.iter().map(|&node| int(node as u64));
-            let target = [
-                ("fault", string(fault.tool.name())),
-                ("nodes", Json::Array(nodes.collect())),
-            ];
-            let row = [
-                ("kind", string(fault.kind)),
-                ("start_s", float(fault.start.as_secs_f64())),
-                ("end_s", or_null(end)),
-                ("recovery_ms", ms(fault.recovery)),
-                ("given", int(fault.accepted as u64)),
-                ("reached", int(fault.spread_times.len() as u64)),
-                ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
-                ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
-            ];
-            let target = target.into_iter().filter(|_| only.is_none());
-            object(target.chain(row))
-        });
+        let faults = self
+            .counts
+            .faults
+            .iter()
+            .filter(|fault| only.is_none_or(|only| fault.tool == only))
+            .map(|fault| {
+                let end = fault.end.map(|end| float(end.as_secs_f64()));
+                let nodes = fault.nodes.iter().map(|&node| int(node as u64));
+                let target = [
+                    ("fault", string(fault.tool.name())),
+                    ("nodes", Json::Array(nodes.collect())),
+                ];
+                let row = [
+                    ("kind", string(fault.kind)),
+                    ("start_s", float(fault.start.as_secs_f64())),
+                    ("end_s", or_null(end)),
+                    ("recovery_ms", ms(fault.recovery)),
+                    ("given", int(fault.accepted as u64)),
+                    ("reached", int(fault.spread_times.len() as u64)),
+                    ("spread_median_ms", ms(quantile(&fault.spread_times, 0.5))),
+                    ("spread_max_ms", ms(quantile(&fault.spread_times, 1.0))),
+                ];
+                let target = target.into_iter().filter(|_| only.is_none());
+                object(target.chain(row))
+            });
         Json::Array(faults.collect())
     }
 }
 
-/// How many stalls `results.json` has at most.
+/// The most stalls that `results.json` lists.
 const MAX_STALLS: usize = 20;
 
 /// Whether a limit is met, or `null` if that is inconclusive.

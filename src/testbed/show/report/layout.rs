@@ -7,7 +7,7 @@ use crate::terminal::{self, Style};
 /// The layout of a report.
 #[derive(Clone, Copy, Debug)]
 pub struct Layout {
-    /// Where sentences wrap. Tables, paths and commands never do. Unit: columns.
+    /// The column at which sentences wrap. Tables, paths and commands never do.
     pub width: usize,
     /// Whether the verdict and warnings are coloured.
     pub is_colored: bool,

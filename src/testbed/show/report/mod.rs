@@ -13,7 +13,7 @@ use std::time::Duration;
 
 pub use layout::Layout;
 
-/// Rounds down to so many decimals, so that 99.999% is not shown as 100%.
+/// Rounds down to `decimals` places, so that 99.999% is not shown as 100%.
 fn floor(part: f64, decimals: i32) -> f64 {
     let scale = 10_f64.powi(decimals);
     (part * scale).floor() / scale

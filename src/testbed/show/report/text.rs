@@ -72,10 +72,11 @@ impl RunResult {
         for target in self.target_rows(layout.is_verbose) {
             text += &row(target.name, &target.figure, &format!("  {}", target.remark));
         }
-        // Clients that the testbed crashes on purpose lower the figure, through no fault of the node.
-        let is_telling = !self.options.nemesis.is_empty() && !self.counts.has_crashes();
+        // Clients that the testbed crashes on purpose lower the figure, through no fault of the
+        // node.
+        let is_meaningful = !self.options.nemesis.is_empty() && !self.counts.has_crashes();
         if let Some(share) = self.availability
-            && (is_telling || !self.is_available())
+            && (is_meaningful || !self.is_available())
         {
             text += &row("availability", &percent(share), "");
         }

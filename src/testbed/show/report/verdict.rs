@@ -78,17 +78,21 @@ impl RunResult {
     }
 
     fn trace_commands(&self) -> impl Iterator<Item = String> {
-        let commands = self.causes.iter().map(|cause| &cause.command);
-        let commands = commands.chain(&self.trace_command);
-        commands.map(|command| format!("trace:  {command}\n"))
+        self.causes
+            .iter()
+            .map(|cause| &cause.command)
+            .chain(&self.trace_command)
+            .map(|command| format!("trace:  {command}\n"))
     }
 
     fn paragraphs(&self, layout: Layout) -> Vec<String> {
         let mut paragraphs: Vec<String> = Vec::new();
         for (index, cause) in self.causes.iter().enumerate() {
             paragraphs.extend(self.describe_cause(index, layout));
-            let timeline = cause.timeline.as_ref();
-            let timeline = timeline.map(|timeline| timeline.text(layout.width));
+            let timeline = cause
+                .timeline
+                .as_ref()
+                .map(|timeline| timeline.text(layout.width));
             paragraphs.extend(timeline.filter(|text| !text.is_empty()));
         }
         paragraphs.extend(self.closing_paragraphs(layout));
@@ -119,13 +123,15 @@ impl RunResult {
         paragraphs
     }
 
-    /// The evidence for a run that did not pass, and its reason, in about `lines` lines together. The
-    /// first timeline always stays whole. Counts and further problems fill the room that is left.
+    /// The evidence for a run that did not pass, and its reason, in about `lines` lines together.
+    /// The first timeline always stays whole. Counts and further problems fill the room that is
+    /// left.
     pub fn brief(&self, layout: Layout, reason_layout: Layout, lines: usize) -> [String; 2] {
         let (outcome, (summary, problems)) = (self.outcome(), self.reasons());
         let mut reason = reason_layout.labeled(outcome.style(), outcome.label(), &summary);
-        let warning = self.stall_warning();
-        let warning = warning.map(|text| layout.labeled(Style::Warning, "warning", &text));
+        let warning = self
+            .stall_warning()
+            .map(|text| layout.labeled(Style::Warning, "warning", &text));
         let timeline = self
             .causes
             .first()
@@ -193,13 +199,16 @@ impl RunResult {
         failures
     }
 
-    /// The unexplained problems, with the rule whose witness is shown before the other broken rules.
-    /// Only a problem that may explain them all, such as rejected replies, stays ahead of it. Also
-    /// returns the index of the cause whose rule is among them.
+    /// The unexplained problems, with the rule whose witness is shown before the other broken
+    /// rules. Only a problem that may explain them all, such as rejected replies, stays ahead of
+    /// it. Also returns the index of the cause whose rule is among them.
     fn ranked_problems(&self) -> (Vec<String>, Option<usize>) {
         let mut problems = self.unexplained_problems();
-        let mut causes = self.causes.iter().enumerate();
-        let witness = causes.find_map(|(index, cause)| Some((index, cause.rule()?)));
+        let witness = self
+            .causes
+            .iter()
+            .enumerate()
+            .find_map(|(index, cause)| Some((index, cause.rule()?)));
         let Some((index, rule)) = witness.filter(|_| self.validity == Validity::NotValid) else {
             return (problems, None);
         };
@@ -277,7 +286,7 @@ impl RunResult {
         parts.join("; ")
     }
 
-    /// The guarantee that the workload's checker confirmed.
+    /// The guarantee that the workload's checker verified.
     fn describe_guarantee(&self) -> String {
         let (options, verdict) = (&self.options, &self.verdict);
         if options.maelstrom || !verdict.lost.is_empty() || !self.stricter_notes().is_empty() {
@@ -305,15 +314,19 @@ impl RunResult {
         .into()
     }
 
-    /// " despite 6 partitions and 2 kills", as in the table of faults, or nothing if there were none.
-    /// If no partition separated any nodes, they prove nothing and are left out.
+    /// " despite 6 partitions and 2 kills", as in the table of faults, or nothing if there were
+    /// none. If no partition separated any nodes, they prove nothing and are left out.
     fn describe_faults(&self) -> String {
         let counts: Vec<String> = Tool::ALL
             .into_iter()
             .filter(|&tool| tool != Tool::Partition || self.counts.separations > 0)
             .filter_map(|tool| {
-                let faults = self.counts.faults.iter();
-                let count = faults.filter(|fault| fault.tool == tool).count();
+                let count = self
+                    .counts
+                    .faults
+                    .iter()
+                    .filter(|fault| fault.tool == tool)
+                    .count();
                 (count > 0).then(|| plural(count, tool.name()))
             })
             .collect();

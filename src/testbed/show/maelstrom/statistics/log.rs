@@ -6,57 +6,52 @@ use crate::show::maelstrom::Edn;
 use crate::show::maelstrom::history::Op;
 use hubcast::json::Json;
 
-/// How many messages of a key that no poll shows are listed.
+/// How many unseen messages are listed per key.
 const MAX_UNSEEN: usize = 32;
 
-/// A key of the workload.
 type Key = String;
 
-/// What is known of a key's log.
+/// What is known about a key's log.
 #[derive(Debug, Default)]
 struct Topic {
-    /// The acknowledged messages that no poll has shown.
+    /// The acknowledged messages that no poll has returned.
     unseen: BTreeSet<i64>,
-    /// The messages that a poll has shown.
+    /// The messages that a poll has returned.
     polled: BTreeSet<i64>,
-    /// The highest offset that an answer has shown, with the time, for each time at which it rose.
-    /// Both ascend. Unit: nanoseconds.
+    /// Each new highest offset seen in a reply, with its time in nanoseconds. Both ascend.
     ends: Vec<(i64, i64)>,
 }
 
-/// The state of a process.
 #[derive(Debug, Default)]
 struct Process {
-    /// The beginning of its operation. Unit: nanoseconds.
+    /// When its operation started, in nanoseconds.
     begun: i64,
-    /// The highest offset that it has polled of each assigned key; -1 if there is none.
+    /// The highest offset polled for each assigned key, or -1.
     offsets: BTreeMap<Key, i64>,
 }
 
-/// How long a log had been longer, at least, than a poll of it has shown. Unit: nanoseconds.
+/// A lower bound on how far a poll lagged behind its log, in nanoseconds.
 #[derive(Debug)]
 struct Lag {
-    /// The beginning of the poll.
+    /// When the poll started.
     time: i64,
     process: usize,
     key: Key,
     lag: i64,
 }
 
-/// The state of the checker.
 #[derive(Debug, Default)]
 pub struct Log {
     topics: BTreeMap<Key, Topic>,
     processes: BTreeMap<usize, Process>,
     worst_lag: Option<Lag>,
-    /// The errors of sends and polls with an unknown outcome, each one once.
+    /// The distinct errors of sends and polls with an unknown outcome.
     info_causes: Vec<Edn>,
-    /// The time of the last answer to a send or a poll. Unit: nanoseconds.
-    last_answer: i64,
+    /// When a send or poll last got a reply, in nanoseconds.
+    last_reply: i64,
 }
 
 impl Log {
-    /// Takes an event in.
     pub fn handle_event(&mut self, event: &Op, line: &Json<'_>) {
         let time = event.time * 1000;
         match (event.kind, event.operation.as_str()) {
@@ -70,13 +65,17 @@ impl Log {
             }
             ("ok", "assign") => {
                 let process = self.processes.entry(event.process).or_default();
-                let keys = line.get("keys").and_then(Json::as_array);
-                let keys = keys.unwrap_or_default().iter().filter_map(Json::as_str);
+                let keys = line
+                    .get("keys")
+                    .and_then(Json::as_array)
+                    .unwrap_or_default()
+                    .iter()
+                    .filter_map(Json::as_str);
                 let offset = |key: &str| process.offsets.get(key).copied().unwrap_or(-1);
                 process.offsets = keys.map(|key| (key.to_owned(), offset(key))).collect();
             }
             ("ok", "send") => {
-                self.last_answer = time;
+                self.last_reply = time;
                 let number = |name| line.get(name).and_then(Json::as_int);
                 let key = line.get("key").and_then(Json::as_str);
                 if let (Some(key), Some(message)) = (key, number("msg")) {
@@ -88,7 +87,7 @@ impl Log {
                 }
             }
             ("ok", "poll") => {
-                self.last_answer = time;
+                self.last_reply = time;
                 let shown = line.get("msgs").and_then(Json::as_object);
                 for (key, entries) in shown.unwrap_or_default() {
                     let entries = entries.as_array().unwrap_or_default();
@@ -100,7 +99,7 @@ impl Log {
         }
     }
 
-    /// A process has polled these entries of a key.
+    /// Records that a process polled these entries.
     fn handle_entries(&mut self, (process, time): (usize, i64), key: &str, entries: &[Json<'_>]) {
         let topic = self.topics.entry(key.to_owned()).or_default();
         let mut highest = -1;
@@ -119,8 +118,7 @@ impl Log {
         *offset = highest.max(*offset);
     }
 
-    /// Compares what a process has polled of its keys with the ends of their logs at the beginning of
-    /// its poll.
+    /// Compares what a process has polled with where its logs ended when the poll started.
     fn measure_lag(&mut self, number: usize) {
         let Some(process) = self.processes.get(&number) else {
             return;
@@ -128,8 +126,10 @@ impl Log {
         for (key, &offset) in &process.offsets {
             let ends = self.topics.get(key).map_or(&[][..], |topic| &topic.ends);
             let next = ends.partition_point(|(end, _)| *end <= offset);
-            let lag = ends.get(next).map_or(0, |(_, time)| process.begun - time);
-            let lag = lag.max(0);
+            let lag = ends
+                .get(next)
+                .map_or(0, |(_, time)| process.begun - time)
+                .max(0);
             if self.worst_lag.as_ref().is_none_or(|worst| worst.lag < lag) {
                 self.worst_lag = Some(Lag {
                     time: process.begun,
@@ -141,7 +141,6 @@ impl Log {
         }
     }
 
-    /// The greatest lag.
     pub fn worst_lag(&self) -> Edn {
         let seconds = |time: i64| Edn::word(format!("{:?}", time as f64 / 1e9));
         let Some(worst) = &self.worst_lag else {
@@ -160,15 +159,17 @@ impl Log {
         Edn::list(self.info_causes.iter().cloned())
     }
 
-    /// The acknowledged messages that no poll shows; `None` if there are none.
+    /// The acknowledged messages that no poll returned; `None` if there are none.
     pub fn unseen(&self) -> Option<Edn> {
-        let topics = self.topics.iter();
-        let topics: Vec<_> = topics
+        let topics: Vec<_> = self
+            .topics
+            .iter()
             .filter(|(_, topic)| !topic.unseen.is_empty())
             .collect();
         let map = |describe: fn(&BTreeSet<i64>) -> Edn| {
-            let pairs = topics.iter();
-            let pairs = pairs.map(|(key, topic)| (Edn::text(key), describe(&topic.unseen)));
+            let pairs = topics
+                .iter()
+                .map(|(key, topic)| (Edn::text(key), describe(&topic.unseen)));
             Edn::Map(pairs.collect())
         };
         let first = |unseen: &BTreeSet<i64>| {
@@ -177,7 +178,7 @@ impl Log {
         };
         (!topics.is_empty()).then(|| {
             Edn::map([
-                (":time", Edn::word(self.last_answer)),
+                (":time", Edn::word(self.last_reply)),
                 (":unseen", map(|unseen| Edn::word(unseen.len()))),
                 (":messages", map(first)),
             ])
@@ -186,7 +187,7 @@ impl Log {
 }
 
 impl Topic {
-    /// An answer has shown this offset.
+    /// Records an offset seen in a reply.
     fn extend(&mut self, offset: Option<i64>, time: i64) {
         let end = self.ends.last().map_or(-1, |(end, _)| *end);
         if let Some(offset) = offset.filter(|offset| *offset > end) {
@@ -201,7 +202,7 @@ mod tests {
     use hubcast::workload::Name;
 
     #[test]
-    fn a_poll_without_a_message_that_was_there_before_has_a_lag_and_the_message_is_unseen() {
+    fn a_poll_that_misses_a_message_reports_lag_and_unseen() {
         let history = r#"{"t":1000000,"client":"c0","event":"ok","op":"list_committed_offsets","keys":["7"]}
 {"t":1000000,"client":"c1","event":"invoke","op":"send","key":"7","msg":1}
 {"t":2000000,"client":"c1","event":"ok","op":"send","key":"7","msg":1,"offset":0}

@@ -1,9 +1,8 @@
-//! What Maelstrom's checkers compute from a history, for the keys below `:workload` in
+//! What Maelstrom's checkers compute from a history, for the keys under `:workload` in
 //! `results.edn`.
 //!
-//! The verdict is not from here: the checkers in [`workloads`](crate::workloads) have more rules. So
-//! these can be the values of a valid run although the run is not valid. Then `:errors` has the
-//! reasons.
+//! The verdict comes from the stricter checkers in [`workloads`](crate::workloads), so these
+//! statistics can look healthy in an invalid run. `:errors` then gives the reasons.
 
 mod log;
 mod set;
@@ -17,13 +16,13 @@ use crate::workloads::{AnomalyKind, Pair, Verdict};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-/// Keys of `results.edn`, each with its value.
+/// Entries in `results.edn`.
 pub type Pairs = Vec<(&'static str, Edn)>;
 
-/// The key of the messages that no poll shows.
+/// The key for messages that no poll returned.
 const UNSEEN: &str = ":unseen";
 
-/// How many of the cases of one kind of error are listed.
+/// How many cases are listed per error type.
 const MAX_CASES: usize = 8;
 
 /// A workload's statistics, accumulated event by event.
@@ -37,12 +36,12 @@ pub enum Statistics {
     Registers(BTreeSet<i64>),
     /// `kafka`.
     Log(log::Log),
-    /// The other workloads, which need nothing from the history, and those whose history is truncated.
+    /// The other workloads, which need nothing from the history, and those whose history is
+    /// truncated.
     Other,
 }
 
 impl Statistics {
-    /// The statistics of this workload, before the first event.
     pub fn new(workload: Name, verdict: &Verdict) -> Statistics {
         match workload {
             Name::Broadcast | Name::GSet => Statistics::Set(set::Stalest::new(verdict)),
@@ -53,7 +52,7 @@ impl Statistics {
         }
     }
 
-    /// Takes in the event at this index. `line` is its line in `history.jsonl`.
+    /// Processes the event at `index`. `line` is its line in `history.jsonl`.
     pub fn handle_event(&mut self, index: usize, event: &Op, line: &Json<'_>) {
         match self {
             Statistics::Set(set) => set.handle_event(index, event),
@@ -89,7 +88,7 @@ impl Statistics {
     }
 }
 
-/// The order of two ids: that of numbers, or that of texts.
+/// Compares two ids numerically, or else as strings.
 pub fn compare_ids(one: &Json<'_>, other: &Json<'_>) -> Ordering {
     match (one, other) {
         (Json::Int(one), Json::Int(other)) => one.cmp(other),
@@ -117,7 +116,7 @@ fn registers(keys: &BTreeSet<i64>, verdict: &Verdict) -> Pairs {
     ]
 }
 
-/// The key under which Jepsen's checker of `kafka` reports an anomaly.
+/// The key under which Jepsen's `kafka` checker reports an anomaly.
 fn error_type(kind: AnomalyKind) -> Option<&'static str> {
     Some(match kind {
         AnomalyKind::SharedOffset => ":inconsistent-offsets",
@@ -134,7 +133,7 @@ fn error_type(kind: AnomalyKind) -> Option<&'static str> {
     })
 }
 
-/// The results of `kafka`, with the first cases of each type of error.
+/// The `kafka` results, with the first cases of each error type.
 fn log_results(log: &log::Log, verdict: &Verdict) -> Pairs {
     let mut errors: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for found in verdict.problems.contradictions() {
@@ -172,7 +171,7 @@ mod tests {
     use crate::recording::stream::Stream;
     use crate::show::maelstrom::history::Processes;
 
-    /// The results for these lines of `history.jsonl`, from a run with three clients.
+    /// The results for a three-client `history.jsonl`.
     pub fn results(workload: Name, history: &str) -> String {
         results_with(workload, &Verdict::default(), history)
     }

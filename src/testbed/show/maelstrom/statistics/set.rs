@@ -1,7 +1,7 @@
 //! The results of Jepsen's `set-full`.
 //!
-//! They come from the [checker's](crate::workloads::broadcast::checker) record of each value. Unlike
-//! the testbed's verdict, they let the last of all reads decide, whichever node answered it.
+//! They come from the [checker's](crate::workloads::broadcast::checker) record of each value.
+//! Unlike the testbed's verdict, they depend on the very last read, whichever node served it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -47,7 +47,7 @@ fn stale(verdict: &Verdict) -> Vec<(i64, Element)> {
 }
 
 impl Stalest {
-    /// Picks the values to describe. Of two that were equally stale, the higher one comes first.
+    /// Picks the values to describe. Ties go to the higher value.
     pub fn new(verdict: &Verdict) -> Stalest {
         let mut values = stale(verdict);
         values.sort_by_key(|(value, element)| Reverse((millis(element), *value)));
@@ -88,7 +88,7 @@ impl Stalest {
             .map(|(value, element)| self.describe(*value, element));
         let mut pairs = vec![
             (":worst-stale", Edn::list(worst)),
-            // Jepsen looks for values that a read shows less than once, and finds none.
+            // Jepsen looks for values that occur less than once in a read, so it finds none.
             (":duplicated-count", Edn::word(0)),
             (":lost-count", Edn::word(lost.len())),
             (":lost", list(&lost)),
@@ -126,8 +126,11 @@ impl Stalest {
 fn quantiles(values: &[(i64, Element)]) -> Option<Edn> {
     let mut latencies: Vec<u128> = values.iter().map(|(_, element)| millis(element)).collect();
     latencies.sort_unstable();
-    let pairs = QUANTILES.map(|(_, p)| Some((Edn::word(p), Edn::word(quantile(&latencies, p)?))));
-    pairs.into_iter().collect::<Option<_>>().map(Edn::Map)
+    QUANTILES
+        .map(|(_, p)| Some((Edn::word(p), Edn::word(quantile(&latencies, p)?))))
+        .into_iter()
+        .collect::<Option<_>>()
+        .map(Edn::Map)
 }
 
 #[cfg(test)]
@@ -138,7 +141,7 @@ mod tests {
     use hubcast::workload::Name;
 
     #[test]
-    fn the_values_have_the_outcomes_that_jepsen_gives_them() {
+    fn outcomes_match_jepsens() {
         // Value 0 is stale for 20 ms, 1 is lost after 10 ms, 2 is stable at once, and 3 never read.
         let history = r#"{"t":1000,"client":"c0","event":"invoke","op":"broadcast","value":0}
 {"t":2000,"client":"c0","event":"ok","op":"broadcast","value":0}
