@@ -6,7 +6,7 @@ use std::iter::Peekable;
 use std::os::fd::AsRawFd;
 use std::str::Chars;
 
-/// The width assumed for files and pipes, so that their contents are reproducible. Unit: columns.
+/// The width in columns assumed for files and pipes, so that their contents are reproducible.
 const DEFAULT_WIDTH: usize = 80;
 
 /// The `ioctl` request for a terminal's size. Linux uses the BSD number on some architectures.
@@ -40,7 +40,8 @@ fn columns(stream: &impl AsRawFd) -> usize {
     }
 }
 
-/// The width of stdout in columns: the terminal's, or 80 if it is not a terminal or a unit test runs.
+/// The width of stdout in columns: the terminal's, or 80 if it is not a terminal or a unit test
+/// runs.
 pub fn width() -> usize {
     if cfg!(test) {
         return DEFAULT_WIDTH;
@@ -103,8 +104,8 @@ pub fn paint(style: Style, text: &str) -> String {
 /// Returns `text` without escape sequences and control characters, other than newlines and tabs.
 ///
 /// Text from a node or a story must pass through this before it is shown in a terminal, in HTML or
-/// in SVG. Controls that separate words, such as a bare carriage return, become spaces. Valid JSON stays
-/// valid.
+/// in SVG. Controls that separate words, such as a bare carriage return, become spaces. Valid JSON
+/// stays valid.
 pub fn strip_controls(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut chars = text.chars().peekable();
@@ -157,8 +158,8 @@ fn skip_control_sequence(chars: &mut Peekable<Chars<'_>>) {
     chars.next_if(|c| matches!(c, '@'..='~') && *c != '\\');
 }
 
-/// Prints to stdout, without any control codes but those of [`paint`]. Errors are ignored, because a
-/// closed stdout must not end the testbed before it has stopped its nodes.
+/// Prints to stdout, without any control codes but those of [`paint`]. Errors are ignored, because
+/// a closed stdout must not end the testbed before it has stopped its nodes.
 pub fn print(text: &str) {
     let _ = io::stdout().write_all(keep_only_styles(text, is_colored()).as_bytes());
 }
@@ -176,8 +177,8 @@ fn keep_only_styles(text: &str, is_colored: bool) -> String {
     kept + &strip_controls(&text[from..])
 }
 
-/// Redraws the progress line if stderr is interactive: a label, a bar filled to `fraction` (0 to 1),
-/// and details.
+/// Redraws the progress line if stderr is interactive: a label, a bar filled to `fraction` (0 to
+/// 1), and details.
 pub fn draw_progress(label: &str, fraction: f64, details: &str) {
     replace_line(&format_progress(label, fraction, details, stderr_width()));
 }

@@ -1,14 +1,14 @@
-//! How the user called the testbed, and from which folder.
+//! How the user called the testbed, and from which directory.
 //!
-//! | command | its name in all texts | the files of a run |
+//! | command | its name in messages | a run's files |
 //! |---|---|---|
 //! | `hubcast COMMAND` | as typed; hubcast passes it on | `store/<workload>/<time>/` |
-//! | `maelstrom COMMAND` | the same: people replace Maelstrom by a link to hubcast | the same |
+//! | `maelstrom COMMAND` | the same: Maelstrom can be replaced with a link to hubcast | the same |
 //! | `testbed COMMAND` | as typed | `target/runs/<command>/` |
-//! | `./run.sh COMMAND` | as typed; the variable `RUN_SH` | the same, in the sources' folder |
+//! | `./run.sh COMMAND` | as typed; the variable `RUN_SH` | the same, in the source tree |
 //!
-//! Paths are taken from the folder where the command was typed. `run.sh` builds and starts the
-//! testbed in the folder of the sources, and passes on the other one as `RUN_SH_FROM`.
+//! Paths are relative to the directory where the command was typed. `run.sh` starts the testbed in
+//! the source tree, and passes the user's directory as `RUN_SH_FROM`.
 
 use std::ffi::OsString;
 use std::io;
@@ -17,15 +17,14 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-/// The program name in the texts of the testbed's sources. [`adapt_text`] replaces it.
-const IN_TEXTS: &str = "./run.sh";
+/// Stands for the program's name in our messages. [`adapt_text`] replaces it.
+const PLACEHOLDER: &str = "./run.sh";
 
-/// How the testbed was called.
 #[derive(Debug)]
 struct Caller {
     /// The program as the user typed it.
     program: String,
-    /// The folder of the sources, if `run.sh` was called from another one.
+    /// The source tree, if `run.sh` was called from elsewhere.
     sources: Option<PathBuf>,
 }
 
@@ -33,20 +32,24 @@ static CALLER: OnceLock<Caller> = OnceLock::new();
 
 fn caller() -> &'static Caller {
     CALLER.get_or_init(|| Caller {
-        program: IN_TEXTS.into(),
+        program: PLACEHOLDER.into(),
         sources: None,
     })
 }
 
-/// Stores how the testbed was called, and changes to the folder where the command was typed. `name`
-/// is the first argument of the process.
+/// Records how the testbed was called, and changes to the directory where the command was typed.
+/// `name` is `argv[0]`.
 pub fn set_caller(name: Option<OsString>) {
-    let called = std::env::var_os("RUN_SH").or(name).unwrap_or_default();
-    let program = called.to_string_lossy().into_owned();
+    let program = std::env::var_os("RUN_SH")
+        .or(name)
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned();
     let here = std::env::current_dir().ok();
-    let typed_in = std::env::var_os("RUN_SH_FROM").map(PathBuf::from);
-    let elsewhere = typed_in.filter(|folder| folder.canonicalize().ok() != here);
-    let has_moved = elsewhere.is_some_and(|folder| std::env::set_current_dir(folder).is_ok());
+    let has_moved = std::env::var_os("RUN_SH_FROM")
+        .map(PathBuf::from)
+        .filter(|dir| dir.canonicalize().ok() != here)
+        .is_some_and(|dir| std::env::set_current_dir(dir).is_ok());
     let _ = CALLER.set(Caller {
         program,
         sources: here.filter(|_| has_moved),
@@ -68,13 +71,14 @@ pub fn own_command() -> io::Result<Command> {
     Ok(command)
 }
 
-/// The program's name without its folder. Errors begin with it.
+/// The program's file name, which prefixes error messages.
 pub fn program_name() -> String {
-    let name = Path::new(&caller().program).file_name();
-    name.map_or("testbed".into(), |name| name.to_string_lossy().into_owned())
+    Path::new(&caller().program)
+        .file_name()
+        .map_or("testbed".into(), |name| name.to_string_lossy().into_owned())
 }
 
-/// Whether the user called `hubcast`, or a link to it with the name of Maelstrom's program.
+/// Whether the user called `hubcast`, or a link to it named `maelstrom`.
 pub fn is_hubcast() -> bool {
     program_name() == "hubcast" || is_maelstrom()
 }
@@ -84,47 +88,51 @@ pub fn is_maelstrom() -> bool {
     program_name() == "maelstrom"
 }
 
-/// Returns `text` with the program name that the user typed. An installed `hubcast` has no folder
-/// `target`, but `flood` and `star` beside itself.
+/// Returns `text` with the program name that the user typed. An installed `hubcast` has no `target`
+/// directory: `flood` and `star` are next to it.
 ///
 /// Pass only the testbed's own words: a user's file may also be called `./run.sh`.
 pub fn adapt_text(text: &str) -> String {
     let program = &caller().program;
-    let text = match is_hubcast() {
-        true => &text
+    let text = if is_hubcast() {
+        &text
             .replace("target/release/flood", "flood")
-            .replace("target/release/star", "star"),
-        false => text,
+            .replace("target/release/star", "star")
+    } else {
+        text
     };
-    text.replace(IN_TEXTS, &quote(program))
+    text.replace(PLACEHOLDER, &quote(program))
 }
 
-/// An argument as a shell takes it: in quotes if it needs them.
+/// Quotes an argument for the shell, if necessary.
 pub fn quote(argument: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || "-_./:=,+@%".contains(c);
-    match !argument.is_empty() && argument.chars().all(is_plain) {
-        true => argument.into(),
-        false => format!("'{}'", argument.replace('\'', "'\\''")),
+    if !argument.is_empty() && argument.chars().all(is_plain) {
+        argument.into()
+    } else {
+        format!("'{}'", argument.replace('\'', "'\\''"))
     }
 }
 
-/// A path as a shell takes it: in quotes if it needs them.
+/// Quotes a path for the shell, if necessary.
 pub fn quote_path(path: &Path) -> String {
     quote(&path.to_string_lossy())
 }
 
-/// The folder in which all runs leave their files.
-pub fn runs_folder() -> PathBuf {
+/// The directory that holds all runs.
+pub fn runs_dir() -> PathBuf {
     if is_hubcast() {
         return "store".into();
     }
-    let sources = caller().sources.as_deref().unwrap_or(Path::new(""));
-    sources.join("target/runs")
+    caller()
+        .sources
+        .as_deref()
+        .unwrap_or(Path::new(""))
+        .join("target/runs")
 }
 
-/// Returns the path that the user typed. If it exists in the folder of the sources only, it is
-/// taken from there. A `~` at its beginning is the user's home, as in a shell, which leaves it as it is
-/// in `--bin=~/node`.
+/// Resolves a path that the user typed, falling back to the source tree. Expands a leading `~`,
+/// because shells leave it alone in `--bin=~/node`.
 pub fn find_path(path: &Path) -> PathBuf {
     if let Ok(rest) = path.strip_prefix("~")
         && let Some(home) = std::env::var_os("HOME")
@@ -132,8 +140,10 @@ pub fn find_path(path: &Path) -> PathBuf {
     {
         return Path::new(&home).join(rest);
     }
-    let in_sources = caller().sources.as_ref().map(|folder| folder.join(path));
-    in_sources
+    caller()
+        .sources
+        .as_ref()
+        .map(|dir| dir.join(path))
         .filter(|other| !path.exists() && other.exists())
         .unwrap_or(path.to_owned())
 }

@@ -1,11 +1,11 @@
-//! Characters that web pages and editors put in place of those of a command line: dashes, quotes and
-//! spaces. A shell passes them on as they are.
+//! Typographic dashes, quotes and spaces that web pages and editors put into command lines. A shell
+//! passes them on unchanged.
 //!
-//! Many public solutions of Gossip Glomers have `–-nemesis partition` with an en dash. For Maelstrom
-//! these two words are no option, but arguments of the node.
+//! Many published Gossip Glomers solutions have `–-nemesis partition`, with an en dash. Maelstrom
+//! passes these two words to the node instead of reading them as an option.
 
 use super::caller::quote;
-use crate::args::{LAST_CHARACTER, find_head, split_node_args, takes_value};
+use crate::args::{STRAY_SPACE_HINT, find_option, split_node_args, takes_value};
 
 /// A character, its name, and the plain text that it replaces, which is empty if it is invisible.
 type Lookalike = (char, &'static str, &'static str);
@@ -54,13 +54,13 @@ fn find(text: &str) -> Option<Lookalike> {
         .find_map(|c| LOOKALIKES.into_iter().find(|each| each.0 == c))
 }
 
-/// The text with plain characters.
+/// Replaces lookalikes with ASCII.
 fn plain(text: &str) -> String {
     let replace = |text: String, (found, _, plain): Lookalike| text.replace(found, plain);
     LOOKALIKES.into_iter().fold(text.to_owned(), replace)
 }
 
-/// Names the first such character in a text, for the end of a sentence; empty if there is none.
+/// Names the first lookalike in `text`, as a clause to append to a message; empty if there is none.
 pub fn explain(text: &str) -> String {
     let Some((found, name, plain)) = find(text) else {
         return String::new();
@@ -73,7 +73,7 @@ pub fn explain(text: &str) -> String {
     }
 }
 
-/// The line about the words that the nodes get as arguments, although no `--` is before them.
+/// Describes the words that are passed to the nodes although no `--` precedes them.
 pub fn describe_words(help: &str, words: &[String]) -> String {
     let quoted: Vec<String> = words.iter().map(|word| quote(word)).collect();
     let with_option = |word| Some((word, plain_option(help, word)?.remove(0)));
@@ -83,19 +83,19 @@ pub fn describe_words(help: &str, words: &[String]) -> String {
             ", as in Maelstrom. This is not the option {option}{}",
             explain(word)
         ),
-        None if words.iter().any(is_blank) => LAST_CHARACTER.into(),
+        None if words.iter().any(is_blank) => STRAY_SPACE_HINT.into(),
         None => String::new(),
     };
     let words = quoted.join(" ").replace('\r', "\\r");
     format!("arguments passed to the node: {words}{reason}\n")
 }
 
-/// Returns the arguments with the names of all options in plain characters, and a line about those
-/// that were changed, which is empty if there are none. `help` has the options.
+/// Replaces lookalikes in the names of the options that `help` lists. Also returns a note about the
+/// replacements, which is empty if there were none.
 ///
-/// With `--bin`, a word that does not begin with `-` is an argument of the node, as in Maelstrom. So
-/// it stays as it is.
-pub fn with_plain_names(help: &str, args: &[String]) -> (Vec<String>, String) {
+/// With `--bin`, a word that does not begin with `-` belongs to the node, as in Maelstrom, and is
+/// left alone.
+pub fn fix_lookalikes(help: &str, args: &[String]) -> (Vec<String>, String) {
     let (own, for_nodes) = split_node_args(args);
     let has_program = own
         .iter()
@@ -104,8 +104,9 @@ pub fn with_plain_names(help: &str, args: &[String]) -> (Vec<String>, String) {
     let mut own = own.iter();
     while let Some(arg) = own.next() {
         let may_be_option = arg.starts_with('-') || !has_program;
-        let plain = plain_option(help, arg).filter(|_| may_be_option);
-        let words = plain.unwrap_or_else(|| vec![arg.clone()]);
+        let words = plain_option(help, arg)
+            .filter(|_| may_be_option)
+            .unwrap_or_else(|| vec![arg.clone()]);
         if words[0] == "--" {
             names.push(words[0].clone());
             names.extend(own.by_ref().cloned());
@@ -118,21 +119,22 @@ pub fn with_plain_names(help: &str, args: &[String]) -> (Vec<String>, String) {
         let needs_value = words.len() == 1 && takes_value(help, &words[0]);
         names.extend(words);
         if needs_value {
-            // The value stays as it is: a file may have any name.
+            // Leave the value alone: a file may have any name.
             names.extend(own.next().cloned());
         }
     }
     names.extend_from_slice(for_nodes);
     let (typed, read) = (typed.join(" "), read.join(" "));
-    let change = match typed.is_empty() {
-        true => typed,
-        false => format!("interpreting {typed} as {read}{}", explain(&typed)),
+    let change = if typed.is_empty() {
+        typed
+    } else {
+        format!("interpreting {typed} as {read}{}", explain(&typed))
     };
     (names, change)
 }
 
-/// The option that this argument means, in plain characters, and its value if that is in the same
-/// argument. `None` if it means no option, or has plain characters already.
+/// The option that `arg` looks like, in ASCII, followed by its value if that is attached. `None` if
+/// it is not an option, or needs no repair.
 fn plain_option(help: &str, arg: &str) -> Option<Vec<String>> {
     let text = plain(arg);
     let letters = text.trim_start_matches('-');
@@ -143,14 +145,14 @@ fn plain_option(help: &str, arg: &str) -> Option<Vec<String>> {
         return Some(vec!["--".into()]);
     }
     let end = letters.find(['=', ' ']).unwrap_or(letters.len());
-    let (name, behind) = letters.split_at(end);
-    // Some pages replace two hyphens by one dash.
+    let (name, after) = letters.split_at(end);
+    // Some pages replace two hyphens with one dash.
     let name = match name.len() {
         1 => format!("-{name}"),
         _ => format!("--{name}"),
     };
-    find_head(help, &name)?;
-    let value = behind.trim();
+    find_option(help, &name)?;
+    let value = after.trim();
     Some(match value.strip_prefix('=') {
         Some(_) => vec![name + value],
         None if value.is_empty() => vec![name],
@@ -164,7 +166,7 @@ mod tests {
     use crate::run::options::HELP;
 
     #[test]
-    fn names_with_the_characters_of_web_pages_are_read_as_if_they_were_plain() {
+    fn lookalikes_in_option_names_are_replaced() {
         for (typed, plain, is_changed) in [
             // Each dash, alone and beside a hyphen.
             (
@@ -192,7 +194,7 @@ mod tests {
             (&["--rate 10"], &["--rate", "10"], true),
             (&["\u{200b}--rate", "10"], &["--rate", "10"], true),
             (&["--rate\u{feff}", "10"], &["--rate", "10"], true),
-            // With a program, Maelstrom gives it these words.
+            // With `--bin`, Maelstrom passes these words to the node.
             (
                 &["--bin", "x", "–-rate", "5"],
                 &["--bin", "x", "–-rate", "5"],
@@ -208,7 +210,7 @@ mod tests {
                 &["--bin", "x", "--rate", "5"],
                 true,
             ),
-            // Values stay, and so does what means no option.
+            // Values and unknown options are left alone.
             (&["--bin", "–w"], &["--bin", "–w"], false),
             (&["–-what", "5"], &["–-what", "5"], false),
             (&["–"], &["--"], false),
@@ -217,7 +219,7 @@ mod tests {
         ] {
             let plain: Vec<String> = plain.iter().map(|&arg| arg.into()).collect();
             let typed: Vec<String> = typed.iter().map(|&arg| arg.into()).collect();
-            let (names, change) = with_plain_names(HELP, &typed);
+            let (names, change) = fix_lookalikes(HELP, &typed);
             assert_eq!(
                 (names, !change.is_empty()),
                 (plain, is_changed),
@@ -227,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn each_such_character_is_named() {
+    fn every_lookalike_is_named() {
         for (found, name, _) in LOOKALIKES {
             let explained = explain(&format!("'{found}x'"));
             assert!(explained.contains(name), "{explained}");

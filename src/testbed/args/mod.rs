@@ -1,5 +1,5 @@
-//! Command-line options. The help text of a command is the list of its options, too: a line such as
-//! `  --latency MS  ...` says that there is this option, and that it takes a value.
+//! Command-line options. A command's help text doubles as its grammar: a line such as
+//! `  --latency MS  ...` declares an option that takes a value.
 
 pub mod caller;
 pub mod lookalikes;
@@ -11,16 +11,16 @@ use std::time::Duration;
 use crate::workloads::join_with_or;
 use hubcast::config::{UsageError, find_similar, parse_integer};
 
-/// The maximum of a time option: a day. Unit: seconds.
+/// The longest time that an option accepts, in seconds.
 const DAY: f64 = 86_400.0;
 
-/// The column of a help text in which the explanations begin.
+/// The column where descriptions start in a help text.
 const HELP_COLUMN: usize = 27;
 
-/// An option of the command line.
+/// An option on the command line, with its value.
 #[derive(Clone, Copy, Debug)]
-pub struct Given<'a> {
-    /// The first name in the help text.
+pub struct Arg<'a> {
+    /// The option's first name in the help text.
     pub name: &'a str,
     /// The value as the user typed it; empty for an option without one.
     pub value: &'a str,
@@ -35,12 +35,12 @@ pub struct Given<'a> {
 pub fn parse_with_words<'a>(
     help: &str,
     args: &'a [String],
-    mut set: impl FnMut(Given<'_>) -> Result<(), UsageError>,
+    mut set: impl FnMut(Arg<'_>) -> Result<(), UsageError>,
 ) -> Result<(Vec<String>, &'a [String]), UsageError> {
-    let refuse = |text| Err(UsageError(text));
+    let reject = |text| Err(UsageError(text));
     let (mut words, mut rest) = (Vec::new(), args);
-    while let Some((arg, behind)) = rest.split_first() {
-        rest = behind;
+    while let Some((arg, after)) = rest.split_first() {
+        rest = after;
         if arg == "--" {
             break;
         }
@@ -48,51 +48,53 @@ pub fn parse_with_words<'a>(
             words.push(arg.clone());
             continue;
         }
-        let (name, given) = split_option(help, arg);
-        let Some(head) = find_head(help, name) else {
-            if find_head(&node_options(), name).is_some() {
-                return refuse(format!(
+        let (name, attached) = split_option(help, arg);
+        let Some(spec) = find_option(help, name) else {
+            if find_option(&node_options(), name).is_some() {
+                return reject(format!(
                     "{name} is a node option, which only efficient, partition, crash, workload \
                      and test take"
                 ));
             }
-            let options = heads(help).flatten().filter(|word| word.starts_with("--"));
-            let similar = find_similar(&format!("--{}", name.trim_start_matches('-')), options);
-            let hint = similar.map_or("see --help".into(), |name| format!("did you mean {name}?"));
-            return refuse(format!("unknown option '{name}'; {hint}"));
+            let options = option_specs(help)
+                .flatten()
+                .filter(|word| word.starts_with("--"));
+            let hint = find_similar(&format!("--{}", name.trim_start_matches('-')), options)
+                .map_or("see --help".into(), |name| format!("did you mean {name}?"));
+            return reject(format!("unknown option '{name}'; {hint}"));
         };
-        let value = match (given, takes_value(help, name), rest.split_first()) {
+        let value = match (attached, takes_value(help, name), rest.split_first()) {
             (Some(value), true, _) => value,
-            // Maelstrom takes this, too.
+            // Maelstrom accepts this too.
             (Some("true"), false, _) => "",
             (Some(value), false, _) => {
-                return refuse(format!("{name} takes no value, not '{value}'"));
+                return reject(format!("{name} takes no value, not '{value}'"));
             }
             (None, false, _) => "",
             // Most programs have a `--quiet` that means something else.
             (None, true, next)
                 if name == "--quiet" && next.is_none_or(|(next, _)| next.starts_with('-')) =>
             {
-                return refuse(
+                return reject(
                     "--quiet does not silence the output; it takes the seconds to wait before \
                      the final reads, as in --quiet 10"
                         .into(),
                 );
             }
-            (None, true, None) => return refuse(format!("{name} needs a value; see --help")),
-            // A shell leaves out a variable that is not set: `--bin $NODE --rate 10`.
-            (None, true, Some((next, _))) if next == "--" || find_head(help, next).is_some() => {
-                return refuse(format!(
+            (None, true, None) => return reject(format!("{name} needs a value; see --help")),
+            // An unset shell variable disappears: `--bin $NODE --rate 10`.
+            (None, true, Some((next, _))) if next == "--" || find_option(help, next).is_some() => {
+                return reject(format!(
                     "{name} needs a value, but is followed by {next}; is a shell variable unset?"
                 ));
             }
-            (None, true, Some((value, behind))) => {
-                rest = behind;
+            (None, true, Some((value, after))) => {
+                rest = after;
                 value
             }
         };
-        set(Given {
-            name: head[0],
+        set(Arg {
+            name: spec[0],
             value,
         })?;
     }
@@ -127,7 +129,7 @@ fn split_option<'a>(help: &str, arg: &'a str) -> (&'a str, Option<&'a str>) {
         Some((short, attached))
             if name != short
                 && takes_value(help, short)
-                && find_head(help, &format!("-{name}")).is_none() =>
+                && find_option(help, &format!("-{name}")).is_none() =>
         {
             (short, Some(attached))
         }
@@ -136,46 +138,56 @@ fn split_option<'a>(help: &str, arg: &'a str) -> (&'a str, Option<&'a str>) {
 }
 
 /// The likely cause of a blank argument, to append to a sentence.
-pub const LAST_CHARACTER: &str = ": check for a space after the backslash that continues the line";
+pub const STRAY_SPACE_HINT: &str =
+    ": check for a space after the backslash that continues the line";
 
 /// The error for a word that belongs to no option.
 pub fn unexpected_word(help: &str, word: &str) -> UsageError {
-    let is_program = find_head(help, "--bin").is_some() && Path::new(word).is_file();
-    UsageError(match is_program {
-        true => format!("unexpected argument '{word}': did you mean --bin {word}?"),
-        false if word.trim().is_empty() => format!("unexpected argument '{word}'{LAST_CHARACTER}"),
-        false => format!(
+    let is_program = find_option(help, "--bin").is_some() && Path::new(word).is_file();
+    UsageError(if is_program {
+        format!("unexpected argument '{word}': did you mean --bin {word}?")
+    } else if word.trim().is_empty() {
+        format!("unexpected argument '{word}'{STRAY_SPACE_HINT}")
+    } else {
+        format!(
             "unexpected argument '{word}': options begin with -- and take at most one value; \
              see --help"
-        ),
+        )
     })
 }
 
-/// The names of this option in a help text, and the word for its value; `None` if the text does not
-/// have the option.
-pub fn find_head<'a>(help: &'a str, name: &str) -> Option<Vec<&'a str>> {
+/// Looks up an option in a help text. Returns its names and its value's placeholder.
+pub fn find_option<'a>(help: &'a str, name: &str) -> Option<Vec<&'a str>> {
     let is_option = name.starts_with('-');
-    heads(help).find(|words| is_option && words.contains(&name))
+    option_specs(help).find(|words| is_option && words.contains(&name))
 }
 
-/// Whether the help text has this option, and gives it a value.
+/// Whether `help` lists this option with a value.
 pub fn takes_value(help: &str, name: &str) -> bool {
-    find_head(help, name).is_some_and(|head| head.iter().any(|word| !word.starts_with('-')))
+    find_option(help, name).is_some_and(|spec| spec.iter().any(|word| !word.starts_with('-')))
 }
 
-/// Returns the words before each explanation in a help text: the names of an option, and the word for
-/// its value.
-fn heads(help: &str) -> impl Iterator<Item = Vec<&str>> {
-    let lines = help.lines().filter(|line| line.starts_with("  -"));
-    lines.map(|line| {
-        let head = line.get(..HELP_COLUMN).unwrap_or(line);
-        let words = head.split_whitespace();
-        words.map(|word| word.trim_end_matches(',')).collect()
-    })
+/// The names and the placeholder of each option in a help text.
+fn option_specs(help: &str) -> impl Iterator<Item = Vec<&str>> {
+    help.lines()
+        .filter(|line| line.starts_with("  -"))
+        .map(|line| {
+            line.get(..HELP_COLUMN)
+                .unwrap_or(line)
+                .split_whitespace()
+                .map(|word| word.trim_end_matches(','))
+                .collect()
+        })
 }
 
-impl<'a> Given<'a> {
-    /// A text that is not empty, such as a path.
+impl<'a> Arg<'a> {
+    /// Panics because a command's help lists this option, but its `set` has no arm for it. A test
+    /// passes every option in the help, so users never see this.
+    pub fn unhandled(self) -> ! {
+        unreachable!("{} is only in the help", self.name)
+    }
+
+    /// The value, which must not be empty.
     pub fn text(self) -> Result<&'a str, UsageError> {
         match self.value {
             "" => Err(UsageError(format!(
@@ -186,16 +198,20 @@ impl<'a> Given<'a> {
         }
     }
 
-    /// A whole number within these limits.
-    pub fn whole(self, min: u64, max: u64) -> Result<u64, UsageError> {
+    /// Parses an integer in `min..=max`.
+    pub fn integer(self, min: u64, max: u64) -> Result<u64, UsageError> {
         parse_integer(self.name, self.value, min, max)
     }
 
-    /// A number within these limits. As in Maelstrom, it may be a ratio such as `99/100`.
+    /// Parses a number in `min..=max`. As in Maelstrom, it may be a ratio such as `99/100`.
     pub fn number(self, min: f64, max: f64) -> Result<f64, UsageError> {
-        let (top, bottom) = self.value.split_once('/').unwrap_or((self.value, "1"));
-        match (top.parse::<f64>(), bottom.parse::<f64>()) {
-            (Ok(top), Ok(bottom)) if (min..=max).contains(&(top / bottom)) => Ok(top / bottom),
+        let (numerator, denominator) = self.value.split_once('/').unwrap_or((self.value, "1"));
+        match (numerator.parse::<f64>(), denominator.parse::<f64>()) {
+            (Ok(numerator), Ok(denominator))
+                if (min..=max).contains(&(numerator / denominator)) =>
+            {
+                Ok(numerator / denominator)
+            }
             _ => Err(UsageError(format!(
                 "{} takes a number from {min} to {max}, not '{}'",
                 self.name, self.value
@@ -203,26 +219,26 @@ impl<'a> Given<'a> {
         }
     }
 
-    /// A time in seconds, from this minimum to a day.
+    /// Parses a time in seconds, from `min` to a day.
     pub fn seconds(self, min: f64) -> Result<Duration, UsageError> {
         self.number(min, DAY).map(Duration::from_secs_f64)
     }
 
-    /// A time of up to a second, in milliseconds.
+    /// Parses a time in milliseconds, up to a second.
     pub fn millis(self) -> Result<Duration, UsageError> {
         let ms = self.number(0.0, 1000.0)?;
         Ok(Duration::from_secs_f64(ms / 1e3))
     }
 
-    /// One of these things, by its name.
+    /// Looks up the value among named choices.
     pub fn one_of<T>(
         self,
         all: impl IntoIterator<Item = (&'static str, T)>,
     ) -> Result<T, UsageError> {
         let (mut names, mut found) = (Vec::new(), None);
-        for (name, thing) in all {
+        for (name, choice) in all {
             names.push(name.to_owned());
-            found = found.or((name == self.value).then_some(thing));
+            found = found.or((name == self.value).then_some(choice));
         }
         found.ok_or_else(|| {
             let names = join_with_or(&names);
@@ -230,16 +246,19 @@ impl<'a> Given<'a> {
         })
     }
 
-    /// One or more of these things, by their names with commas. They ascend, without duplicates.
+    /// Looks up comma-separated names. The result is sorted and has no duplicates.
     pub fn some_of<T: Ord, I: IntoIterator<Item = (&'static str, T)>>(
         self,
         all: impl Fn() -> I,
     ) -> Result<Vec<T>, UsageError> {
-        let words = self.value.split(',').map(str::trim);
-        let things = words.map(|value| Given { value, ..self }.one_of(all()));
-        let mut things = things.collect::<Result<Vec<T>, UsageError>>()?;
-        things.sort_unstable();
-        things.dedup();
-        Ok(things)
+        let mut choices = self
+            .value
+            .split(',')
+            .map(str::trim)
+            .map(|value| Arg { value, ..self }.one_of(all()))
+            .collect::<Result<Vec<T>, _>>()?;
+        choices.sort_unstable();
+        choices.dedup();
+        Ok(choices)
     }
 }

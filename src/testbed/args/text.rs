@@ -1,19 +1,19 @@
-//! Text files in the forms in which editors save them.
+//! Decodes text files, whichever way an editor saved them.
 
-/// The text of a file, with a line feed at the end of each line.
+/// Decodes a file, and normalises its line endings to `\n`.
 ///
 /// Notepad and PowerShell begin a file with a byte-order mark, or save it as UTF-16. Old editors
 /// end a line with a carriage return alone.
 ///
 /// # Errors
 ///
-/// If a line is not UTF-8. The text names the line: the file may be in any old code page, and its
-/// author must find out which.
+/// If the file is not valid Unicode. The message names the line, because only the author can tell
+/// which legacy code page it uses.
 pub fn decode(bytes: &[u8]) -> Result<String, String> {
     let text = match bytes {
         [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes)?,
         [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes)?,
-        // Without a mark, the zeros of the first letter show the order of the bytes.
+        // Without a BOM, the first letter's zero byte reveals the byte order.
         [1..=255, 0, ..] => decode_utf16(bytes, u16::from_le_bytes)?,
         [0, 1..=255, ..] => decode_utf16(bytes, u16::from_be_bytes)?,
         _ => {
@@ -50,7 +50,7 @@ mod tests {
     }
 
     #[test]
-    fn each_form_of_a_text_is_read_as_the_same_text() {
+    fn every_encoding_decodes_to_the_same_string() {
         for (form, bytes) in [
             ("plain", TEXT.into()),
             ("a byte-order mark", format!("\u{feff}{TEXT}").into_bytes()),
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_in_an_old_code_page_is_refused_with_the_line() {
+    fn a_legacy_code_page_is_rejected_with_the_line_number() {
         let error = decode(b"nodes 3\n0 say H\xe9\n").expect_err("Latin-1");
         assert_eq!(error, "line 2 is not UTF-8; save the file as UTF-8");
         assert!(decode(b"\xff\xfen\0o").is_err());

@@ -72,7 +72,7 @@ mod tests {
             .collect()
     }
 
-    /// A help text without its line breaks.
+    /// Removes line breaks.
     fn flatten(text: &str) -> String {
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     }
@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn each_run_option_is_described_once_and_one_page_shows_them_all() {
+    fn the_options_page_describes_each_run_option_once() {
         let mut names = option_names(options::HELP);
         assert_eq!(names, option_names(&page("options")));
         assert!(page("help").lines().count() < 24 && page("test").lines().count() < 48);
@@ -170,14 +170,18 @@ mod tests {
             "--nemesis-kind",
         ] {
             let UsageError(error) = parse_line(&format!("efficient {name} ?")).expect_err(name);
-            let values = error.split_once(" takes ").unwrap_or_default().1;
-            let values = values.strip_suffix(", not '?'").expect("a list");
+            let values = error
+                .split_once(" takes ")
+                .unwrap_or_default()
+                .1
+                .strip_suffix(", not '?'")
+                .expect("a list");
             assert!(text.contains(&format!(": {values}")), "{name}: {values}");
         }
     }
 
     #[test]
-    fn every_page_fits_80_columns_and_has_a_usage_line_and_a_valid_example() {
+    fn every_page_fits_80_columns_and_has_usage_and_a_valid_example() {
         let overview = flatten(&page("help")).replace(',', "");
         for topic in command_names().chain(["node"]) {
             let text = help(topic).expect(topic);

@@ -1,4 +1,4 @@
-//! Options of Maelstrom that have another form here, or no effect.
+//! Maelstrom options that take another form here, or have no effect.
 
 use hubcast::workload::Name;
 
@@ -8,8 +8,8 @@ use crate::run::options::Options;
 /// Options that may have the value `true` in Maelstrom.
 const FLAGS: [&str; 3] = ["--log-stderr", "--log-net-send", "--log-net-recv"];
 
-/// Options about the machines of the nodes, and whether each one has a value. In Maelstrom, too, all
-/// nodes are processes on this machine, and these options have no effect on them.
+/// Options for remote machines, and whether each takes a value. They have no effect in Maelstrom
+/// either, where all nodes are local processes.
 const WITHOUT_EFFECT: [(&str, bool); 7] = [
     ("--no-ssh", false),
     ("--strict-host-key-checking", false),
@@ -20,8 +20,8 @@ const WITHOUT_EFFECT: [(&str, bool); 7] = [
     ("--ssh-private-key", true),
 ];
 
-/// Returns the arguments of `test` in the form that the testbed reads. The options without an effect
-/// are dropped. `options` records their names, and gets Maelstrom's default workload.
+/// Rewrites the arguments of `test` for our parser. Options without an effect are dropped and
+/// recorded in `options`, which also gets Maelstrom's default workload.
 pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
     options.workload = Name::LinKv;
     let (own, for_nodes) = split_node_args(args);
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn options_about_the_nodes_machines_are_read_and_noted() {
+    fn ssh_options_are_accepted_and_recorded() {
         let line = "test -w echo --username root --no-ssh --log-stderr true --rate 7 -- --no-ssh";
         let options = options(&line.replace(" -- --no-ssh", " --bin x -- --no-ssh"));
         assert_eq!(options.without_effect, ["--username", "--no-ssh"]);

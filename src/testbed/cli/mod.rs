@@ -1,4 +1,4 @@
-//! The command line of the testbed.
+//! The testbed's command line.
 
 mod help;
 mod maelstrom;
@@ -9,7 +9,7 @@ use hubcast::config::{UsageError, find_similar};
 use hubcast::workload::Name;
 
 use crate::args::lookalikes;
-use crate::args::{self, Given, caller};
+use crate::args::{self, Arg, caller};
 use crate::commands::challenges::Challenges;
 use crate::commands::picture::Picture;
 use crate::commands::play::Play;
@@ -57,10 +57,10 @@ pub enum Command {
 
 /// Replaces lookalike characters in option names. Also returns a note about the replacements, which
 /// is empty if there were none.
-pub fn with_plain_names(args: &[String]) -> (Vec<String>, String) {
+pub fn fix_lookalikes(args: &[String]) -> (Vec<String>, String) {
     match args.split_first() {
         Some((command, rest)) => {
-            let (mut args, change) = lookalikes::with_plain_names(&accepted_options(command), rest);
+            let (mut args, change) = lookalikes::fix_lookalikes(&accepted_options(command), rest);
             args.insert(0, command.clone());
             (args, change)
         }
@@ -68,12 +68,12 @@ pub fn with_plain_names(args: &[String]) -> (Vec<String>, String) {
     }
 }
 
-/// Reads the arguments after the program's name.
+/// Parses the arguments after the program's name.
 ///
 /// # Errors
 ///
-/// [`UsageError`] for an unknown command or option, for a missing or bad value, and for options that
-/// contradict each other.
+/// [`UsageError`] for an unknown command or option, for a missing or bad value, and for options
+/// that contradict each other.
 pub fn parse(args: &[String]) -> Result<Command, UsageError> {
     let Some((command, args)) = args.split_first() else {
         return show_help("help");
@@ -104,31 +104,31 @@ pub fn parse(args: &[String]) -> Result<Command, UsageError> {
         "--version" | "-V" | "version" => Ok(Command::Help(VERSION.into())),
         "picture" => parse_picture(args),
         "examples" => match parse_options(command, args, 1, |_| Ok(()))?.pop() {
-            Some(folder) if !folder.is_empty() => Ok(Command::Examples(folder.into())),
-            _ => refuse(caller::adapt_text(
+            Some(dir) if !dir.is_empty() => Ok(Command::Examples(dir.into())),
+            _ => reject(caller::adapt_text(
                 "examples needs a directory, as in ./run.sh examples lesson",
             )),
         },
         "play" => parse_with_shorthand(command, args, Play::set, play_option).map(Command::Play),
         "serve" => parse_with_shorthand(command, args, Serve::set, |_| "-p").map(Command::Serve),
-        other => refuse_command(other),
+        other => reject_command(other),
     }
 }
 
 fn show_help(topic: &str) -> Result<Command, UsageError> {
-    help(topic).map_or_else(|| refuse_command(topic), |text| Ok(Command::Help(text)))
+    help(topic).map_or_else(|| reject_command(topic), |text| Ok(Command::Help(text)))
 }
 
-fn refuse_command<T>(name: &str) -> Result<T, UsageError> {
-    let question = find_similar(name, command_names());
-    let question = question.map_or(String::new(), |similar| format!("did you mean {similar}? "));
+fn reject_command<T>(name: &str) -> Result<T, UsageError> {
+    let question = find_similar(name, command_names())
+        .map_or(String::new(), |similar| format!("did you mean {similar}? "));
     let help = caller::adapt_text("./run.sh help");
-    refuse(format!(
+    reject(format!(
         "unknown command '{name}'; {question}{help} lists all commands"
     ))
 }
 
-/// Reads the options of a run. `defaults` apply to all others.
+/// Parses a run's options on top of `defaults`.
 fn parse_run(defaults: Options, args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Run(Box::new(defaults.with(args)?)))
 }
@@ -139,16 +139,16 @@ fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     let (name, args) = match args {
         [flag, name, args @ ..] if flag == "-w" || flag == "--workload" => (name, args),
         [name, args @ ..] if !name.starts_with('-') => (name, args),
-        _ => return refuse(format!("workload needs a name first; choose from {names}")),
+        _ => return reject(format!("workload needs a name first; choose from {names}")),
     };
     let Some((_, workload)) = Name::ALL.into_iter().find(|(known, _)| known == name) else {
-        return refuse(format!("unknown workload '{name}'; choose from {names}"));
+        return reject(format!("unknown workload '{name}'; choose from {names}"));
     };
     let mut defaults = Options::new(Job::Workload);
     defaults.workload = workload;
     let options = defaults.with(args)?;
     if options.workload != workload {
-        return refuse(format!(
+        return reject(format!(
             "workload {name} conflicts with -w {}",
             options.workload.name()
         ));
@@ -156,7 +156,7 @@ fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Run(Box::new(options)))
 }
 
-/// Reads `test`, which has Maelstrom's options and defaults.
+/// Parses `test`, which has Maelstrom's options and defaults.
 fn parse_test(args: &[String]) -> Result<Command, UsageError> {
     let mut defaults = Options::new(Job::Test);
     let args = maelstrom::adapt(args, &mut defaults);
@@ -169,7 +169,7 @@ fn parse_options(
     command: &str,
     args: &[String],
     max_words: usize,
-    set: impl FnMut(Given<'_>) -> Result<(), UsageError>,
+    set: impl FnMut(Arg<'_>) -> Result<(), UsageError>,
 ) -> Result<Vec<String>, UsageError> {
     let help = accepted_options(command);
     let (words, node_args) = args::parse_with_words(&help, args, set)?;
@@ -177,7 +177,7 @@ fn parse_options(
         return Err(args::unexpected_word(&help, word));
     }
     if !node_args.is_empty() {
-        return refuse(format!("{command} takes no node options"));
+        return reject(format!("{command} takes no node options"));
     }
     Ok(words)
 }
@@ -185,7 +185,7 @@ fn parse_options(
 /// Parses `challenges [ID]...` and its options. The IDs add to those of `--only`.
 fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     let mut challenges = Challenges::default();
-    let set = |given: Given<'_>| challenges.set(given);
+    let set = |arg: Arg<'_>| challenges.set(arg);
     for word in parse_options("challenges", args, usize::MAX, set)? {
         if !word.starts_with(|c: char| c.is_ascii_digit()) {
             let help = accepted_options("challenges");
@@ -194,7 +194,7 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
         challenges.select(&word)?;
     }
     if challenges.virtual_time && (challenges.maelstrom || !challenges.has_nodes_in_memory()) {
-        return refuse(caller::adapt_text(options::NOT_IN_MEMORY));
+        return reject(caller::adapt_text(options::NOT_IN_MEMORY));
     }
     Ok(Command::Challenges(challenges))
 }
@@ -204,13 +204,13 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
 fn parse_with_shorthand<T: Default>(
     command: &str,
     args: &[String],
-    set: fn(&mut T, Given<'_>) -> Result<(), UsageError>,
+    set: fn(&mut T, Arg<'_>) -> Result<(), UsageError>,
     option_for: fn(&str) -> &'static str,
 ) -> Result<T, UsageError> {
     let mut options = T::default();
-    if let [value] = &parse_options(command, args, 1, |given| set(&mut options, given))?[..] {
+    if let [value] = &parse_options(command, args, 1, |arg| set(&mut options, arg))?[..] {
         let name = option_for(value);
-        set(&mut options, Given { name, value })?;
+        set(&mut options, Arg { name, value })?;
     }
     Ok(options)
 }
@@ -218,9 +218,9 @@ fn parse_with_shorthand<T: Default>(
 /// Parses `picture RUN [RUN]` and its options.
 fn parse_picture(args: &[String]) -> Result<Command, UsageError> {
     let mut picture = Picture::default();
-    let runs = parse_options("picture", args, usize::MAX, |given| picture.set(given))?;
+    let runs = parse_options("picture", args, usize::MAX, |arg| picture.set(arg))?;
     if !(1..=2).contains(&runs.len()) {
-        return refuse(format!(
+        return reject(format!(
             "picture takes one or two run directories, not {}",
             runs.len()
         ));
@@ -238,12 +238,12 @@ fn play_option(word: &str) -> &'static str {
 /// Parses what `trace` shows: a story, or an item of a run.
 fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
     let mut trace = Trace::default();
-    trace.words = parse_options("trace", args, usize::MAX, |given| trace.set(given))?;
+    trace.words = parse_options("trace", args, usize::MAX, |arg| trace.set(arg))?;
     match (&trace.words[..], &trace.bin) {
-        ([_, second, ..], Some(_)) => refuse(format!(
+        ([_, second, ..], Some(_)) => reject(format!(
             "unexpected argument '{second}': trace --bin takes one story file"
         )),
-        ([_, _, third, ..], None) => refuse(format!(
+        ([_, _, third, ..], None) => reject(format!(
             "unexpected argument '{third}': trace takes one run and one item"
         )),
         _ => Ok(Command::Trace(trace)),
@@ -254,13 +254,13 @@ fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
 fn parse_no_options(name: &str, args: &[String], command: Command) -> Result<Command, UsageError> {
     match args.first() {
         None => Ok(command),
-        Some(arg) => refuse(format!(
+        Some(arg) => reject(format!(
             "unexpected argument '{arg}': {name} takes no options"
         )),
     }
 }
 
-fn refuse<T>(text: String) -> Result<T, UsageError> {
+fn reject<T>(text: String) -> Result<T, UsageError> {
     Err(UsageError(text))
 }
 
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_command_line_is_refused_with_the_valid_values() {
+    fn usage_errors_name_the_valid_values() {
         for (line, part) in [
             ("jump --help", "unknown command 'jump'"),
             ("challenges 7", "unknown challenge '7'"),

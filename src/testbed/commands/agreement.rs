@@ -3,25 +3,24 @@
 use std::time::Duration;
 
 use super::series::{efficient, measure, metrics};
-use super::{job, open_folder, own_program, print};
+use super::{job, open_run_dir, own_program, print};
 use crate::nodes::Failure;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::run;
 
-/// The compared settings: a name, and the node's arguments.
+/// The settings to compare: a name, and the node's arguments.
 const SETTINGS: [(&str, &str); 3] = [
     ("default", ""),
     ("3d", "--within-ms 585"),
     ("3e", "--within-ms 1700"),
 ];
 
-/// The maximum difference between virtual and real messages per operation, as a share of them.
+/// The largest relative difference between virtual and real messages per operation.
 const MAX_MESSAGE_DIFFERENCE: f64 = 0.05;
 
-/// The maximum difference between virtual and real latencies, for the median and the maximum.
-///
-/// Unit: milliseconds. Real processes on a busy machine are a little late.
+/// The largest difference between virtual and real latencies (median and maximum), in milliseconds.
+/// Real processes run a little late on a busy machine.
 const MAX_LATENCY_DIFFERENCE: u64 = 30;
 
 /// Runs the same settings with real processes and in virtual time, and prints the table. Returns
@@ -31,8 +30,8 @@ const MAX_LATENCY_DIFFERENCE: u64 = 30;
 ///
 /// [`Failure`] if a node dies or files cannot be written.
 pub fn main() -> Result<bool, Failure> {
-    let folder = open_folder("agreement", "agreement")?;
-    let (folder, program) = (&folder.path, own_program()?);
+    let dir = open_run_dir("agreement", "agreement")?;
+    let (dir, program) = (&dir.path, own_program()?);
     let mut text = format!(
         "{:<10}{:>9}{:>24}{:>10}{:>10}\n",
         "settings", "clock", "messages per operation", "median", "maximum"
@@ -43,11 +42,11 @@ pub fn main() -> Result<bool, Failure> {
             quiet: Duration::from_secs(3),
             ..efficient(args)
         };
-        let recording = Recording::create(folder)?;
-        let mut nodes = job::start_nodes(&options, &program, folder)?;
+        let recording = Recording::create(dir)?;
+        let mut nodes = job::start_nodes(&options, &program, dir)?;
         let (result, _) = run(&options, &mut nodes, recording, false)?;
         nodes.stop();
-        let in_memory = measure(&options, folder)?;
+        let in_memory = measure(&options, dir)?;
         // Two broken runs could agree, too.
         if let Some(problem) = result.problems.iter().chain(&in_memory.problems).next() {
             print(&format!("{text}\nFAIL: a run is invalid: {problem}\n"));

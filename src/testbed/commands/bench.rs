@@ -1,10 +1,8 @@
-//! Measures the speed of a real node over real pipes, of the parser and the encoder, the time for
-//! the worst possible lines, and the memory of a node.
+//! Benchmarks a real node over pipes, the parser and the encoder, worst-case lines, and memory use.
 //!
-//! Each result is the median of five rounds. Except for the parser and the encoder, the whole
-//! process of a node is measured. The requests are ready before the measurement begins. One thread
-//! writes them, and another one only counts line breaks. So the node is the bottleneck, not its
-//! client.
+//! Each result is the median of five rounds. Except for the parser and the encoder, it covers the
+//! whole node process. Requests are prepared in advance; one thread writes them and another only
+//! counts newlines, so that the node is the bottleneck.
 
 use std::io::{Read, Write};
 use std::path::Path;
@@ -22,35 +20,33 @@ use hubcast::link::Segment;
 use hubcast::message::{self, Message};
 use hubcast::stdio;
 
-/// The number of rounds for each measurement.
 const ROUNDS: usize = 5;
 
-/// Requests of one round. They take about half a second.
+/// Requests per round. They take about half a second.
 const REQUESTS: usize = 1_000_000;
 
-/// Reads of one round, each with [`READ_VALUES`] values.
+/// Reads per round.
 const READS: usize = 20_000;
 
-/// Values of each read, as many as a node has at the end of a standard run.
+/// Values per read: as many as a node has at the end of a standard run.
 const READ_VALUES: i64 = 1000;
 
-/// Deltas of one round, each with [`DELTA_VALUES`] values.
+/// Deltas per round.
 const DELTAS: usize = 200_000;
 
-/// Values of a delta, as many as the hub batches by default.
+/// Values per delta: as many as the hub batches by default.
 const DELTA_VALUES: usize = 8;
 
-/// Values of a read without neighbouring numbers, which is the slowest one to encode.
+/// Values in a read without consecutive numbers, which is the slowest kind to encode.
 const SPARSE_VALUES: usize = 300_000;
 
-/// The unit in which Linux reports processor time.
+/// The unit in which Linux reports CPU time.
 const TICK: Duration = Duration::from_millis(10);
 
-/// The sets whose reads are compared with writing all values anew: the number of values, and the
-/// number of reads of one round.
+/// The sets on which reads are compared with encoding from scratch: values, and reads per round.
 const SETS: [(i64, usize); 3] = [(1000, 20_000), (300_000, 200), (1_000_000, 60)];
 
-/// A node with its input and output. It is killed when this value is dropped.
+/// A node process, which is killed on drop.
 struct Node {
     process: Group,
     stdin: ChildStdin,
@@ -58,13 +54,13 @@ struct Node {
 }
 
 impl Node {
-    /// Starts a node. With a `folder` it has a journal there. Any previous journal is deleted.
-    fn start(program: &Path, folder: Option<&Path>) -> Result<Node, Failure> {
+    /// Starts a node, with a fresh journal in `dir` if there is one.
+    fn start(program: &Path, dir: Option<&Path>) -> Result<Node, Failure> {
         let mut command = Command::new(program);
         command.args(["--log", "error"]);
-        if let Some(folder) = folder {
-            cleanup::delete_journal(folder, "n1");
-            command.arg("--data-dir").arg(folder);
+        if let Some(dir) = dir {
+            cleanup::delete_journal(dir, "n1");
+            command.arg("--data-dir").arg(dir);
         }
         let mut process = Group::start(command.stdin(Stdio::piped()).stdout(Stdio::piped()))?;
         let (Some(stdin), Some(stdout), _) = process.pipes() else {
@@ -77,8 +73,8 @@ impl Node {
         })
     }
 
-    /// Writes `input`, and reads the output in pieces until `is_end` returns true for one of them.
-    /// Returns the time and the number of bytes that were read.
+    /// Writes `input`, and reads chunks of output until `is_end` accepts one. Returns the elapsed
+    /// time and the number of bytes read.
     fn exchange_until(
         &mut self,
         input: &[u8],
@@ -106,27 +102,36 @@ impl Node {
     /// Writes the requests in `input`, and reads a reply to each.
     fn exchange(&mut self, input: &[u8]) -> Result<(Duration, usize), Failure> {
         let (replies, mut lines) = (count_lines(input), 0);
-        self.exchange_until(input, |piece| {
-            lines += count_lines(piece);
+        self.exchange_until(input, |chunk| {
+            lines += count_lines(chunk);
             lines >= replies
         })
     }
 
-    /// The processor time of the node so far; `None` if the system does not report it.
-    fn processor_time(&self) -> Option<Duration> {
+    /// The node's CPU time so far, if the system reports it.
+    fn cpu_time(&self) -> Option<Duration> {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.process.id())).ok()?;
-        // The name of the program is in brackets, and may contain blanks.
+        // The program's name is in parentheses, and may contain spaces.
         let (_, fields) = stat.rsplit_once(')')?;
-        let ticks = fields.split_whitespace().skip(11).take(2);
-        let ticks: u64 = ticks.filter_map(|ticks| ticks.parse::<u64>().ok()).sum();
+        let ticks: u64 = fields
+            .split_whitespace()
+            .skip(11)
+            .take(2)
+            .filter_map(|ticks| ticks.parse::<u64>().ok())
+            .sum();
         Some(TICK * ticks as u32)
     }
 
-    /// The maximum memory of the node so far, in KiB; `None` if the system does not report it.
+    /// The node's peak memory in KiB, if the system reports it.
     fn peak_memory(&self) -> Option<u64> {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.process.id())).ok()?;
-        let line = status.lines().find(|line| line.starts_with("VmHWM:"))?;
-        line.split_whitespace().nth(1)?.parse().ok()
+        std::fs::read_to_string(format!("/proc/{}/status", self.process.id()))
+            .ok()?
+            .lines()
+            .find(|line| line.starts_with("VmHWM:"))?
+            .split_whitespace()
+            .nth(1)?
+            .parse()
+            .ok()
     }
 }
 
@@ -214,8 +219,7 @@ fn median(mut results: Vec<f64>) -> f64 {
     results[results.len() / 2]
 }
 
-/// How many requests a new node answers in a second. Before the measurement it answers the `first`
-/// requests.
+/// Measures requests per second on a fresh node. The `first` requests are not timed.
 fn measure_rate(
     program: &Path,
     journal: Option<&Path>,
@@ -232,7 +236,7 @@ fn measure_rate(
     Ok(median(rates))
 }
 
-/// How many bytes `work` handles in a second. One call of it handles `bytes`.
+/// Measures bytes per second, given that one call of `work` handles `bytes`.
 fn measure_throughput(bytes: usize, mut work: impl FnMut()) -> f64 {
     let results = (0..ROUNDS).map(|_| {
         let started = Instant::now();
@@ -242,11 +246,11 @@ fn measure_throughput(bytes: usize, mut work: impl FnMut()) -> f64 {
     median(results.collect())
 }
 
-/// The worst possible lines for a parser, each with `size` bytes.
+/// Worst-case lines for a parser, `size` bytes each.
 fn worst_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
-    let fill = |open: &str, piece: &str, close: &str| {
-        let count = (size - open.len() - close.len()) / piece.len();
-        (open.to_owned() + &piece.repeat(count) + close).into_bytes()
+    let fill = |open: &str, chunk: &str, close: &str| {
+        let count = (size - open.len() - close.len()) / chunk.len();
+        (open.to_owned() + &chunk.repeat(count) + close).into_bytes()
     };
     [
         ("one long string", fill("\"", "a", "\"")),
@@ -262,7 +266,7 @@ fn worst_lines(size: usize) -> [(&'static str, Vec<u8>); 6] {
 ///
 /// # Errors
 ///
-/// [`Failure`] if a node cannot be started or does not answer.
+/// [`Failure`] if a node cannot be started or does not reply.
 pub fn main() -> Result<String, Failure> {
     let program = &super::own_program()?;
     let parts = [
@@ -283,25 +287,25 @@ fn megabytes(rate: f64) -> String {
     format!("{:.0} MB/s", rate / 1e6)
 }
 
-/// Measures how many requests and deltas a node handles in a second.
+/// Measures requests and deltas per second.
 fn measure_requests(program: &Path) -> Result<String, Failure> {
     let per_second = |rate: f64| format!("{:.2} M/s", rate / 1e6);
     let mut text = String::new();
     let alone = create_init(&["n1"]);
     let requests = broadcasts(0..REQUESTS as i64);
-    let folder = &*caller::runs_folder().join("bench");
-    for (name, journal) in [("in memory", None), ("with a journal", Some(folder))] {
+    let dir = &*caller::runs_dir().join("bench");
+    for (name, journal) in [("in memory", None), ("with a journal", Some(dir))] {
         let rate = measure_rate(program, journal, &alone, &requests)?;
         text += &row(&format!("broadcasts, {name}"), per_second(rate));
     }
 
     let first = [alone, broadcasts(0..READ_VALUES)].concat();
-    for (name, journal) in [("", None), (", with a journal", Some(folder))] {
+    for (name, journal) in [("", None), (", with a journal", Some(dir))] {
         let rate = measure_rate(program, journal, &first, &reads(READS))?;
         let name = format!("reads of {READ_VALUES} values{name}");
         text += &row(&name, format!("{:.0} k/s", rate / 1e3));
     }
-    cleanup::delete_journal(folder, "n1");
+    cleanup::delete_journal(dir, "n1");
 
     let deltas = deltas();
     let mut delta_rates = Vec::new();
@@ -310,8 +314,8 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
         node.exchange(&create_init(&["n0", "n1"]))?;
         // The output also has acks, so counting lines would not work.
         let mut output = Vec::new();
-        let (time, _) = node.exchange_until(&deltas, |piece| {
-            output.extend_from_slice(piece);
+        let (time, _) = node.exchange_until(&deltas, |chunk| {
+            output.extend_from_slice(chunk);
             output.windows(7).any(|part| part == b"echo_ok")
         })?;
         delta_rates.push(DELTAS as f64 / time.as_secs_f64());
@@ -320,35 +324,36 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
     Ok(text + &row(&name, per_second(median(delta_rates))))
 }
 
-/// Measures the processor time of a read that follows a broadcast, and compares it with the time to
-/// write all values anew. Both are measured at the same time, so the machine's load matters little.
+/// Compares the CPU time of a read after a broadcast with that of encoding all values from scratch.
+/// The two are interleaved, so the machine's load matters little.
 fn measure_reads(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     for (count, reads) in SETS {
-        for (name, distance) in [("", 1), (", sparse", 9_973)] {
-            let values = |from: i64, to: i64| (from..to).map(move |value| value * distance);
+        for (name, stride) in [("", 1), (", sparse", 9_973)] {
+            let values = |from: i64, to: i64| (from..to).map(move |value| value * stride);
             let mut node = Node::start(program, None)?;
             node.exchange(&create_init(&["n1"]))?;
             node.exchange(&broadcasts(values(0, count)))?;
-            let (mut set, mut anew) = (values(0, count).collect::<IntervalSet>(), Duration::ZERO);
-            let (mut list, before) = (Vec::new(), node.processor_time());
+            let (mut set, mut from_scratch) =
+                (values(0, count).collect::<IntervalSet>(), Duration::ZERO);
+            let (mut list, before) = (Vec::new(), node.cpu_time());
             for read in 0..reads as i64 {
                 let value = count + read;
                 let mut requests = broadcasts(values(value, value + 1));
                 requests.extend(self::reads(1));
                 node.exchange(&requests)?;
-                set.insert(value * distance);
+                set.insert(value * stride);
                 let started = Instant::now();
                 list.clear();
                 set.encode(&mut list);
                 std::hint::black_box(&list);
-                anew += started.elapsed();
+                from_scratch += started.elapsed();
             }
-            let after = node.processor_time();
+            let after = node.cpu_time();
             let result = after.zip(before).map(|(after, before)| {
                 let time = (after - before).as_secs_f64();
                 let each = time / reads as f64 * 1e6;
-                format!("{each:.0} us, x{:.2}", time / anew.as_secs_f64())
+                format!("{each:.0} us, x{:.2}", time / from_scratch.as_secs_f64())
             });
             text += &row(
                 &format!("read of {count} values{name}"),
@@ -360,7 +365,7 @@ fn measure_reads(program: &Path) -> Result<String, Failure> {
     Ok(text)
 }
 
-/// Measures how many bytes the parser and the encoder handle in a second.
+/// Measures the throughput of the parser and the encoder.
 fn measure_codec() -> String {
     let mut text = String::new();
     let requests = broadcasts(0..100_000);
@@ -415,8 +420,8 @@ fn measure_codec() -> String {
     text
 }
 
-/// Measures how long the parser needs for the worst lines of the maximum length, and whether this
-/// is slower for each byte than with shorter lines.
+/// Times the parser on worst-case lines of the maximum length, and compares the cost per byte with
+/// shorter lines.
 fn measure_worst_lines() -> String {
     let mut text = String::new();
     let (small, large) = (worst_lines(1 << 20), worst_lines(stdio::MAX_LINE));
@@ -443,8 +448,8 @@ fn measure_worst_lines() -> String {
 fn measure_memory(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     let shown = |kib: Option<u64>| kib.map_or("-".into(), |kib| format!("{kib} KiB"));
-    for (name, distance) in [("dense", 1), ("sparse", 1000)] {
-        let values = (0..1_000_000).map(|value| value * distance);
+    for (name, stride) in [("dense", 1), ("sparse", 1000)] {
+        let values = (0..1_000_000).map(|value| value * stride);
         let input = [create_init(&["n1"]), broadcasts(values)].concat();
         let mut node = Node::start(program, None)?;
         node.exchange(&input)?;

@@ -1,7 +1,7 @@
 //! Compares hubcast with the star in four situations: when does the full node pay off?
 //!
-//! The minimalist node `star.rs` is nearly as good in a healthy network. The full node is for all
-//! others. `./run.sh efficient --virtual --verbose` prints this table.
+//! The minimalist node `star.rs` is nearly as good in a healthy network. The full node is for
+//! everything else. `./run.sh efficient --virtual --verbose` prints this table.
 
 use std::path::Path;
 
@@ -13,36 +13,36 @@ use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::world::nemesis::Tool;
 
-/// The latency target in the second row. Unit: milliseconds.
+/// The latency target in the second row, in milliseconds.
 const LONG_TARGET: u64 = 1700;
 
-/// The time of the load in a run with faults, which is enough for two of them. Unit: seconds.
-const FAULTS_TIME: u64 = 5;
+/// The time limit of a run with faults, in seconds. It allows for two faults.
+const FAULT_RUN_SECS: u64 = 5;
 
-/// Returns the table for the results of hubcast's own verbose virtual run; `None` after any other run, or
-/// with other settings. The files of the runs go to `folder`, which is deleted at the end.
+/// Returns the table after hubcast's default verbose virtual run, and `None` after any other. The
+/// extra runs write to `dir`, which is deleted afterwards.
 ///
 /// # Errors
 ///
 /// [`Failure`] if a run or its files fail.
-pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failure> {
+pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> {
     let options = &result.options;
     if !options.verbose || options.job != Job::Efficient || options.typed != ["--virtual"] {
         return Ok(None);
     }
     let seed = options.seed;
-    let run = |options: Options| measure(&Options { seed, ..options }, folder);
+    let run = |options: Options| measure(&Options { seed, ..options }, dir);
     let run_star = |options: Options| {
         let bin = Some(Program::built_in_star());
         run(Options { bin, ..options })
     };
     let both = |options: Options| Ok::<_, Failure>([run_star(options.clone())?, run(options)?]);
     let star = run_star(efficient(""))?;
-    let cuts = both(with_faults(Tool::Partition, "majority"))?;
+    let partitions = both(with_faults(Tool::Partition, "majority"))?;
     let kills = both(with_faults(Tool::Kill, "one"))?;
     let patient = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
 
-    cleanup::delete(folder, &[]);
+    cleanup::delete(dir, &[]);
 
     let messages = |result: &RunResult| match result.messages_per_op {
         Some(messages) => format!("{messages:.2}"),
@@ -55,13 +55,16 @@ pub fn table(result: &RunResult, folder: &Path) -> Result<Option<String>, Failur
     let lost = |result: &RunResult| result.verdict.lost.len().to_string();
     let heading = ["star".into(), "hubcast".into()];
     let long_target = format!("messages per op, {LONG_TARGET} ms latency target");
-    let (cuts, kills) = (cuts.each_ref().map(recovery), kills.each_ref().map(lost));
+    let (partitions, kills) = (
+        partitions.each_ref().map(recovery),
+        kills.each_ref().map(lost),
+    );
     let rows = [
         ("hubcast compared with the minimal node", heading),
         ("messages per op", [messages(&star), messages(result)]),
-        // The star always waits for the same time.
+        // The star's batching delay is fixed.
         (&long_target, [messages(&star), messages(&patient)]),
-        ("median recovery from a majority partition", cuts),
+        ("median recovery from a majority partition", partitions),
         ("values lost in two kills (no journals)", kills),
     ];
     let rows = rows.map(|(name, [star, own])| format!("{name:<47}{star:>11}{own:>11}\n"));
@@ -78,7 +81,7 @@ fn with_faults(tool: Tool, kind: &'static str) -> Options {
         virtual_time: true,
         nemesis: vec![tool],
         nemesis_kind: Some(kind),
-        time_limit: std::time::Duration::from_secs(FAULTS_TIME),
+        time_limit: std::time::Duration::from_secs(FAULT_RUN_SECS),
         // The star has no journal, so hubcast gets none either.
         volatile: tool == Tool::Kill,
         ..Options::new(job)
@@ -90,29 +93,34 @@ mod tests {
     use super::*;
     use crate::tests::in_scratch_folder;
 
-    fn table_of(options: &Options) -> Option<String> {
-        in_scratch_folder(|folder| {
-            let result = measure(options, folder).expect("a run");
-            table(&result, &folder.join("comparison")).expect("a table")
+    fn table_for(options: &Options) -> Option<String> {
+        in_scratch_folder(|dir| {
+            let result = measure(options, dir).expect("a run");
+            table(&result, &dir.join("comparison")).expect("a table")
         })
     }
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn the_full_node_pays_off_with_a_longer_promise_after_a_cut_and_after_kills() {
+    fn the_full_node_beats_the_star_in_every_row() {
         let typed = vec!["--virtual".into()];
-        let table = table_of(&Options {
+        let table = table_for(&Options {
             typed,
             verbose: true,
             ..efficient("")
         })
         .expect("a table");
-        let rows = table.lines().skip(1).map(|row| {
-            let cells = row[47..].split_whitespace();
-            let numbers: Vec<f64> = cells.filter_map(|cell| cell.parse().ok()).collect();
-            (row, numbers)
-        });
-        let rows: Vec<_> = rows.collect();
+        let rows: Vec<_> = table
+            .lines()
+            .skip(1)
+            .map(|row| {
+                let numbers: Vec<f64> = row[47..]
+                    .split_whitespace()
+                    .filter_map(|cell| cell.parse().ok())
+                    .collect();
+                (row, numbers)
+            })
+            .collect();
         assert_eq!(rows.len(), 4, "{table}");
         for (row, numbers) in rows {
             assert!(numbers[1] < numbers[0], "{row}");
@@ -120,10 +128,10 @@ mod tests {
     }
 
     #[test]
-    fn other_settings_have_no_such_table() {
+    fn other_settings_get_no_table() {
         let typed = ["--virtual", "--rate", "1"].map(String::from).into();
         assert_eq!(
-            table_of(&Options {
+            table_for(&Options {
                 typed,
                 verbose: true,
                 rate: 1.0,

@@ -10,8 +10,8 @@ use crate::workloads::plural;
 
 /// Pairs the name of each file in some directories of `src/lesson` with its text.
 macro_rules! files {
-    ($($folder:literal: [$($name:literal)*])*) => {
-        &[$($(($name, include_str!(concat!("../../lesson/", $folder, "/", $name))),)*)*]
+    ($($dir:literal: [$($name:literal)*])*) => {
+        &[$($(($name, include_str!(concat!("../../lesson/", $dir, "/", $name))),)*)*]
     };
 }
 
@@ -39,13 +39,13 @@ const FILES: &[(&str, &str)] = files! {
     ]
 };
 
-/// Writes the files that `folder` does not have yet, and returns a summary. Scripts are executable.
+/// Writes the files that `dir` does not have yet, and returns a summary. Scripts are executable.
 ///
 /// # Errors
 ///
 /// [`Failure`] if the directory or a file cannot be created.
-pub fn main(folder: &Path) -> Result<String, Failure> {
-    std::fs::create_dir_all(folder).map_err(with_path(folder))?;
+pub fn main(dir: &Path) -> Result<String, Failure> {
+    std::fs::create_dir_all(dir).map_err(with_path(dir))?;
     let mut kept = 0;
     for (name, text) in FILES {
         let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
@@ -53,10 +53,10 @@ pub fn main(folder: &Path) -> Result<String, Failure> {
             .write(true)
             .create_new(true)
             .mode(mode)
-            .open(folder.join(name));
+            .open(dir.join(name));
         match file.and_then(|mut file| file.write_all(text.as_bytes())) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => kept += 1,
-            result => result.map_err(with_path(&folder.join(name)))?,
+            result => result.map_err(with_path(&dir.join(name)))?,
         }
     }
     let written = plural(FILES.len() - kept, "file");
@@ -64,7 +64,7 @@ pub fn main(folder: &Path) -> Result<String, Failure> {
         0 => String::new(),
         _ => format!("; kept {kept} already there"),
     };
-    Ok(format!("Wrote {written} to {}{kept}\n", folder.display()))
+    Ok(format!("Wrote {written} to {}{kept}\n", dir.display()))
 }
 
 #[cfg(test)]
@@ -76,25 +76,25 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     #[test]
-    fn every_program_and_story_is_written_and_the_readers_edits_are_kept() {
-        in_scratch_folder(|folder| {
-            main(folder).expect("a writable folder");
+    fn writes_every_example_and_keeps_the_readers_edits() {
+        in_scratch_folder(|dir| {
+            main(dir).expect("a writable directory");
             let lesson = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lesson");
             for part in ["programs", "stories"] {
                 for entry in fs::read_dir(lesson.join(part)).expect(part).flatten() {
-                    let copy = fs::read(folder.join(entry.file_name()));
+                    let copy = fs::read(dir.join(entry.file_name()));
                     assert_eq!(copy.ok(), fs::read(entry.path()).ok(), "{entry:?}");
                 }
             }
-            let script = folder.join("01-alone.py");
+            let script = dir.join("01-alone.py");
             assert_ne!(
                 script.metadata().expect("a file").permissions().mode() & 0o100,
                 0
             );
 
             fs::write(&script, "mine").expect("a file");
-            fs::remove_file(folder.join("one.story")).expect("a file");
-            let summary = main(folder).expect("a writable folder");
+            fs::remove_file(dir.join("one.story")).expect("a file");
+            let summary = main(dir).expect("a writable directory");
             assert!(summary.starts_with("Wrote 1 file to "), "{summary}");
             assert_eq!(fs::read_to_string(script).expect("a file"), "mine");
         });

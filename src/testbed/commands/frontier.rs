@@ -3,32 +3,30 @@
 //! `./run.sh frontier` prints two tables, and draws both in `target/runs/frontier/frontier.svg`.
 //! `src/docs/measurements.md` has the tables.
 //!
-//! **The bound.** The network takes two latencies of the target D, so the time T is left. Each
-//! leaf receives the values of the other leaves, L' a second. A message to it can only have values
-//! that clients sent within T, so there is at least one message for each T + 1/L'. A leaf must send
-//! its own values within T after the oldest one, so there is at least one message for each T + n/L.
-//! A real protocol needs more messages than that, because it does not know the future, and because
-//! it needs acks.
+//! **The bound.** The network uses up two latencies of the target D, which leaves a time T. Each
+//! leaf receives L' values per second from the other leaves. A message to it can only carry values
+//! sent within T of each other, so it takes at least one message per T + 1/L'. A leaf must also
+//! send its own values within T of the oldest, which takes at least one message per T + n/L. A real
+//! protocol needs more, because it cannot see the future and has to send acks.
 
 use std::fmt::Write;
 use std::path::Path;
 use std::time::Duration;
 
-use super::open_folder;
+use super::open_run_dir;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::run::options::Options;
 
-/// The latency targets of the first table, with the default rate. Unit: milliseconds.
+/// The latency targets in the first table, in milliseconds. The rate is the default.
 const TARGETS: [u64; 12] = [
     250, 300, 350, 400, 500, 600, 800, 1000, 1250, 1500, 2000, 2500,
 ];
 
-/// The rates of the second table, with the default target. Unit: operations a second.
+/// The rates in the second table, in operations per second. The target is the default.
 const RATES: [f64; 7] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0];
 
-/// The minimum number of operations of a run. Half of them are values. At low rates a run takes
-/// longer for this reason.
+/// The fewest operations in a run, so runs at low rates take longer. Half of them are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;
 
 /// One row of a table, and one point of a plot.
@@ -37,9 +35,9 @@ struct Point {
     at: f64,
     /// Messages per operation.
     messages: f64,
-    /// The lower bound of `messages`; `None` if there is none.
+    /// The lower bound on `messages`, if there is one.
     bound: Option<f64>,
-    /// The quantiles of the stable latency. Unit: milliseconds.
+    /// Stable latency quantiles, in milliseconds.
     median: u64,
     p95: u64,
     max: u64,
@@ -48,9 +46,11 @@ struct Point {
 impl Point {
     fn row(&self) -> String {
         let bound = self.bound.map_or("-".into(), |bound| format!("{bound:.2}"));
-        let part = (self.bound).map_or("-".into(), |bound| format!("{:.2}", self.messages / bound));
+        let ratio = self
+            .bound
+            .map_or("-".into(), |bound| format!("{:.2}", self.messages / bound));
         format!(
-            "{:>24.2}{bound:>8}{part:>9}{:>6} ms{:>6} ms{:>7} ms\n",
+            "{:>24.2}{bound:>8}{ratio:>9}{:>6} ms{:>6} ms{:>7} ms\n",
             self.messages, self.median, self.p95, self.max
         )
     }
@@ -62,43 +62,43 @@ impl Point {
 ///
 /// [`Failure`] if a run or its files fail.
 pub fn main() -> Result<String, Failure> {
-    let folder = open_folder("frontier", "frontier")?;
-    let head = |name: &str| {
+    let dir = open_run_dir("frontier", "frontier")?;
+    let header = |name: &str| {
         format!(
             "{name:>11}{:>24}{:>8}{:>9}{:>9}{:>9}{:>10}\n",
             "messages per operation", "bound", "ratio", "p50", "p95", "maximum"
         )
     };
     let (mut by_target, mut by_rate) = (Vec::new(), Vec::new());
-    let mut text = head("target");
+    let mut text = header("target");
     for within in TARGETS {
         let options = efficient(&format!("--within-ms {within}"));
-        let point = measure_point(within as f64, &options, &folder.path)?;
+        let point = measure_point(within as f64, &options, &dir.path)?;
         text += &format!("{within:>8} ms{}", point.row());
         by_target.push(point);
     }
-    text += &format!("\n{}", head("ops/s"));
+    text += &format!("\n{}", header("ops/s"));
     for rate in RATES {
         let options = Options {
             rate,
             time_limit: Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0)),
             ..efficient("")
         };
-        let point = measure_point(rate, &options, &folder.path)?;
+        let point = measure_point(rate, &options, &dir.path)?;
         text += &format!("{rate:>11}{}", point.row());
         by_rate.push(point);
     }
     text += "\nbound: the fewest messages with which any single-hub protocol can meet the\n\
              latency target, not counting acks\n\
              ratio: messages per operation divided by the bound\n";
-    let path = folder.path.join("frontier.svg");
+    let path = dir.path.join("frontier.svg");
     std::fs::write(&path, draw_plots(&by_target, &by_rate))?;
     Ok(format!("{text}plot: {}\n", path.display()))
 }
 
-/// Runs these options. `at` is the latency target or the rate.
-fn measure_point(at: f64, options: &Options, folder: &Path) -> Result<Point, Failure> {
-    let (messages, [median, p95, max]) = metrics(&measure(options, folder)?);
+/// `at` is the point's latency target or rate.
+fn measure_point(at: f64, options: &Options, dir: &Path) -> Result<Point, Failure> {
+    let (messages, [median, p95, max]) = metrics(&measure(options, dir)?);
     Ok(Point {
         at,
         messages,
@@ -109,33 +109,33 @@ fn measure_point(at: f64, options: &Options, folder: &Path) -> Result<Point, Fai
     })
 }
 
-/// The lower bound of messages per operation, for any protocol in which n - 1 leaves send to one
-/// hub and every value reaches all nodes within D. Each value goes over two links then.
+/// A lower bound on messages per operation, for any protocol in which n - 1 leaves send to one hub
+/// and every value reaches all nodes within D. Each value crosses two links.
 ///
-/// Clients send L values a second (half of the operations), at random times to random nodes. The
-/// latency of a message is l. So the time T = D - 2l is left for batching. If T is not above 0,
-/// there is no bound.
+/// Clients send L values per second (half of the operations), at random times to random nodes. With
+/// a message latency of l, that leaves T = D - 2l for batching. There is no bound unless T is
+/// positive.
 ///
 /// - *Messages to a leaf.* Consider the other leaves' values in one message. The message arrives at
-///   least 2l after the newest of them, and at most D after the oldest. So all of them are from a
-///   time span of T. The n - 2 other leaves have values at the rate L' = L (n - 2)/n. The number of
-///   messages is the lowest if each span begins with the first value that no message has carried
-///   yet. Then there is one message for each T + 1/L'.
-/// - *Messages from a leaf.* A leaf must send its own values within T after the oldest of them.
-///   They have the rate L/n, so there is one message for each T + n/L.
+///   least 2l after the newest of them, and at most D after the oldest. So they all fall within a
+///   span of T. The n - 2 other leaves produce values at the rate L' = L (n - 2)/n. The number of
+///   messages is lowest if each span begins with the first value that no message has carried yet.
+///   Then there is one message per T + 1/L'.
+/// - *Messages from a leaf.* A leaf must send its own values within T of the oldest. They arrive at
+///   the rate L/n, so there is one message per T + n/L.
 ///
-/// No message is both to and from a leaf. So all leaves together need at least
-/// (n - 1) (1/(T + 1/L') + 1/(T + n/L)) messages a second. The hub's own values and acks are left
-/// out, so the bound may be too low, but never too high. Perhaps no protocol can reach it: the
-/// bound assumes that all nodes know the future, that the best times of one leaf do not disturb
-/// those of another, and that a message to a leaf never waits for one from another leaf.
+/// No message is both to and from a leaf. So all leaves together need at least (n - 1) (1/(T +
+/// 1/L') + 1/(T + n/L)) messages per second. The hub's own values and acks are left out, so the
+/// bound may be too low, but never too high. Perhaps no protocol can reach it: the bound assumes
+/// that all nodes know the future, that one leaf's best schedule never conflicts with another's,
+/// and that a message to a leaf never waits for one from another leaf.
 ///
-/// The question when waiting saves a message, and when it only costs time, is the *dynamic TCP
+/// Deciding when waiting saves a message and when it only costs time is the *dynamic TCP
 /// acknowledgment problem* (Dooly, Goldman and Scott, 1998). In trees it is *delay-sensitive
 /// aggregation* (Oswald, Schmid and Wattenhofer, 2008).
 fn lower_bound(options: &Options) -> Option<f64> {
-    let promise = options.promise()?;
-    let span = promise
+    let span = options
+        .promise()?
         .within
         .checked_sub(options.network.latency * 2)?
         .as_secs_f64();
@@ -151,21 +151,21 @@ fn lower_bound(options: &Options) -> Option<f64> {
 
 /// A plot with messages per operation on the vertical axis. Both axes are logarithmic.
 struct Panel {
-    /// The left edge. Unit: pixels, as for all positions here.
+    /// The left edge. All positions are in pixels.
     left: f64,
-    /// The name of the horizontal axis.
+    /// The horizontal axis's label.
     name: &'static str,
-    /// The first and the last value of this axis.
+    /// The horizontal axis's range.
     range: [f64; 2],
     /// The values with a grid line and a label.
-    marks: &'static [f64],
+    ticks: &'static [f64],
 }
 
 impl Panel {
     const WIDTH: f64 = 380.0;
     const TOP: f64 = 60.0;
     const BOTTOM: f64 = 400.0;
-    /// The first and the last value of the vertical axis.
+    /// The vertical axis's range.
     const MESSAGES: [f64; 2] = [0.1, 30.0];
 
     fn x(&self, at: f64) -> f64 {
@@ -182,11 +182,11 @@ impl Panel {
     fn draw_grid(&self, svg: &mut String) {
         let (left, right) = (self.left, self.left + Self::WIDTH);
         let (top, bottom) = (Self::TOP, Self::BOTTOM);
-        for mark in self.marks {
-            let at = self.x(*mark);
+        for tick in self.ticks {
+            let at = self.x(*tick);
             let _ = writeln!(
                 svg,
-                "<path d=\"M{at:.1} {top}V{bottom}\" stroke=\"#ddd\"/><text x=\"{at:.1}\" y=\"418\" text-anchor=\"middle\">{mark}</text>"
+                "<path d=\"M{at:.1} {top}V{bottom}\" stroke=\"#ddd\"/><text x=\"{at:.1}\" y=\"418\" text-anchor=\"middle\">{tick}</text>"
             );
         }
         for messages in [0.1, 0.2, 0.5, 1.0, 2.0, 5.0, 10.0, 20.0] {
@@ -210,9 +210,11 @@ impl Panel {
     fn draw(&self, points: &[Point], svg: &mut String) {
         self.draw_grid(svg);
         let line = |points: Vec<(f64, f64)>| {
-            let places = points.iter();
-            let places = places.map(|(at, y)| format!("{:.1} {:.1}", self.x(*at), Self::y(*y)));
-            places.collect::<Vec<_>>().join("L")
+            points
+                .iter()
+                .map(|(at, y)| format!("{:.1} {:.1}", self.x(*at), Self::y(*y)))
+                .collect::<Vec<_>>()
+                .join("L")
         };
         let bounds = points.iter().filter_map(|p| Some((p.at, p.bound?)));
         let _ = writeln!(
@@ -250,14 +252,14 @@ fn draw_plots(by_target: &[Point], by_rate: &[Point]) -> String {
         left: 70.0,
         name: "latency target (ms), at 100 ops/s",
         range: [225.0, 2800.0],
-        marks: &[250.0, 400.0, 600.0, 1000.0, 1500.0, 2500.0],
+        ticks: &[250.0, 400.0, 600.0, 1000.0, 1500.0, 2500.0],
     };
     target.draw(by_target, &mut svg);
     let rate = Panel {
         left: 520.0,
         name: "ops/s, at a latency target of 400 ms",
         range: [0.8, 1250.0],
-        marks: &RATES,
+        ticks: &RATES,
     };
     rate.draw(by_rate, &mut svg);
     svg + "</svg>\n"
@@ -275,8 +277,8 @@ mod tests {
     }
 
     #[test]
-    fn the_bound_is_the_minimum_of_messages_to_and_from_each_leaf() {
-        // T is 200 ms. Each second there are 46 values of other leaves, and 2 of the leaf itself.
+    fn the_bound_sums_messages_to_and_from_each_leaf() {
+        // T is 200 ms. Each second, a leaf gets 46 values from other leaves and has 2 of its own.
         let expected = 24.0 * (1.0 / (0.2 + 1.0 / 46.0) + 1.0 / (0.2 + 0.5)) / 100.0;
         let found = bound_of(100.0, "400").expect("a bound");
         assert!((found - expected).abs() < 1e-9, "{found} {expected}");
@@ -284,9 +286,9 @@ mod tests {
     }
 
     #[test]
-    fn without_batching_the_bound_is_one_message_over_each_link_for_each_value() {
-        // There is a value in a thousand seconds. For each leaf, 23 of 25 values are those of other
-        // leaves, and one of 25 is its own.
+    fn without_batching_each_value_costs_one_message_per_link() {
+        // One value every thousand seconds. Of every 25, a leaf gets 23 from other leaves and has
+        // one of its own.
         let found = bound_of(0.002, "400").expect("a bound");
         assert!((found - 24.0 * 0.5 * 24.0 / 25.0).abs() < 0.01, "{found}");
     }
@@ -308,11 +310,14 @@ mod tests {
             p95: 350,
             max: 400,
         };
-        let svg = draw_plots(&[point(250.0), point(2500.0)], &[point(1.0), point(1000.0)]);
-        let places = svg.split("<circle cx=\"").skip(1);
-        let places = places.map(|part| part.split('"').next().and_then(|x| x.parse().ok()));
-        let places: Vec<f64> = places.map(|x| x.expect("a number")).skip(1).collect();
-        assert!(places.len() == 4 && places.is_sorted(), "{places:?}");
-        assert!(places[1] < 450.0 && places[2] > 520.0, "{places:?}");
+        let xs: Vec<f64> = draw_plots(&[point(250.0), point(2500.0)], &[point(1.0), point(1000.0)])
+            .split("<circle cx=\"")
+            .skip(1)
+            .map(|part| part.split('"').next().and_then(|x| x.parse().ok()))
+            .map(|x| x.expect("a number"))
+            .skip(1)
+            .collect();
+        assert!(xs.len() == 4 && xs.is_sorted(), "{xs:?}");
+        assert!(xs[1] < 450.0 && xs[2] > 520.0, "{xs:?}");
     }
 }

@@ -1,10 +1,10 @@
-//! Runs one job, checks it, and writes its report and its page.
+//! Runs one job, checks it, and writes its report.
 
 use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::{comparison, is_interactive, maelstrom, open_folder, own_program};
+use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use super::{print, print_error, programs_on_path};
 use crate::args::{caller, lookalikes};
 use crate::nodes::processes::{Processes, build_hint};
@@ -17,12 +17,12 @@ use crate::run::{run, run_virtual};
 use crate::show::maelstrom::{INVALID, last_line};
 use crate::show::report::Layout;
 use crate::show::{self, page, settings};
-use crate::store::RunFolder;
+use crate::store::RunDir;
 use crate::store::listing::{Listed, describe_program};
 use crate::terminal::Style;
 
-/// Runs a job, with `--test-count` several times, and prints the reports. Returns whether to exit
-/// with status 0. As in Jepsen, no run follows one that fails.
+/// Runs a job `--test-count` times, and prints the reports. Returns whether to exit with status 0.
+/// As in Jepsen, the first failure ends the series.
 ///
 /// # Errors
 ///
@@ -54,25 +54,26 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     let layout = Layout::for_stdout(options);
     print(&settings::headline(options, layout));
     if !options.virtual_time {
-        // If the program's path is wrong, this fails before a folder is created.
+        // Fail on a wrong path before creating a directory.
         find_node(options)?;
     }
-    let old_journals = warn_of_old_journals(options, layout).unwrap_or_default();
+    let old_journals = warn_about_old_journals(options, layout).unwrap_or_default();
     print(&old_journals);
-    let folder = match options.maelstrom {
-        true => open_folder("maelstrom", "maelstrom")?,
-        false => open_folder(&options.folder(), options.workload.name())?,
+    let dir = if options.maelstrom {
+        open_run_dir("maelstrom", "maelstrom")?
+    } else {
+        open_run_dir(&options.folder(), options.workload.name())?
     };
-    let result = match carry_out(options, &folder) {
+    let result = match execute(options, &dir) {
         Ok(result) => result,
-        Err(failure) => return report_abort(options, failure, &folder.path, &old_journals),
+        Err(failure) => return report_abort(options, failure, &dir.path, &old_journals),
     };
-    if let Some(table) = comparison::table(&result, &folder.path.join(cleanup::COMPARISON))? {
+    if let Some(table) = comparison::table(&result, &dir.path.join(cleanup::COMPARISON))? {
         print(&format!("{table}\n"));
     }
-    let text = report(&result, &folder.path, layout);
+    let text = report(&result, &dir.path, layout);
     if is_last || !result.exits_successfully() {
-        print(&shorten_paths(&text, &folder.path));
+        print(&shorten_paths(&text, &dir.path));
     } else {
         // The next run is about to move `store/latest`.
         print(&text);
@@ -83,7 +84,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     if options.job == Job::Test {
         if caller::is_maelstrom() {
             // Maelstrom prints its results map, and scripts read figures from it.
-            let path = maelstrom::results_path(options, &folder.path);
+            let path = maelstrom::results_path(options, &dir.path);
             print(&format!("\n{}\n", std::fs::read_to_string(path)?));
         }
         // Scripts look for Maelstrom's verdict on the last line.
@@ -92,9 +93,9 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     Ok(result.exits_successfully())
 }
 
-/// Returns a warning if the nodes will find journals in the user's `--data-dir`. The checkers assume
-/// that nodes start empty.
-fn warn_of_old_journals(options: &Options, layout: Layout) -> Option<String> {
+/// Returns a warning if the nodes will find journals in the user's `--data-dir`. The checkers
+/// assume that nodes start empty.
+fn warn_about_old_journals(options: &Options, layout: Layout) -> Option<String> {
     let directory = Path::new(options.given_data_dir()?);
     let has_journal = |node: &String| directory.join(format!("{node}.journal")).exists();
     // Virtual nodes keep their journals in memory.
@@ -108,11 +109,12 @@ fn warn_of_old_journals(options: &Options, layout: Layout) -> Option<String> {
     })
 }
 
-/// Reports a run that a node ended early as a failed run, followed by a `warning`. Any other failure is passed on.
+/// Reports a run that a node aborted as a failure, followed by `warning`. Other failures are passed
+/// on.
 fn report_abort(
     options: &Options,
     failure: Failure,
-    folder: &Path,
+    dir: &Path,
     warning: &str,
 ) -> Result<bool, Failure> {
     let layout = Layout::for_stdout(options);
@@ -121,7 +123,7 @@ fn report_abort(
     };
     let summary = format!("{} aborted the run", options.node_ids()[node]);
     print(&layout.labeled(Style::Fail, "FAIL", &summary));
-    print_error(&shorten_paths(&failure.text, folder));
+    print_error(&shorten_paths(&failure.text, dir));
     print(warning);
     if options.job == Job::Test {
         print(&format!("\n{INVALID}\n"));
@@ -129,15 +131,15 @@ fn report_abort(
     Ok(false)
 }
 
-/// Replaces the run's timestamped directory in `text` with `store/latest`, if that link leads there.
-/// Absolute paths stay as they are: those are what a node knows, and its words may be in `text`.
-pub fn shorten_paths(text: &str, folder: &Path) -> String {
-    let latest = caller::runs_folder().join("latest");
-    match (latest.canonicalize(), folder.canonicalize()) {
+/// Replaces the run's timestamped directory in `text` with `store/latest`, if that link leads
+/// there. Absolute paths are left alone, because `text` may quote a node's output.
+pub fn shorten_paths(text: &str, dir: &Path) -> String {
+    let latest = caller::runs_dir().join("latest");
+    match (latest.canonicalize(), dir.canonicalize()) {
         (Ok(target), Ok(own)) if target == own => {
-            let folder = folder.to_string_lossy();
+            let dir = dir.to_string_lossy();
             text.split_inclusive(char::is_whitespace)
-                .map(|word| match word.strip_prefix(&*folder) {
+                .map(|word| match word.strip_prefix(&*dir) {
                     Some(rest) => format!("{}{rest}", latest.display()),
                     None => word.to_owned(),
                 })
@@ -147,11 +149,11 @@ pub fn shorten_paths(text: &str, folder: &Path) -> String {
     }
 }
 
-/// Returns the options, with a run on the real Maelstrom if the variable `MAELSTROM` is set.
+/// Switches the run to the real Maelstrom if `MAELSTROM` is set.
 ///
 /// # Errors
 ///
-/// [`Failure`] if the run is on Maelstrom and has options that it does not know.
+/// [`Failure`] if the run is on Maelstrom and has options that Maelstrom lacks.
 pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
     options.maelstrom |= !options.virtual_time && maelstrom::is_set();
     if options.maelstrom {
@@ -160,9 +162,9 @@ pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
     Ok(options)
 }
 
-/// Carries out a run with its files in `folder`, and lists it among the other runs.
-pub fn carry_out(options: &Options, folder: &RunFolder) -> Result<RunResult, Failure> {
-    let result = carry_out_in(options, &folder.path);
+/// Executes a run in `dir`, and adds it to the list of runs.
+pub fn execute(options: &Options, dir: &RunDir) -> Result<RunResult, Failure> {
+    let result = execute_in(options, &dir.path);
     let verdict = result
         .as_ref()
         .map_or("FAIL", |result| result.outcome().label());
@@ -170,44 +172,45 @@ pub fn carry_out(options: &Options, folder: &RunFolder) -> Result<RunResult, Fai
         verdict: verdict.into(),
         program: describe_program(options.bin.as_deref()),
     };
-    let linked = folder.link_page("", &listed);
+    let linked = dir.link_page("", &listed);
     let result = result?;
     linked.map(|()| result)
 }
 
-/// Carries out a run with its files in `folder`, without listing it among the other runs.
-pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failure> {
+/// Executes a run in `dir`, without listing it.
+pub fn execute_in(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
     let mut options = options.clone();
     if options.maelstrom {
-        return run_on_maelstrom(options, folder);
+        return run_on_maelstrom(options, dir);
     }
-    // If the program's path is wrong, this fails before the files of the last run are deleted.
-    let program = match options.virtual_time {
-        true => PathBuf::new(),
-        false => find_node(&options)?,
+    // Fail on a wrong path before deleting the last run's files.
+    let program = if options.virtual_time {
+        PathBuf::new()
+    } else {
+        find_node(&options)?
     };
-    let mut recording = Recording::create(folder)?;
+    let mut recording = Recording::create(dir)?;
     recording.has_values = !options.steps.is_empty();
     if options.needs_data_dir() {
-        options.data_dir = Some(folder.join("data").display().to_string());
+        options.data_dir = Some(dir.join("data").display().to_string());
     }
     let options = &options;
     // The progress line would overwrite other lines.
     let show_progress = is_interactive(&io::stderr()) && !options.logs_to_stderr();
     let (mut result, recording) = if options.virtual_time {
-        run_virtual(options, recording, Some(folder), show_progress)?
+        run_virtual(options, recording, Some(dir), show_progress)?
     } else {
         super::handle_signals();
-        let _node_files = NodeFiles::watch(folder);
-        let mut nodes = start_nodes(options, &program, folder)?;
+        let _node_files = NodeFiles::watch(dir);
+        let mut nodes = start_nodes(options, &program, dir)?;
         let finished = run(options, &mut nodes, recording, show_progress).map_err(|failure| {
             // Scripts show the end of this log. There are no results, as in Maelstrom.
-            let _ = std::fs::write(folder.join("jepsen.log"), format!("{failure}\n"));
-            // The page shows the run until the failure.
-            let page = page::write_failure(options, &failure.text, folder);
+            let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
+            // The report shows the run up to the failure.
+            let page = page::write_failure(options, &failure.text, dir);
             match (page, failure.node) {
                 (Ok(()), Some(_)) => Failure {
-                    text: format!("{failure}\nreport: {}", report_page(folder)),
+                    text: format!("{failure}\nreport: {}", report_page(dir)),
                     ..failure
                 },
                 _ => failure,
@@ -216,46 +219,44 @@ pub fn carry_out_in(options: &Options, folder: &Path) -> Result<RunResult, Failu
         nodes.stop();
         finished
     };
-    let warnings = log_warnings(folder, &options.node_ids());
+    let warnings = log_warnings(dir, &options.node_ids());
     result.verdict.warnings.extend(warnings);
     recording.write_file("results.json", &format!("{}\n", result.to_json()))?;
-    page::write(&result, folder)?;
-    show::maelstrom::write(&result, &report(&result, folder, Layout::FILE), folder)?;
+    page::write(&result, dir)?;
+    show::maelstrom::write(&result, &report(&result, dir, Layout::FILE), dir)?;
     match signals::signal_received() {
         Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
         None => Ok(result),
     }
 }
 
-/// Starts the nodes of a run as processes of `program`, with their logs in `folder`.
-pub fn start_nodes(options: &Options, program: &Path, folder: &Path) -> Result<Processes, Failure> {
+/// Starts the nodes of a run as processes of `program`, with their logs in `dir`.
+pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Processes, Failure> {
     let (ids, args) = (options.node_ids(), options.program_args());
-    Processes::start(&ids, program, args, folder, options.log_stderr)
+    Processes::start(&ids, program, args, dir, options.log_stderr)
 }
 
 /// The report, followed by where to find the run's files.
-fn report(result: &RunResult, folder: &Path, layout: Layout) -> String {
+fn report(result: &RunResult, dir: &Path, layout: Layout) -> String {
     let text = result.report(layout);
     if result.options.maelstrom {
         format!(
             "{text}Maelstrom's own files: {}/store/latest/\n",
-            folder.display()
+            dir.display()
         )
     } else {
-        format!("{text}report: {}\n", report_page(folder))
+        format!("{text}report: {}\n", report_page(dir))
     }
 }
 
-/// The path of the run's page.
-fn report_page(folder: &Path) -> String {
-    folder.join("report.html").display().to_string()
+fn report_page(dir: &Path) -> String {
+    dir.join("report.html").display().to_string()
 }
 
-/// Carries out a run on the real Maelstrom.
-fn run_on_maelstrom(mut options: Options, folder: &Path) -> Result<RunResult, Failure> {
+fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<RunResult, Failure> {
     // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
     if options.needs_data_dir() {
-        let data = folder.join("data");
+        let data = dir.join("data");
         if data.is_symlink() {
             cleanup::move_aside(&data)?;
         }
@@ -264,11 +265,11 @@ fn run_on_maelstrom(mut options: Options, folder: &Path) -> Result<RunResult, Fa
             cleanup::delete_journal(&data, &node);
         }
     }
-    maelstrom::run(&options, &find_node(&options)?, folder)
+    maelstrom::run(&options, &find_node(&options)?, dir)
 }
 
-/// Where a shell would find a program with this name, or with the first word of it. Like Maelstrom,
-/// the testbed takes only paths.
+/// A hint for a `--bin` that is a command rather than a path. Like Maelstrom, the testbed only
+/// takes paths.
 fn path_hint(name: &Path) -> Option<String> {
     let find = |name: &str| Some(caller::quote_path(programs_on_path(name.as_ref()).first()?));
     let name = name.to_string_lossy();
@@ -285,8 +286,7 @@ fn path_hint(name: &Path) -> Option<String> {
     }
 }
 
-/// The file to start for a run. Where the user has no such file, `flood` and `star` are the ones
-/// beside hubcast.
+/// The file to start for a run. `flood` and `star` fall back to the ones next to hubcast.
 pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
     let bin = options.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
@@ -298,12 +298,12 @@ pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
     }
 }
 
-/// The node's program: `--bin`, or `hubcast` next to the testbed itself. A link stays a link, because
-/// a program with several names may look at the one by which it was called.
+/// The node's program: `--bin`, or `hubcast` next to the testbed itself. Symlinks are not resolved,
+/// because a program may check the name it was called by.
 ///
 /// # Errors
 ///
-/// [`Failure`] if the path does not exist, is a folder, or is not executable.
+/// [`Failure`] if the path does not exist, is a directory, or is not executable.
 pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
     let path = match bin {
         Some(path) => path.to_owned(),
@@ -322,7 +322,7 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
         let chmod = "it is not executable; run chmod +x on it";
         return Err(no_program(hint.as_deref().unwrap_or(chmod)));
     }
-    // The nodes run in a folder of their own.
+    // The nodes run in a directory of their own.
     Ok(std::path::absolute(path)?)
 }
 
@@ -333,9 +333,9 @@ mod tests {
 
     #[test]
     fn a_link_keeps_its_name() {
-        in_scratch_folder(|folder| {
-            std::fs::create_dir_all(folder).expect("a folder");
-            let link = folder.join("3a");
+        in_scratch_folder(|dir| {
+            std::fs::create_dir_all(dir).expect("a directory");
+            let link = dir.join("3a");
             std::os::unix::fs::symlink("/bin/sh", &link).expect("a link");
             assert_eq!(find_program(Some(&link)).expect("a program"), link);
         });

@@ -1,5 +1,4 @@
-//! The commands of the testbed. Each has its own module. Several commands share `job`, which
-//! carries out a run, `maelstrom`, and `series` of runs.
+//! One module per command. `job`, `maelstrom` and `series` are shared helpers for executing runs.
 
 pub mod agreement;
 pub mod bench;
@@ -24,16 +23,16 @@ use std::path::{Path, PathBuf};
 use crate::args::caller;
 use crate::nodes::{Failure, signals};
 use crate::recording::cleanup::NodeFiles;
-use crate::store::RunFolder;
+use crate::store::RunDir;
 pub use crate::terminal::print;
 use crate::terminal::{clear_progress, is_interactive};
 pub use stderr::print_error;
 
-/// The path of the program `hubcast`, which is in the testbed's own folder.
+/// The path of `hubcast`, which is next to the testbed.
 ///
-/// If the variable `NODE_PROFILE` names a profile of cargo, the program is in that profile's folder
-/// instead. `run.sh` needs this: it builds the testbed with a profile that compiles in a minute,
-/// and the node with the profile of a release.
+/// If `NODE_PROFILE` names a cargo profile, it is in that profile's directory instead. `run.sh`
+/// needs this, because it builds the node for release but the testbed with a profile that compiles
+/// in a minute.
 pub fn own_program() -> Result<PathBuf, Failure> {
     let own = std::env::current_exe()?.canonicalize()?;
     Ok(match std::env::var_os("NODE_PROFILE") {
@@ -44,15 +43,18 @@ pub fn own_program() -> Result<PathBuf, Failure> {
 
 /// The option ` --bin PATH`, to append to a command line; empty without a program.
 fn bin_option(program: Option<&Path>) -> String {
-    let path = program.map(caller::quote_path);
-    path.map_or(String::new(), |path| format!(" --bin {path}"))
+    program
+        .map(caller::quote_path)
+        .map_or(String::new(), |path| format!(" --bin {path}"))
 }
 
 /// The programs with this name in the directories of `PATH`, in order.
 fn programs_on_path(name: &Path) -> Vec<PathBuf> {
-    let folders = std::env::var_os("PATH").unwrap_or_default();
-    let paths = std::env::split_paths(&folders).map(|folder| folder.join(name));
-    paths.filter(|path| path.is_file()).collect()
+    let dirs = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&dirs)
+        .map(|dir| dir.join(name))
+        .filter(|path| path.is_file())
+        .collect()
 }
 
 /// From now on Ctrl-C lets a run stop its nodes, and ends the testbed within a second in any case.
@@ -66,10 +68,10 @@ fn handle_signals() {
 
 /// Creates the directory for a run of `command`, and prints the store's warnings. In `store/`, the
 /// run is filed under `name`.
-fn open_folder(command: &str, name: &str) -> Result<RunFolder, Failure> {
-    let folder = RunFolder::new(command, name)?;
-    for warning in &folder.warnings {
+fn open_run_dir(command: &str, name: &str) -> Result<RunDir, Failure> {
+    let dir = RunDir::new(command, name)?;
+    for warning in &dir.warnings {
         print_error(warning);
     }
-    Ok(folder)
+    Ok(dir)
 }

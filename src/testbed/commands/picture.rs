@@ -1,11 +1,11 @@
-//! `picture`: draws one or two runs as a [moving picture](crate::show::motion), for a README.
+//! `picture`: draws one or two runs as an [animation](crate::show::motion), for a README.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use hubcast::config::UsageError;
 
-use crate::args::Given;
+use crate::args::Arg;
 use crate::args::caller;
 use crate::causes::flights::find_flights;
 use crate::nodes::{Failure, describe_path};
@@ -15,17 +15,16 @@ use crate::show::motion::{Scene, picture};
 /// The options of `picture`.
 #[derive(Clone, Debug)]
 pub struct Picture {
-    /// The folders of the runs.
+    /// The runs' directories.
     pub runs: Vec<PathBuf>,
     /// Their titles. There may be fewer.
     pub titles: Vec<String>,
-    /// The number of values.
+    /// How many values to follow.
     pub values: usize,
-    /// How long after the first value a message is in the picture at the latest; `None`: always.
+    /// Omits messages sent more than this long after the first value.
     pub until: Option<Duration>,
-    /// How many times slower than the run the picture plays; `None`: so that it takes some seconds.
+    /// The slow-motion factor. By default the animation lasts a few seconds.
     pub slower: Option<f64>,
-    /// The file of the picture.
     pub out: PathBuf,
 }
 
@@ -43,28 +42,24 @@ impl Default for Picture {
 }
 
 impl Picture {
-    /// Sets one option.
-    ///
-    /// # Errors
-    ///
-    /// [`UsageError`] for a bad value.
-    pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        match given.name {
-            "-o" => self.out = given.text()?.into(),
-            "--title" => self.titles.push(given.value.to_owned()),
-            "--until" => self.until = Some(given.seconds(0.0)?),
-            "--values" => self.values = given.whole(1, 100)? as usize,
-            _ => self.slower = Some(given.number(0.1, 1000.0)?),
+    pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        match arg.name {
+            "-o" => self.out = arg.text()?.into(),
+            "--title" => self.titles.push(arg.value.to_owned()),
+            "--until" => self.until = Some(arg.seconds(0.0)?),
+            "--values" => self.values = arg.integer(1, 100)? as usize,
+            "--slower" => self.slower = Some(arg.number(0.1, 1000.0)?),
+            _ => arg.unhandled(),
         }
         Ok(())
     }
 }
 
-/// Draws the picture. Returns the text that says where it is.
+/// Draws the picture, and returns a line that says where it is.
 ///
 /// # Errors
 ///
-/// [`Failure`] if a folder has no recording with values, or if the picture cannot be written.
+/// [`Failure`] if a directory has no recording with values, or if the picture cannot be written.
 pub fn main(options: &Picture) -> Result<String, Failure> {
     let mut scenes = Vec::new();
     for (index, run) in options.runs.iter().enumerate() {
@@ -80,8 +75,8 @@ pub fn main(options: &Picture) -> Result<String, Failure> {
 fn read_scene(run: &Path, title: String, options: &Picture) -> Result<Scene, Failure> {
     let files = Files::read(&caller::find_path(run)).map_err(Failure::usage)?;
     let recorded = files.parse();
-    let flights = find_flights(&recorded, options.values);
-    let mut flights = flights.map_err(|why| Failure::new(format!("{}: {why}", run.display())))?;
+    let mut flights = find_flights(&recorded, options.values)
+        .map_err(|why| Failure::new(format!("{}: {why}", run.display())))?;
     if let Some(until) = options.until {
         let last = flights.start + until;
         flights.messages.retain(|flight| flight.sent <= last);

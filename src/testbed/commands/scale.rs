@@ -2,23 +2,23 @@
 //!
 //! `src/docs/measurements.md` has the table, and explains why one hub serves so many nodes.
 
-use super::open_folder;
+use super::open_run_dir;
 use super::series::{efficient, measure, metrics};
 use crate::nodes::Failure;
 use crate::run::options::Options;
 use hubcast::tree::ONE_HUB_LIMIT;
 
-/// The sizes of the clusters. Unit: nodes.
+/// Cluster sizes, in nodes.
 const SIZES: [usize; 5] = [25, 100, 400, 1000, 2000];
 
-/// Runs each cluster with one hub, and with as many hubs as the square root of its size. Returns the
-/// table.
+/// Runs each cluster with one hub, and with as many hubs as the square root of its size. Returns
+/// the table.
 ///
 /// # Errors
 ///
 /// [`Failure`] if a run or its files fail.
 pub fn main() -> Result<String, Failure> {
-    let folder = open_folder("scale", "scale")?;
+    let dir = open_run_dir("scale", "scale")?;
     let mut text = format!(
         "{:>6}{:>6}{:>13}{:>17}{:>17}{:>10}{:>10}\n",
         "nodes", "hubs", "msgs/op", "msgs/s per node", "busiest node", "median", "maximum"
@@ -29,7 +29,7 @@ pub fn main() -> Result<String, Failure> {
                 nodes,
                 ..efficient(&format!("--hubs {hubs}"))
             };
-            let result = measure(&options, &folder.path)?;
+            let result = measure(&options, &dir.path)?;
             let (messages, [median, _, max]) = metrics(&result);
             let seconds = options.time_limit.as_secs_f64();
             let counts = &result.counts;

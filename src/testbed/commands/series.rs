@@ -9,18 +9,17 @@ use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
 
-/// The messages per operation of a run, and the median, the 95th percentile and the maximum of its
-/// stable latency in milliseconds. All are 0 without any operation.
+/// Messages per operation, and the median, p95 and maximum stable latency in milliseconds. All are
+/// 0 for a run without operations.
 pub fn metrics(result: &RunResult) -> (f64, [u64; 3]) {
-    let latency = result.stable_latency.unwrap_or_default();
-    let [_, median, p95, _, max] = latency;
+    let [_, median, p95, _, max] = result.stable_latency.unwrap_or_default();
     (
         result.messages_per_op.unwrap_or_default(),
         [median, p95, max],
     )
 }
 
-/// The job `efficient` in virtual time, with these options of the nodes.
+/// The `efficient` job in virtual time, with these node options.
 pub fn efficient(node_options: &str) -> Options {
     Options {
         virtual_time: true,
@@ -29,14 +28,14 @@ pub fn efficient(node_options: &str) -> Options {
     }
 }
 
-/// Runs `options` in virtual time. The run's files go to `folder`, over those of the last run.
+/// Runs `options` in virtual time, overwriting the previous run's files in `dir`.
 ///
 /// # Errors
 ///
 /// [`Failure`] if the run fails or its files cannot be written.
-pub fn measure(options: &Options, folder: &Path) -> Result<RunResult, Failure> {
+pub fn measure(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
     let show_progress = is_interactive(&std::io::stderr());
-    let recording = Recording::create(folder)?;
+    let recording = Recording::create(dir)?;
     let (result, _) = run_virtual(options, recording, None, show_progress)?;
     Ok(result)
 }

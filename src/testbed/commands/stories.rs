@@ -16,10 +16,10 @@ use crate::run::result::RunResult;
 use crate::story::{Action, Story};
 use crate::{causes, transcript};
 
-/// How long processes go on after the last step of a story without an `end`.
-const REST: Duration = Duration::from_secs(5);
+/// How long processes keep running after the last step of a story without an `end`.
+const SETTLE_TIME: Duration = Duration::from_secs(5);
 
-/// How long before the story the values are sent that each node has before.
+/// How long before a story its warm-up values are sent.
 const WARM_UP: Duration = Duration::from_secs(2);
 
 /// Reads the story in a file, or the default one.
@@ -29,24 +29,23 @@ pub fn read_story(file: Option<&Path>) -> Result<Story, String> {
             .parse()
             .map_err(|bad| format!("the default story's {bad}"));
     };
-    let bytes = std::fs::read(caller::find_path(path)).map_err(|error| error.to_string());
-    let text = bytes.and_then(|bytes| text::decode(&bytes));
-    let text =
-        text.map_err(|error| format!("cannot read the story {}: {error}", describe_path(path)))?;
-    let story = text.parse::<Story>();
-    story.map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
+    let text = std::fs::read(caller::find_path(path))
+        .map_err(|error| error.to_string())
+        .and_then(|bytes| text::decode(&bytes))
+        .map_err(|error| format!("cannot read the story {}: {error}", describe_path(path)))?;
+    text.parse::<Story>()
+        .map_err(|bad| format!("{}, {bad}; see trace --help", path.display()))
 }
 
-/// The options of a run with the steps of a story, whose files are in `folder`. Nodes that the testbed
-/// knows are in memory.
+/// The options for running a story in `dir`. Built-in nodes run in memory.
 ///
 /// # Errors
 ///
-/// If the program is one of the lesson's nodes, which have only broadcast.
+/// If the program is one of the lesson's nodes, and the workload is not broadcast.
 pub fn story_options(
     story: &Story,
     program: Option<&Program>,
-    folder: &Path,
+    dir: &Path,
 ) -> Result<Options, String> {
     if let Some(program) = program
         && is_in_memory(Some(program))
@@ -57,37 +56,40 @@ pub fn story_options(
             "{program} only supports broadcast, but the story is for {workload}"
         ));
     }
-    let (begin, warm_up) = match story.is_warm {
-        true => (WARM_UP, transcript::warm_up(story)),
-        false => (Duration::ZERO, Vec::new()),
+    let (start, warm_up) = if story.is_warm {
+        (WARM_UP, transcript::warm_up(story))
+    } else {
+        (Duration::ZERO, Vec::new())
     };
-    let steps = story.actions.iter();
-    let steps = steps.map(|(at, action)| (begin + (*at - Instant::ZERO), action.clone()));
+    let steps = story
+        .actions
+        .iter()
+        .map(|(at, action)| (start + (*at - Instant::ZERO), action.clone()));
     let options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
     let rest = match (options.steps.last(), is_in_memory(program)) {
         (Some((_, Action::End)), _) => Duration::ZERO,
-        (_, false) => REST,
+        (_, false) => SETTLE_TIME,
         (_, true) => transcript::MAX_REST,
     };
     Ok(Options {
-        warm_up: begin,
-        // The last step must be carried out.
-        time_limit: options.time_limit.max(begin) + Duration::from_millis(1),
+        warm_up: start,
+        // Leave time for the last step.
+        time_limit: options.time_limit.max(start) + Duration::from_millis(1),
         quiet: rest,
         bin: program.cloned(),
         virtual_time: is_in_memory(program),
-        node_args: hubcast_args(story, program, folder),
+        node_args: hubcast_args(story, program, dir),
         ..options
     })
 }
 
-/// Whether the testbed has this program's nodes in memory.
+/// Whether this program's nodes can run in memory.
 pub fn is_in_memory(program: Option<&Program>) -> bool {
     program.is_none_or(Program::is_built_in)
 }
 
-/// The settings of a story as arguments of hubcast. Other programs do not know them.
-fn hubcast_args(story: &Story, program: Option<&Program>, folder: &Path) -> Vec<String> {
+/// Converts a story's settings to hubcast's arguments. Other programs would not understand them.
+fn hubcast_args(story: &Story, program: Option<&Program>, dir: &Path) -> Vec<String> {
     if program.is_some_and(|program| program.kind != Kind::Hubcast) {
         return Vec::new();
     }
@@ -97,8 +99,8 @@ fn hubcast_args(story: &Story, program: Option<&Program>, folder: &Path) -> Vec<
         args.extend(["--workload".into(), story.workload.name().into()]);
     }
     if story.has_journals {
-        // In memory a journal needs only a name. There is no such folder.
-        let journals = folder.join("data").display().to_string();
+        // An in-memory journal only needs a name. The directory is never created.
+        let journals = dir.join("data").display().to_string();
         args.extend(["--data-dir".into(), journals]);
     }
     args
@@ -125,9 +127,9 @@ pub fn find_failed_item(result: &RunResult, run: &Recorded<'_>) -> Option<String
 /// The most items of a story that are explained unasked. Each explanation searches the whole run.
 const MAX_EXPLAINED: usize = 100;
 
-/// The items to [explain](causes::tell), and how many more there are: what the story's clients sent,
-/// in order, then the nodes that returned something wrong. If there are too many, those with a problem
-/// come first.
+/// The items to [explain](causes::explain), and how many more there are: what the story's clients
+/// sent, in order, then the nodes that returned something wrong. If there are too many, those with
+/// a problem come first.
 pub fn items(story: &Story, run: &Recorded<'_>) -> (Vec<String>, usize) {
     let mut items = story.items();
     items.extend(causes::explanations(run).map_or(Vec::new(), |all| all.find_wrong_items()));
@@ -151,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hubcast_process_has_the_journal_of_the_story() {
+    fn a_hubcast_process_gets_the_storys_journal() {
         let story = "journal\n0 send n1 11".parse().expect("a story");
         let options =
             |program| story_options(&story, Some(&Program::resolve(program)), Path::new("runs"));

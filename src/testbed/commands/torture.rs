@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
-use crate::args::{Given, caller};
+use crate::args::{Arg, caller};
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked};
 use crate::terminal::{self, Style};
@@ -19,20 +19,19 @@ use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
 use crate::torture::statistics::Statistics;
 
-/// The settings of the torture test.
+/// The options of `torture`.
 #[derive(Clone, Debug)]
 pub struct Torture {
-    /// The number of runs.
     pub runs: u64,
-    /// The seed of the first run. Each later run has the next seed.
+    /// The first run's seed. Later runs count up from it.
     pub seed: u64,
     /// Whether to search for a smaller plan that also fails.
     pub shrink: bool,
-    /// The workload of all runs. `None`: each run has a random one.
+    /// `None` gives each run a random workload.
     pub workload: Option<Name>,
     /// Whether every run wipes or replaces journals.
     has_journal_faults: bool,
-    /// The program to play stories against; `None`: hubcast's own nodes get random runs.
+    /// The program to play stories against. Without one, hubcast's own nodes get random runs.
     bin: Option<Program>,
     /// An option that was given, and that only applies to random runs.
     random_option: Option<String>,
@@ -53,24 +52,22 @@ impl Default for Torture {
 }
 
 impl Torture {
-    /// Sets one option.
-    pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        if !["-w", "--bin"].contains(&given.name) {
-            self.random_option = Some(given.name.into());
+    pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        if !["-w", "--bin"].contains(&arg.name) {
+            self.random_option = Some(arg.name.into());
         }
-        match given.name {
-            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
-            "--runs" => self.runs = given.whole(1, 1_000_000_000)?,
-            "--seed" => self.seed = given.whole(0, u64::MAX)?,
-            "-w" => self.workload = Some(given.one_of(Name::ALL)?),
+        match arg.name {
+            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            "--runs" => self.runs = arg.integer(1, 1_000_000_000)?,
+            "--seed" => self.seed = arg.integer(0, u64::MAX)?,
+            "-w" => self.workload = Some(arg.one_of(Name::ALL)?),
             "--journals" => self.has_journal_faults = true,
             "--shrink" => self.shrink = true,
-            other => unreachable!("{other} is in the help text alone; a test sets all options"),
+            _ => arg.unhandled(),
         }
         Ok(())
     }
 
-    /// Draws the plan of the run with this number.
     fn draw_plan(&self, number: u64) -> Plan {
         let seed = self.seed.wrapping_add(number);
         if self.has_journal_faults {
@@ -99,8 +96,7 @@ pub fn main(test: &Torture) -> Result<bool, Failure> {
     }
 }
 
-/// Runs the torture test on all processors, and prints the result. Returns whether all runs have
-/// passed.
+/// Runs the torture test on all cores, and prints the result. Returns whether every run passed.
 fn run_random_plans(test: &Torture) -> bool {
     let Torture { runs, seed, .. } = *test;
     let started = std::time::Instant::now();
@@ -109,7 +105,7 @@ fn run_random_plans(test: &Torture) -> bool {
     let failures = Mutex::new(BTreeMap::new());
     let work = || {
         let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        // After a failure no further run begins.
+        // Start no more runs after a failure.
         for number in numbers.take_while(|&number| number < runs && locked(&failures).is_empty()) {
             match run_and_catch_panics(&test.draw_plan(number)) {
                 Ok(statistics) => {
@@ -149,7 +145,7 @@ fn run_random_plans(test: &Torture) -> bool {
     failures.is_empty()
 }
 
-/// The report of a failure: its reason, the plan, and the command that repeats run `number`.
+/// Describes a failure: its reason, the plan, and the command that reproduces run `number`.
 fn failure_text(test: &Torture, number: u64, failure: &str) -> String {
     let (runs, seed) = (test.runs, test.seed.wrapping_add(number));
     let plan = test.draw_plan(number);

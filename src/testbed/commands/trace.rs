@@ -1,6 +1,6 @@
 //! Runs a story with a few nodes, or traces an item of an earlier run.
 //!
-//! The transcript of a story is printed, and is also a page.
+//! A story's transcript is printed, and also saved as a page.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -14,17 +14,17 @@ use hubcast::workload::Name;
 
 use super::play::saved_page;
 use super::stories::{find_failed_item, items, read_story, story_options};
-use super::{bin_option, job, open_folder, print};
-use crate::args::{Given, caller};
+use super::{bin_option, job, open_run_dir, print};
+use crate::args::{Arg, caller};
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
-use crate::causes::ending::{Findings, describe_read, find_missing, judge};
+use crate::causes::ending::{Findings, check_ending, describe_read, find_missing};
 use crate::causes::timeline::Exchanges;
 use crate::nodes::Failure;
 use crate::nodes::program::Program;
 use crate::nodes::stalls::suspended_time;
 use crate::recording::reader::{Files, Message, Operation, Outcome, Party, Recorded};
-use crate::store::RunFolder;
+use crate::store::RunDir;
 use crate::store::listing::Listed;
 use crate::story::{Action, Story};
 use crate::terminal::{Style, paint};
@@ -52,19 +52,18 @@ const BUILT_IN: [(Name, Option<&str>); 5] = [
 pub struct Trace {
     /// At most two words, which name a story, a run or an item.
     pub words: Vec<String>,
-    /// The program that runs the story; `None`: hubcast.
+    /// The program that runs the story. `None` means hubcast.
     pub bin: Option<Program>,
     /// The workload given with `-w`, and the events of its built-in story.
     workload: Option<(Name, Option<&'static str>)>,
 }
 
 impl Trace {
-    /// Sets one option.
-    pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        match given.name {
-            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
-            "-w" => self.workload = Some(given.one_of(BUILT_IN.map(|each| (each.0.name(), each)))?),
-            other => unreachable!("{other} is only in the help; a test sets every option"),
+    pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        match arg.name {
+            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            "-w" => self.workload = Some(arg.one_of(BUILT_IN.map(|each| (each.0.name(), each)))?),
+            _ => arg.unhandled(),
         }
         Ok(())
     }
@@ -97,8 +96,8 @@ impl Trace {
     }
 }
 
-/// Traces an item or runs a story, and prints the result. Returns whether the nodes have all that
-/// the story expects.
+/// Traces an item or runs a story, and prints the result. Returns whether the story's expectations
+/// were met.
 ///
 /// # Errors
 ///
@@ -112,15 +111,15 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
         return Ok(true);
     }
     let (story, command) = (trace.story().map_err(Failure::usage)?, trace.command());
-    let folder = open_folder("trace", "trace")?;
+    let dir = open_run_dir("trace", "trace")?;
     let (text, passed) = match &trace.bin {
-        None if transcript::can_describe(&story) => transcribe(&story, &command, &folder)?,
-        program => run_with(&story, program.as_ref(), &command, &folder)?,
+        None if transcript::can_describe(&story) => transcribe(&story, &command, &dir)?,
+        program => run_with(&story, program.as_ref(), &command, &dir)?,
     };
-    let page = folder.path.join("report.html");
+    let page = dir.path.join("report.html");
     print(&format!("{text}report: {}\n", page.display()));
     if trace.words.is_empty()
-        && let Some(run) = find_newest_run(&caller::runs_folder()).filter(|run| has_failed(run))
+        && let Some(run) = find_newest_run(&caller::runs_dir()).filter(|run| has_failed(run))
     {
         let command = caller::adapt_text("./run.sh trace");
         let run = job::shorten_paths(&caller::quote_path(&run), &run);
@@ -133,32 +132,32 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
 
 /// Runs a story with hubcast's nodes, and writes its page. Returns the transcript, and whether the
 /// story passes.
-fn transcribe(story: &Story, command: &str, folder: &RunFolder) -> Result<(String, bool), Failure> {
-    let transcript = transcript::run_story(story, &folder.path)?;
+fn transcribe(story: &Story, command: &str, dir: &RunDir) -> Result<(String, bool), Failure> {
+    let transcript = transcript::run_story(story, &dir.path)?;
     let picture = picture::picture(story, &transcript);
-    fs::write(folder.path.join("story.svg"), picture)?;
-    let files = Files::read(&folder.path).map_err(Failure::new)?;
+    fs::write(dir.path.join("story.svg"), picture)?;
+    let files = Files::read(&dir.path).map_err(Failure::new)?;
     let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
-    write_page(story, None, command, "", folder, &transcript.sentences)?;
-    folder.list_page("", &Listed::default())?;
+    write_page(story, None, command, "", dir, &transcript.sentences)?;
+    dir.list_page("", &Listed::default())?;
     Ok((transcript.text + &verdict, passed))
 }
 
-/// Runs a story with the nodes of any program, and writes its page. Returns the traces of its items,
-/// and whether the story passes.
+/// Runs a story with the nodes of any program, and writes its page. Returns the traces of its
+/// items, and whether the story passes.
 fn run_with(
     story: &Story,
     program: Option<&Program>,
     command: &str,
-    folder: &RunFolder,
+    dir: &RunDir,
 ) -> Result<(String, bool), Failure> {
-    let options = story_options(story, program, &folder.path).map_err(Failure::usage)?;
-    let ended = job::carry_out(&options, folder);
+    let options = story_options(story, program, &dir.path).map_err(Failure::usage)?;
+    let ended = job::execute(&options, dir);
     if let Err(failure) = &ended
         && failure.node.is_some()
     {
-        // The page shows the story until a node has ended it.
-        write_page(story, program, command, &failure.text, folder, &[])?;
+        // The report shows the story up to the point where a node aborted it.
+        write_page(story, program, command, &failure.text, dir, &[])?;
         for (at, action) in &story.actions {
             if let Action::Say(text) = action {
                 print(&describe_caption(*at, text));
@@ -166,14 +165,16 @@ fn run_with(
         }
     }
     let result = ended?;
-    write_page(story, program, command, "", folder, &[])?;
-    let files = Files::read(&folder.path).map_err(Failure::new)?;
+    write_page(story, program, command, "", dir, &[])?;
+    let files = Files::read(&dir.path).map_err(Failure::new)?;
     let run = files.parse();
     let (mut text, mut explanations) = (String::new(), Vec::new());
     let (verdict, passed) = check_expectation(story, &run, transcript::findings(&result));
-    let failed = (!passed).then(|| find_failed_item(&result, &run)).flatten();
-    let (items, more) = failed.map_or_else(|| items(story, &run), |item| (vec![item], 0));
-    let (tell, mut facts) = (causes::tell_each(&run), BTreeSet::new());
+    let (items, more) = (!passed)
+        .then(|| find_failed_item(&result, &run))
+        .flatten()
+        .map_or_else(|| items(story, &run), |item| (vec![item], 0));
+    let (tell, mut facts) = (causes::explain_each(&run), BTreeSet::new());
     let totals = Exchanges::new(&run).totals().to_vec();
     for item in &items {
         match tell(Some(item)) {
@@ -190,9 +191,9 @@ fn run_with(
     }
     if more > 0 {
         let command = caller::adapt_text("./run.sh trace");
-        let folder = caller::quote_path(&folder.path);
+        let dir = caller::quote_path(&dir.path);
         text += &fill(&format!("Not shown: {more} more traces. To see one:"));
-        text += &format!("  {command} {folder} ITEM\n");
+        text += &format!("  {command} {dir} ITEM\n");
     }
     text += &describe_captions_and_reads(story, &run);
     if let Some(hidden) = run.describe_hidden_lines(&explanations) {
@@ -209,19 +210,19 @@ fn run_with(
     Ok((text + &verdict, passed))
 }
 
-/// Writes the page of a story, whose recording is in the folder.
+/// Writes a story's report from the recording in `dir`.
 fn write_page(
     story: &Story,
     program: Option<&Program>,
     command: &str,
     note: &str,
-    folder: &RunFolder,
+    dir: &RunDir,
     sentences: &[Sentence],
 ) -> Result<(), Failure> {
-    let files = Files::read(&folder.path).map_err(Failure::new)?;
+    let files = Files::read(&dir.path).map_err(Failure::new)?;
     let page = saved_page(story, program, command, note, &files, sentences);
-    let page = folder.add_links("", page);
-    Ok(fs::write(folder.path.join("report.html"), page)?)
+    let page = dir.add_links("", page);
+    Ok(fs::write(dir.path.join("report.html"), page)?)
 }
 
 /// The text of each `say` and the result of each read, in the order of the story.
@@ -257,9 +258,10 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
     let labeled = |style, label: &str, text: &str| {
         fill(&format!("{label} {text}")).replacen(label, &paint(style, label), 1)
     };
-    let Findings { problems, warnings } = match story.expects_all {
-        true => judge(story, run, checked),
-        false => checked,
+    let Findings { problems, warnings } = if story.expects_all {
+        check_ending(story, run, checked)
+    } else {
+        checked
     };
     let warning = |text: &String| labeled(Style::Warning, "warning:", text);
     let warnings: String = warnings.iter().map(warning).collect();
@@ -305,8 +307,8 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
     (warnings + &verdict, true)
 }
 
-/// The trace that the words after `trace` ask for: of a run, with or without an `item`, or of an item
-/// of the newest run. `None` if `first` names a story.
+/// The trace that the words after `trace` ask for: of a run, with or without an `item`, or of an
+/// item of the newest run. `None` if `first` names a story.
 fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, String> {
     let path = caller::find_path(Path::new(first));
     if path.is_dir() || item.is_some() {
@@ -315,7 +317,7 @@ fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, Stri
     if path.exists() || first.ends_with(".story") {
         return Ok(None);
     }
-    let runs = caller::runs_folder();
+    let runs = caller::runs_dir();
     let Some(newest) = find_newest_run(&runs) else {
         return Err(format!(
             "cannot trace {first}: there are no runs in {} yet, and no story file has that name. \
@@ -332,12 +334,12 @@ fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, Stri
     })
 }
 
-/// Tells the trace of an item of the run in this folder. Without an item, it is that of the most
-/// frequent cause, or the most instructive one.
-fn tell(folder: &Path, item: Option<&str>) -> Result<String, String> {
-    let files = Files::read(folder)?;
+/// Traces an item of the run in `dir`. The default is an item with the most frequent cause, or else
+/// the most instructive one.
+fn tell(dir: &Path, item: Option<&str>) -> Result<String, String> {
+    let files = Files::read(dir)?;
     let run = files.parse();
-    Ok(run.describe_interference() + &causes::tell(&run, item)?.text(&run))
+    Ok(run.describe_interference() + &causes::explain(&run, item)?.text(&run))
 }
 
 /// Whether the run in this directory failed, or was aborted before it had results.
@@ -349,17 +351,16 @@ fn has_failed(run: &Path) -> bool {
         .is_ok_and(|json| json.get("verdict").and_then(Json::as_str) == Some("FAIL"))
 }
 
-/// The folder of the newest run below this one that is no `trace` and no `play`.
-fn find_newest_run(folder: &Path) -> Option<PathBuf> {
-    /// Adds the runs in a folder and in the folders below it, each with the time of its end.
-    fn add_runs(folder: &Path, depth: usize, runs: &mut Vec<(SystemTime, PathBuf)>) {
-        let history = fs::metadata(folder.join("history.jsonl"));
-        let time = history.and_then(|file| file.modified());
-        runs.extend(time.map(|time| (time, folder.to_owned())));
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-        // A link, such as `store/latest`, is another name of a run.
-        let is_folder = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
-        for entry in entries.filter(is_folder) {
+/// The newest run under `dir`, other than those of `trace`, `play` and `torture`.
+fn find_newest_run(dir: &Path) -> Option<PathBuf> {
+    /// Collects the runs in and under `dir`, each with its end time.
+    fn add_runs(dir: &Path, depth: usize, runs: &mut Vec<(SystemTime, PathBuf)>) {
+        let time = fs::metadata(dir.join("history.jsonl")).and_then(|file| file.modified());
+        runs.extend(time.map(|time| (time, dir.to_owned())));
+        let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+        // Skip links such as `store/latest`, which are aliases.
+        let is_dir = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
+        for entry in entries.filter(is_dir) {
             if depth > 0
                 && !matches!(
                     entry.file_name().to_str(),
@@ -371,7 +372,7 @@ fn find_newest_run(folder: &Path) -> Option<PathBuf> {
         }
     }
     let mut runs = Vec::new();
-    // The deepest one is such as `store/challenges/20261218T051822.123Z/3d`.
-    add_runs(folder, 3, &mut runs);
+    // The deepest runs look like `store/challenges/20261218T051822.123Z/3d`.
+    add_runs(dir, 3, &mut runs);
     runs.into_iter().max().map(|(_, run)| run)
 }

@@ -1,7 +1,7 @@
 //! The list of runs. It is both `store/index.html` and the front page of `serve`.
 //!
-//! All links are relative, so they work from disk and under a proxy's path prefix. File names are the
-//! user's text, and are escaped.
+//! All links are relative, so they work from disk and under a proxy's path prefix. File names are
+//! the user's text, and are escaped.
 
 use std::cmp::Reverse;
 use std::fs::{self, File};
@@ -38,7 +38,7 @@ const FIGURES: [(&str, &[&str], usize, &str); 4] = [
 ///
 /// # Errors
 ///
-/// An error of the file system.
+/// If the file cannot be written.
 pub(super) fn write(store: &Path) -> io::Result<()> {
     let Some(path) = super::index_path(store) else {
         return Ok(());
@@ -84,15 +84,18 @@ pub fn link(path: &str, text: &str) -> String {
 
 /// The names in a directory, sorted. Names that are not UTF-8 are left out.
 pub fn names(directory: &Path) -> Vec<String> {
-    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
-    let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
-    let mut names: Vec<String> = names.collect();
+    let mut names: Vec<String> = fs::read_dir(directory)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .collect();
     names.sort_unstable();
     names
 }
 
-/// Returns the page that lists the runs, newest first. `base` is the relative URL of `store`: empty, or
-/// ending in a slash.
+/// Returns the page that lists the runs, newest first. `base` is the relative URL of `store`:
+/// empty, or ending in a slash.
 pub fn render(store: &Path, base: &str) -> String {
     let mut runs = Vec::new();
     for name in names(store) {
@@ -103,7 +106,8 @@ pub fn render(store: &Path, base: &str) -> String {
     runs.sort_by_cached_key(|run| (Reverse(time(run)), run.clone()));
     runs.truncate(MAX_RUNS);
     let listed = listing::read(store);
-    let rows: String = (runs.iter())
+    let rows: String = runs
+        .iter()
         .map(|run| row(store, base, run, listed.get(run)))
         .collect();
     let content = if rows.is_empty() {
@@ -127,18 +131,18 @@ pub fn render(store: &Path, base: &str) -> String {
 
 /// Adds the runs at `path`: the directory itself or, for a series, its subdirectories.
 fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
-    let folder = store.join(path);
+    let dir = store.join(path);
     // `latest` is a link to a run that has its own row.
-    if folder.is_symlink() || !folder.is_dir() {
+    if dir.is_symlink() || !dir.is_dir() {
         return;
     }
     if ["results.edn", "history.txt", "messages.jsonl"]
         .iter()
-        .any(|file| folder.join(file).exists())
+        .any(|file| dir.join(file).exists())
     {
         runs.push(path.to_owned());
     } else if depth < 2 {
-        for name in names(&folder) {
+        for name in names(&dir) {
             add_runs(store, &format!("{path}/{name}"), depth + 1, runs);
         }
     }
@@ -146,13 +150,13 @@ fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
 
 /// The table row of a run. Only hubcast's own runs are `listed`, and have figures.
 fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
-    let folder = store.join(run);
-    let results = fs::read(folder.join("results.json")).unwrap_or_default();
+    let dir = store.join(run);
+    let results = fs::read(dir.join("results.json")).unwrap_or_default();
     let results = Json::parse(&results).unwrap_or(Json::Null);
     let mut parts = run.split('/');
     let [name, time, part] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let link = |file: &str, text: &str| link(&format!("{base}{run}/{file}"), text);
-    let report = Some("report.html").filter(|file| folder.join(file).exists());
+    let report = Some("report.html").filter(|file| dir.join(file).exists());
     let figures = FIGURES.map(|(heading, path, decimals, unit)| {
         let figure = path.iter().try_fold(&results, |json, key| json.get(key));
         match figure.and_then(|figure| figure.to_string().parse::<f64>().ok()) {
@@ -164,8 +168,7 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     });
     let files = FILES
         .into_iter()
-        .filter(|(file, _)| folder.join(file).exists());
-    let files = files
+        .filter(|(file, _)| dir.join(file).exists())
         .chain([("", "all")])
         .map(|(file, text)| link(file, text));
     format!(
@@ -176,7 +179,7 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
             command(&results, name, part).trim_end()
         ),
         in_html(&describe_setup(&results, listed)),
-        verdict(&folder, name, listed),
+        verdict(&dir, name, listed),
         figures.concat(),
         in_html(&readable_time(time)),
         files.collect::<Vec<_>>().join(" ")
@@ -201,7 +204,9 @@ fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
         .get("nodes")
         .and_then(|nodes| nodes.to_string().parse::<usize>().ok());
     let parts = [
-        (listed.map(|listed| listed.program.clone())).filter(|program| !program.is_empty()),
+        listed
+            .map(|listed| listed.program.clone())
+            .filter(|program| !program.is_empty()),
         nodes.map(|nodes| plural(nodes, "node")),
         results.get("seed").map(|seed| format!("seed {seed}")),
         (results.get("virtual") == Some(&Json::Bool(true))).then(|| "virtual".into()),
@@ -210,9 +215,9 @@ fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
 }
 
 /// The verdict of a run, as HTML.
-fn verdict(folder: &Path, name: &str, listed: Option<&Listed>) -> String {
+fn verdict(dir: &Path, name: &str, listed: Option<&Listed>) -> String {
     let listed = listed.map(|listed| listed.verdict.as_str());
-    let (class, text) = match (listed, last_valid(folder).as_deref()) {
+    let (class, text) = match (listed, last_valid(dir).as_deref()) {
         (Some(""), _) => ("soft", "story"),
         (Some("PASS"), _) | (None, Some("true")) => ("badge", "PASS"),
         (Some("INCONCLUSIVE"), _) => ("badge inconclusive", "INCONCLUSIVE"),
@@ -224,7 +229,7 @@ fn verdict(folder: &Path, name: &str, listed: Option<&Listed>) -> String {
     format!("<span class=\"{class}\">{text}</span>")
 }
 
-/// The time in a folder's name: `20261223T172250.313Z` is 2026-12-23 17:22:50 UTC. Another name stays.
+/// Formats `20261223T172250.313Z` as 2026-12-23 17:22:50 UTC. Other names are returned unchanged.
 fn readable_time(name: &str) -> String {
     let is_time = name.is_ascii() && name.len() > 15 && name.as_bytes()[8] == b'T';
     if !is_time {
@@ -234,10 +239,10 @@ fn readable_time(name: &str) -> String {
     format!("{}-{month}-{day} {hour}:{minute}:{second} UTC", &name[..4])
 }
 
-/// The verdict of a run: the last `:valid?` of its results. They may be long, and this is at their
-/// end.
-fn last_valid(folder: &Path) -> Option<String> {
-    let mut file = File::open(folder.join("results.edn")).ok()?;
+/// The last `:valid?` in `results.edn`, which is the run's verdict. The file may be long, so only
+/// its end is read.
+fn last_valid(dir: &Path) -> Option<String> {
+    let mut file = File::open(dir.join("results.edn")).ok()?;
     let length = file.metadata().ok()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(100)))
         .ok()?;

@@ -1,5 +1,6 @@
-//! The reports in `store/runs.js`, one per line. It is valid JavaScript, because the reports of older
-//! versions load it as a script. If `runs.js` is somebody else's file, the list is `hubcast-runs.js`.
+//! The reports in `store/runs.js`, one per line. It is valid JavaScript, because the reports of
+//! older versions load it as a script. If `runs.js` is somebody else's file, the list is
+//! `hubcast-runs.js`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -20,7 +21,7 @@ pub(super) const WARNED: &str = "// Older runs are deleted.";
 /// The first line of a new list.
 const HEADER: &str = "// The runs that hubcast keeps here.";
 
-/// The maximum length of the first line of a script that names its interpreter. Unit: bytes.
+/// How many bytes of a script's shebang line are read.
 const MAX_FIRST_LINE: u64 = 256;
 
 /// What the list says of a run, or of one part of a run such as a challenge.
@@ -73,41 +74,47 @@ pub(super) fn open(path: &Path) -> io::Result<File> {
     Ok(list)
 }
 
-/// The line of the page at this path below `store`.
+/// The line that lists `page`, a path under `store`.
 pub fn line(page: &str, listed: &Listed) -> String {
     let text = |text: &str| Json::String(text.to_owned().into()).to_string();
     let [page, verdict, program] = [page, &listed.verdict, &listed.program].map(text);
-    match listed.program.is_empty() {
-        true => format!("{PAGE}{page}, {verdict});"),
-        false => format!("{PAGE}{page}, {verdict}, {program});"),
+    if listed.program.is_empty() {
+        format!("{PAGE}{page}, {verdict});")
+    } else {
+        format!("{PAGE}{page}, {verdict}, {program});")
     }
 }
 
-/// The listed runs and parts of runs, by the path of their folder below `store`.
+/// The listed runs and parts of runs, keyed by their directory under `store`.
 pub fn read(store: &Path) -> BTreeMap<String, Listed> {
-    let list = fs::read_to_string(path(store)).unwrap_or_default();
-    list.lines().filter_map(parse).collect()
+    fs::read_to_string(path(store))
+        .unwrap_or_default()
+        .lines()
+        .filter_map(parse)
+        .collect()
 }
 
 fn parse(line: &str) -> Option<(String, Listed)> {
     let arguments = line.strip_prefix(PAGE)?.strip_suffix(");")?;
     let arguments = format!("[{arguments}]");
-    let arguments = Json::parse(arguments.as_bytes()).ok()?;
-    let mut texts = arguments.as_array()?.iter().filter_map(Json::as_str);
-    let (folder, _) = texts.next()?.rsplit_once('/')?;
+    let json = Json::parse(arguments.as_bytes()).ok()?;
+    let mut texts = json.as_array()?.iter().filter_map(Json::as_str);
+    let (dir, _) = texts.next()?.rsplit_once('/')?;
     let mut next = || texts.next().unwrap_or_default().to_owned();
     let (verdict, program) = (next(), next());
-    Some((folder.to_owned(), Listed { verdict, program }))
+    Some((dir.to_owned(), Listed { verdict, program }))
 }
 
-/// The name of a node's program in the list. If its name does not tell the language of a script, its
-/// interpreter is there, too: `echo (python3)`. `None` is hubcast.
+/// The name under which a program is listed. A script without an extension gets its interpreter
+/// too: `echo (python3)`. `None` is hubcast.
 pub fn describe_program(path: Option<&Path>) -> String {
     let Some(path) = path else {
         return "hubcast".into();
     };
-    let name = path.file_name().unwrap_or(path.as_os_str());
-    let name = name.to_string_lossy();
+    let name = path
+        .file_name()
+        .unwrap_or(path.as_os_str())
+        .to_string_lossy();
     match find_interpreter(path).filter(|_| path.extension().is_none()) {
         Some(interpreter) => format!("{name} ({interpreter})"),
         None => name.into(),
@@ -136,7 +143,7 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     #[test]
-    fn a_line_is_read_as_it_was_written_and_so_are_those_of_older_versions() {
+    fn parses_current_and_older_lines() {
         let listed = Listed {
             verdict: "FAIL".into(),
             program: "my \"node\".py".into(),
@@ -154,15 +161,15 @@ mod tests {
 
     #[test]
     fn a_script_without_an_extension_is_listed_with_its_interpreter() {
-        in_scratch_folder(|folder| {
-            fs::create_dir_all(folder).expect("a folder");
+        in_scratch_folder(|dir| {
+            fs::create_dir_all(dir).expect("a directory");
             for (name, first, expected) in [
                 ("echo", "#!/usr/bin/env -S python3 -u", "echo (python3)"),
                 ("node", "#! /bin/sh", "node (sh)"),
                 ("node.py", "#!/usr/bin/env python3", "node.py"),
                 ("binary", "\u{7f}ELF", "binary"),
             ] {
-                let path = folder.join(name);
+                let path = dir.join(name);
                 fs::write(&path, format!("{first}\nprint()\n")).expect("a script");
                 assert_eq!(describe_program(Some(&path)), expected);
             }

@@ -1,12 +1,14 @@
 //! The directories in which runs are kept.
 //!
-//! `./run.sh` uses `target/runs/<command>/`, where each run replaces the previous one. `hubcast` uses
-//! `store/<workload>/<time>/`, as Maelstrom does, and [evicts](eviction) old runs. The links
-//! `store/latest`, `store/current` and `store/<workload>/latest` point to the newest run as soon as it
-//! starts. Some file systems have no symlinks, and a copy of `store` may have directories in their
-//! place. The run then goes on without the link, or moves the directory aside, with a warning.
+//! `./run.sh` uses `target/runs/<command>/`, where each run replaces the previous one. `hubcast`
+//! uses `store/<workload>/<time>/`, as Maelstrom does, and [evicts](eviction) old runs. The links
+//! `store/latest`, `store/current` and `store/<workload>/latest` point to the newest run as soon as
+//! it starts. Some file systems have no symlinks, and a copy of `store` may have directories in
+//! their place. The run then goes on without the link, or moves the directory aside, with a
+//! warning.
 //!
-//! `store/runs.js` records which runs are hubcast's, for eviction and for the [list of runs](index):
+//! `store/runs.js` records which runs are hubcast's, for eviction and for the
+//! [list of runs](index):
 //!
 //! ```text
 //! hubcastRun("broadcast/20261218T051822.123Z");
@@ -29,31 +31,29 @@ use crate::recording::cleanup;
 use eviction::{Kind, MAX_RUNS};
 use listing::{Listed, RUN};
 
-/// The folder of a run. No other run uses or deletes it before this value is dropped.
+/// A run's directory. No other run uses or deletes it until this is dropped.
 #[derive(Debug)]
-pub struct RunFolder {
-    /// The folder's path.
+pub struct RunDir {
     pub path: PathBuf,
-    /// The list of the runs in `store`; `None` if the folder is not there.
+    /// The store's list of runs; `None` if the directory is not in `store`.
     list: Option<File>,
     /// What the user should know about eviction and about the links in `store`.
     pub warnings: Vec<String>,
-    /// A lock of the system on an open file. It always ends with the process, and nodes do not
-    /// inherit it.
+    /// An OS file lock. It is released when the process ends, and nodes do not inherit it.
     _lock: Option<File>,
 }
 
-impl RunFolder {
-    /// Creates the folder for a run of this command. In `store` its parent has this `name`.
+impl RunDir {
+    /// Creates the directory for a run of `command`. In `store`, it is filed under `name`.
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the folder cannot be created, or if the same command is running here.
-    pub fn new(command: &str, name: &str) -> Result<RunFolder, Failure> {
-        let runs = caller::runs_folder();
+    /// [`Failure`] if the directory cannot be created, or if the same command is running here.
+    pub fn new(command: &str, name: &str) -> Result<RunDir, Failure> {
+        let runs = caller::runs_dir();
         if caller::is_hubcast() {
-            return RunFolder::new_in_store(&runs, name).map_err(|error| {
-                let owner = fs::metadata(&runs).map(|folder| folder.uid());
+            return RunDir::new_in_store(&runs, name).map_err(|error| {
+                let owner = fs::metadata(&runs).map(|dir| dir.uid());
                 let hint = match owner {
                     // A container has often written to it as root.
                     Ok(user) if error.kind() == io::ErrorKind::PermissionDenied => {
@@ -65,7 +65,7 @@ impl RunFolder {
                 io::Error::new(error.kind(), format!("{error}{hint}")).into()
             });
         }
-        Ok(RunFolder {
+        Ok(RunDir {
             _lock: Some(lock(&runs, command)?),
             path: runs.join(command),
             list: None,
@@ -73,14 +73,14 @@ impl RunFolder {
         })
     }
 
-    fn new_in_store(store: &Path, name: &str) -> io::Result<RunFolder> {
+    fn new_in_store(store: &Path, name: &str) -> io::Result<RunDir> {
         fs::create_dir_all(store)?;
         // Runs start one at a time, or one could find the list empty and take it for the user's.
         let _turn = File::open(store).inspect(|directory| drop(directory.lock()));
         let list_path = listing::path(store);
         let mut list = listing::open(&list_path)?;
-        // Each run has a shared lock. So if this process gets the exclusive one, there is no other
-        // run.
+        // Every run holds a shared lock, so getting the exclusive one means that no other run is
+        // active.
         let mut warnings = Vec::new();
         if is_alone(&list) {
             if eviction::make_room(store, &mut list, Kind::of(name))? {
@@ -107,14 +107,16 @@ impl RunFolder {
         writeln!(list, "{RUN}{run}\");")?;
         index::write(store)?;
         let mut links = vec![(store.join(name).join("latest"), time.as_str())];
-        // After a story or a session, `store/latest` is still the run that the user is investigating.
+        // After a story or a session, `store/latest` is still the run that the user is
+        // investigating.
         let text = fs::read_to_string(list_path)?;
         let is_test = Kind::of(name) == Kind::Test;
         let newest_test = if is_test {
             Some(run.as_str())
         } else {
-            let mut runs = eviction::listed_runs(store, &text).into_iter();
-            runs.rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
+            eviction::listed_runs(store, &text)
+                .into_iter()
+                .rfind(|run| Kind::of(eviction::name_of(run)) == Kind::Test)
         };
         for link in ["current", "latest"].map(|link| store.join(link)) {
             let is_dangling = is_run_link(&link) && !link.exists();
@@ -126,11 +128,11 @@ impl RunFolder {
         }
         let mut warning = None;
         for (link, run) in links {
-            // Usually all links have the same problem, so one text is enough.
+            // Usually all links have the same problem, so one warning is enough.
             warning = set_link(&link, run).or(warning);
         }
         warnings.extend(warning);
-        Ok(RunFolder {
+        Ok(RunDir {
             path: store.join(run),
             list: Some(list),
             warnings,
@@ -157,8 +159,8 @@ impl RunFolder {
         self.path.ancestors().nth(2).unwrap_or(Path::new(""))
     }
 
-    /// Links the page `report.html` with those of the other runs in `store`. The page is in the
-    /// run's folder, or in its subfolder `part`.
+    /// Links `report.html`, in the run's directory or its subdirectory `part`, to the other runs in
+    /// `store`.
     ///
     /// # Errors
     ///
@@ -173,7 +175,7 @@ impl RunFolder {
         self.list_page(part, listed)
     }
 
-    /// Adds the page, which has its links already, to the list of the runs in `store`.
+    /// Adds a report that already has its links to the list of runs.
     ///
     /// # Errors
     ///
@@ -189,7 +191,7 @@ impl RunFolder {
     }
 }
 
-impl Drop for RunFolder {
+impl Drop for RunDir {
     fn drop(&mut self) {
         if self.list.is_some() {
             cleanup::seal(&self.path);
@@ -209,8 +211,7 @@ pub fn index_path(store: &Path) -> Option<PathBuf> {
         })
 }
 
-/// Makes sure that no other run of the command writes to the same folder, until the returned file
-/// is dropped.
+/// Keeps other runs of `command` out of its directory until the returned file is dropped.
 pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
     fs::create_dir_all(runs).map_err(with_path(runs))?;
     let path = runs.join(format!("{command}.lock"));
@@ -232,8 +233,8 @@ pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
 
 /// Whether this process gets the exclusive lock, so that no other run has the list open.
 ///
-/// A process that this one has just started also has the file, until its program begins. So a lock
-/// that is held for a moment only does not count.
+/// A child process shares the file between `fork` and `exec`, so a lock that is only held briefly
+/// does not count.
 fn is_alone(list: &File) -> bool {
     (0..10).any(|attempt| {
         std::thread::sleep(Duration::from_millis(attempt));
@@ -241,12 +242,12 @@ fn is_alone(list: &File) -> bool {
     })
 }
 
-/// Lets `link` lead to a run. This replaces an earlier link in one step. Returns a text for the user if
-/// that was not possible, or if a folder was in the way.
+/// Points `link` at a run, atomically replacing any earlier link. Returns a warning if that failed,
+/// or if something else was in the way.
 fn set_link(link: &Path, run: &str) -> Option<String> {
     let new = link.with_extension(format!("{}.tmp", std::process::id()));
     let replaced = symlink(run, &new).and_then(|()| {
-        // The user has put this here, or a program that copies links as directories.
+        // Left by the user, or by a program that copies links as directories.
         let is_taken = link.symlink_metadata().is_ok() && !is_run_link(link);
         let moved = is_taken.then(|| cleanup::move_aside(link)).transpose();
         moved
@@ -276,15 +277,19 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
     }
 }
 
-/// Whether this is a symlink to a run of hubcast or Maelstrom. Both name runs after their start time.
+/// Whether this is a symlink to a run of hubcast or Maelstrom. Both name runs after their start
+/// time.
 fn is_run_link(link: &Path) -> bool {
-    let target = fs::read_link(link).unwrap_or_default();
-    let name = target.file_name().unwrap_or_default().to_string_lossy();
-    name.split_once('T')
+    fs::read_link(link)
+        .unwrap_or_default()
+        .file_name()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .split_once('T')
         .is_some_and(|(date, _)| date.len() == 8 && date.parse::<u32>().is_ok())
 }
 
-/// The name of a folder for this time since 1970, in UTC: `20261218T051822.123Z`.
+/// Formats a Unix time as a directory name, in UTC: `20261218T051822.123Z`.
 fn time_name(since_1970: Duration) -> String {
     let (seconds, millis) = (since_1970.as_secs(), since_1970.subsec_millis());
     let (mut days, second) = (seconds / 86_400, seconds % 86_400);

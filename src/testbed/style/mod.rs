@@ -4,8 +4,8 @@
 
 use crate::terminal::strip_controls;
 
-/// The colour variables for both themes, and the rules for cards (`section`), buttons, tables and the
-/// header. Put it in a `<style>` element, before the page's own rules.
+/// The colour variables for both themes, and the rules for cards (`section`), buttons, tables and
+/// the header. Put it in a `<style>` element, before the page's own rules.
 pub const STYLESHEET: &str = include_str!("style.css");
 
 /// Applies the stored theme, and makes the header's button switch it.
@@ -13,9 +13,9 @@ const THEME_SCRIPT: &str = include_str!("theme.js");
 
 /// Returns the header of a page as HTML, including the theme switch and its script.
 ///
-/// `title` and `subtitle` are plain text. `extra` is HTML, such as a badge or buttons, and goes before
-/// the switch. The window gets a `themechange` event whenever the colours change, so that a page can
-/// redraw its canvases.
+/// `title` and `subtitle` are plain text. `extra` is HTML, such as a badge or buttons, and goes
+/// before the switch. The window gets a `themechange` event whenever the colours change, so that a
+/// page can redraw its canvases.
 pub fn header(title: &str, subtitle: &str, extra: &str) -> String {
     let (title, subtitle) = (in_html(title), in_html(subtitle));
     format!(
@@ -30,8 +30,9 @@ pub fn header(title: &str, subtitle: &str, extra: &str) -> String {
 
 /// Returns text that is safe in HTML and SVG, including attributes.
 pub fn in_html(text: &str) -> String {
-    let text = strip_controls(text)
+    strip_controls(text)
         .replace('&', "&amp;")
-        .replace('<', "&lt;");
-    text.replace('>', "&gt;").replace('"', "&quot;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
 }

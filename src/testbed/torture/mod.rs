@@ -1,34 +1,35 @@
 //! The torture test: thousands of short runs with random faults. A seed determines each run.
 //!
-//! A run has three phases, the first and the last one as in TigerBeetle's simulator:
+//! A run has three phases, the first and last modelled on TigerBeetle's simulator:
 //!
 //! - During the faults, the test checks *safety* after every step. No node has a value that no
 //!   client has sent, and none loses a value. No ack is ahead of the received items, and no node
-//!   sends a message that its neighbour must refuse.
-//! - After the heal some nodes may stay dead. Within a [time limit](plan::Plan::survivors_limit) all living
-//!   nodes must have the same state, although nobody sends anything new. Then the dead nodes restart.
-//! - In the end the test checks *liveness*. Within a [time limit](plan::Plan::recovery_limit) all
-//!   nodes must have all values, and all clients their answers. Then all links must be quiet,
-//!   without a timer or a message on its way.
+//!   sends a message that its neighbour must reject.
+//! - After the heal some nodes may stay dead. Within a [time limit](plan::Plan::survivors_limit)
+//!   all surviving nodes must have the same state, although nobody sends anything new. Then the
+//!   dead nodes restart.
+//! - Finally, the test checks *liveness*. Within a [time limit](plan::Plan::recovery_limit) all
+//!   nodes must have all values, and all clients their replies. Then all links must be quiet, with
+//!   no timer set and no message in flight.
 //!
-//! All this is inside the nodes, and the [`invariants`] say what must hold there. Whether the
-//! *answers* are right is decided at the end, by the checker of the workload. It judges the
-//! operations of the [clients](run) as it does in every other run of the testbed.
+//! The [`invariants`] cover the nodes' internal state. Whether the *replies* are right is decided
+//! at the end, by the workload's checker. It checks the [clients'](run) operations as in any other
+//! testbed run.
 //!
-//! There is liveness in connected components even during the faults. If no fault starts or ends for
-//! [long enough](plan::Plan::component_sync_limit), connected nodes must have the same state. The hub may
-//! be in another component.
+//! Connected components must stay live even during the faults. If no fault starts or ends for
+//! [long enough](plan::Plan::component_sync_limit), connected nodes must have the same state. The
+//! hub may be in another component.
 //!
 //! | fault | what happens |
 //! |---|---|
-//! | bad network | messages are lost, duplicated and reordered |
+//! | bad network | messages are dropped, duplicated and reordered |
 //! | slow links | a bandwidth for each direction or each receiver, or up to 1.5 s of latency |
 //! | partitions | of all kinds, and several at the same time. Some drop the messages of one direction only, and some leave a bridge, a chain, a star or a random graph |
-//! | pauses | a node does nothing. The lines for it wait, as in a pipe |
+//! | pauses | a node does nothing. Its input waits, as in a pipe |
 //! | stalls | a node stops for some milliseconds, before the heal and after it |
-//! | kills | often in the middle of a write. The disk keeps any pages of the data that were not synced. After the restart, the clock may be set back and the journal lost |
+//! | kills | often in the middle of a write. The disk keeps an arbitrary subset of the unsynced pages. After the restart, the clock may be set back and the journal lost |
 //! | deaths | one or several nodes, mostly hubs and the next in line, are killed soon after the last request. They stay dead until the others have been checked |
-//! | disk errors | one operation of a disk fails. The node goes on or ends, as the real process does |
+//! | disk errors | one disk operation fails. The node carries on or exits, as the real process does |
 //! | full disks | there is no room to compact a journal |
 //! | early compaction | a node compacts its journal after any turn |
 //! | old copies | voters of a replicated log restart with older copies of their journals: one, several or all. Or all nodes stop, and one comes back without its journal |
@@ -37,7 +38,7 @@
 //! **Load:** single requests and bursts. Half of the runs test `broadcast`, with values that are
 //! dense, sparse, negative, huge or repeated. The others test the other workloads. In some of them
 //! the state of the replicated log is so large that it is sent and stored in several parts. Then
-//! voters are killed while such parts are on their way.
+//! voters are killed while such parts are in flight.
 //!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
@@ -46,17 +47,19 @@
 //! drops. The load has overlapping requests, large values, many keys, large reads and extreme
 //! integers. These runs check the invariants only now and then, and two more things:
 //!
-//! - *Progress.* If the load is within the limits, a healthy cluster rejects nothing, replies within
-//!   a [response time](plan::Plan::response_time) and keeps its leader. [Some time](plan::Plan::settle_time)
-//!   into a fault, every node is served that is connected to a voter with a majority. As long after
-//!   the fault, latency is back to normal. No error comes after its client's timeout.
+//! - *Progress.* If the load is within the limits, a healthy cluster rejects nothing, replies
+//!   within a [response time](plan::Plan::response_time) and keeps its leader.
+//!   [Some time](plan::Plan::settle_time) into a fault, every node connected to a voter with a
+//!   majority is served. The same time after the fault, latency is back to normal. No error comes
+//!   after its client's timeout.
 //! - *Cost.* To catch up, a link carries at most 1.5 times what was missing, and the other nodes
 //!   keep serving. Queues, logs, journals and a turn's output stay within a multiple of the state
 //!   and the limits.
 //!
 //! The report counts the events, and how often each limit was reached ([`statistics`]).
 //!
-//! A [`Plan`](plan::Plan) is plain data. So the test can [shrink](plan::shrink) a failing plan to a smaller one.
+//! A [`Plan`](plan::Plan) is plain data, so the test can [shrink](plan::shrink) a failing plan to a
+//! smaller one.
 //!
 //! All this needs hubcast's internals. Other programs are tortured with [`stories`] instead.
 
@@ -78,7 +81,6 @@ mod tests {
     use super::statistics::{Counter, Statistics};
 
     impl Plan {
-        /// Draws a plan with a random workload.
         fn draw(seed: u64) -> Plan {
             Plan::draw_for(None, seed)
         }
@@ -95,8 +97,8 @@ mod tests {
         }
     }
 
-    /// The first of two voters is a majority alone, but only while it has its memory. Here it has lost
-    /// that, and a round trip takes longer than its timeouts.
+    /// The first of two voters is a majority on its own, unless it has lost its memory. Here it
+    /// has, and a round trip takes longer than its timeouts.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn hopeless_candidate_causes_no_livelock() {
@@ -178,8 +180,9 @@ mod tests {
     fn a_large_state_travels_in_parts_when_voters_restart() {
         for workload in [Name::Kafka, Name::LinKv, Name::TxnListAppend] {
             let mut plans = (0..).map(|seed| Plan::draw_for(Some(workload), seed));
-            let plan = plans.find(|plan| plan.has_large_state && plan.restarts.len() > 2);
-            let plan = plan.expect("some plans are like this");
+            let plan = plans
+                .find(|plan| plan.has_large_state && plan.restarts.len() > 2)
+                .expect("some plans are like this");
             let statistics = run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
             assert!(statistics[Counter::Parts] > 2, "{statistics}{plan}");
         }
@@ -188,7 +191,7 @@ mod tests {
     /// Few random plans have such a network.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn lin_kv_answers_every_request_on_a_fast_network() {
+    fn lin_kv_replies_to_every_request_on_a_fast_network() {
         let plans = (0..).map(|seed| {
             let mut plan = Plan::draw_for(Some(Name::LinKv), seed);
             plan.network.latency = Duration::from_millis(2);
@@ -210,8 +213,8 @@ mod tests {
     fn a_failing_plan_shrinks_to_the_cause_of_its_failure() {
         let plan = (0..)
             .map(Plan::draw)
-            .find(|plan| plan.faults.len() > 2 && plan.nodes > 9);
-        let plan = plan.expect("most plans are like this");
+            .find(|plan| plan.faults.len() > 2 && plan.nodes > 9)
+            .expect("most plans are like this");
         let cause = plan.requests[plan.requests.len() / 2];
         let fault = plan.faults[1].clone();
         let fails = |plan: &Plan| {

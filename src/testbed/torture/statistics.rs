@@ -1,4 +1,4 @@
-//! What happened in the runs, as numbers for the report.
+//! Statistics about the runs, for the report.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +15,7 @@ macro_rules! counters {
             $(#[doc = $text] $name,)*
         }
 
-        /// The text of each counter.
+        /// Each counter's label in the report.
         const TEXTS: &[&str] = &[$($text),*];
     };
 }
@@ -111,7 +111,6 @@ impl Statistics {
     }
 }
 
-/// One line for each number.
 impl fmt::Display for Statistics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (count, text) in self.counts.iter().zip(TEXTS) {

@@ -36,7 +36,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long most runs take. Only the progress bar uses it.
 const TYPICAL_RUN: Duration = Duration::from_secs(30);
 
-/// If this process is a child, carries out its run and prints the summary. Returns whether it is one.
+/// Executes the assigned run and prints its summary, if this process is a child. Returns whether it
+/// is.
 pub fn run_if_child(challenges: &Challenges) -> bool {
     let Some((run, width, directory)) = assignment() else {
         return false;
@@ -49,14 +50,14 @@ pub fn run_if_child(challenges: &Challenges) -> bool {
         .map_err(Failure::no_thread)
         .and_then(|_| run.options(challenges))
         .and_then(job::with_maelstrom)
-        .and_then(|options| job::carry_out_in(&options, &directory));
+        .and_then(|options| job::execute_in(&options, &directory));
     print(&format!("\n{}\n", Summary::new(&result, width).encode()));
     true
 }
 
 fn assignment() -> Option<(&'static Challenge, usize, PathBuf)> {
-    let value = std::env::var_os(ASSIGNMENT)?;
-    let mut parts = value.as_bytes().splitn(2, |byte| *byte == b':');
+    let assignment = std::env::var_os(ASSIGNMENT)?;
+    let mut parts = assignment.as_bytes().splitn(2, |byte| *byte == b':');
     let width = str::from_utf8(parts.next()?).ok()?.parse().ok()?;
     let directory = Path::new(OsStr::from_bytes(parts.next()?));
     let run = CHALLENGES.iter().find(|run| directory.ends_with(run.id))?;
@@ -178,17 +179,22 @@ impl Runner for Children {
         let run = self.running.remove(index.expect("only started runs end"));
         self.ended += 1;
         let status = run.process.and_then(|mut child| child.wait());
-        let summary = output.lines().last().and_then(Summary::decode);
-        let summary = summary.unwrap_or_else(|| {
-            let reason = match status {
-                Ok(status) => format!("the testbed ended without a result ({status})\n{output}"),
-                Err(error) => format!(
-                    "cannot start a testbed process: {error}{}",
-                    error_hint(&error)
-                ),
-            };
-            Summary::new(&Err(Failure::new(reason)), notes_width(id))
-        });
+        let summary = output
+            .lines()
+            .last()
+            .and_then(Summary::decode)
+            .unwrap_or_else(|| {
+                let reason = match status {
+                    Ok(status) => {
+                        format!("the testbed ended without a result ({status})\n{output}")
+                    }
+                    Err(error) => format!(
+                        "cannot start a testbed process: {error}{}",
+                        error_hint(&error)
+                    ),
+                };
+                Summary::new(&Err(Failure::new(reason)), notes_width(id))
+            });
         Ok((id, summary))
     }
 }

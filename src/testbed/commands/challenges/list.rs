@@ -1,8 +1,8 @@
-//! The challenges of Gossip Glomers, with the options of their runs.
+//! The Gossip Glomers challenges and their options.
 //!
-//! Each chapter of <https://fly.io/dist-sys/> names options of Maelstrom, and these are the same.
-//! Where a chapter relies on a default of Maelstrom, the option is here, too: 5 operations a
-//! second, and no latency.
+//! The options are those that each chapter of <https://fly.io/dist-sys/> passes to Maelstrom. Where
+//! a chapter relies on Maelstrom's defaults, they are spelled out: 5 operations per second, and no
+//! latency.
 
 use super::Challenges;
 use crate::nodes::Failure;
@@ -16,7 +16,7 @@ pub struct Challenge {
     pub id: &'static str,
     /// What the scoreboard shows after the ID.
     pub title: &'static str,
-    /// The workload and the options of the run.
+    /// The run's workload and options.
     args: &'static str,
 }
 
@@ -24,8 +24,8 @@ const fn challenge(id: &'static str, title: &'static str, args: &'static str) ->
     Challenge { id, title, args }
 }
 
-/// The runs, in the order of the series. 3d and 3e have limits for latency and messages, and a second
-/// run under partitions to which those limits do not apply.
+/// The runs, in the order of the series. 3d and 3e have limits for latency and messages, and a
+/// second run under partitions to which those limits do not apply.
 pub const CHALLENGES: [Challenge; 16] = [
     challenge(
         "1",
@@ -113,8 +113,7 @@ pub const CHALLENGES: [Challenge; 16] = [
     ),
 ];
 
-/// The numbers of the challenges that these runs belong to, each once. The runs are in the order of
-/// the series.
+/// The distinct challenge numbers of `runs`, which must be in series order.
 pub fn numbers<'a>(runs: impl IntoIterator<Item = &'a Challenge>) -> Vec<&'static str> {
     let mut numbers: Vec<&str> = runs.into_iter().map(Challenge::number).collect();
     numbers.dedup();
@@ -122,22 +121,25 @@ pub fn numbers<'a>(runs: impl IntoIterator<Item = &'a Challenge>) -> Vec<&'stati
 }
 
 impl Challenge {
-    /// The options of the run.
     pub fn options(&self, challenges: &Challenges) -> Result<Options, Failure> {
-        let own_args = challenges.run_options();
-        let mut own_args: Vec<String> = own_args.split_whitespace().map(String::from).collect();
+        let mut own_args: Vec<String> = challenges
+            .run_options()
+            .split_whitespace()
+            .map(String::from)
+            .collect();
         if let Some(program) = challenges.program_for(self.number()) {
             own_args.extend(["--bin".into(), program.display().to_string()]);
         }
         let mut args: Vec<String> = self.args.split_whitespace().map(String::from).collect();
         args.extend_from_slice(&own_args);
-        let options = Options::new(Job::Workload).with(&args);
-        let options = options.map_err(|error| Failure::new(error.to_string()))?;
+        let options = Options::new(Job::Workload)
+            .with(&args)
+            .map_err(|error| Failure::new(error.to_string()))?;
         Ok(Options {
             job: Job::Challenge(self.id),
             seed: challenges.seed,
             has_decisive_partitions: !options.nemesis.is_empty(),
-            // `--only` has the others.
+            // `--only` implies the rest.
             typed: own_args,
             ..options
         })
@@ -157,17 +159,14 @@ impl Challenge {
         args.next().unwrap_or_default()
     }
 
-    /// The name of the workload.
     pub fn workload(&self) -> &'static str {
         self.value("-w")
     }
 
-    /// Whether the workload is `broadcast`.
     pub fn is_broadcast(&self) -> bool {
         self.workload() == "broadcast"
     }
 
-    /// Whether the run has more than one node.
     pub fn has_several_nodes(&self) -> bool {
         self.value("--node-count") != "1"
     }

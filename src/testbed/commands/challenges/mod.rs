@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use super::{job, maelstrom, open_folder, print};
-use crate::args::{Given, caller};
+use super::{job, maelstrom, open_run_dir, print};
+use crate::args::{Arg, caller};
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, describe_path};
 use crate::run::options::DEFAULT_SEED;
@@ -27,16 +27,14 @@ mod tests;
 /// The largest value of `--jobs`.
 const MAX_JOBS: u64 = 1024;
 
-/// The settings of the command.
+/// The options of `challenges`.
 #[derive(Clone, Debug)]
 pub struct Challenges {
-    /// Whether the challenges run in virtual time.
     pub virtual_time: bool,
-    /// Whether the challenges run on the real Maelstrom.
+    /// Whether to run on the real Maelstrom.
     pub maelstrom: bool,
-    /// The seed of each run.
     pub seed: u64,
-    /// The node's program, or a folder of programs that are named after the challenges. `None`:
+    /// The node's program, or a directory of programs named after the challenges. `None` means
     /// hubcast.
     pub bin: Option<Program>,
     /// The most runs in progress at once, at least 1. `None`: as many as the cores allow.
@@ -59,7 +57,7 @@ impl Default for Challenges {
 }
 
 impl Challenges {
-    /// The chosen runs, in the order of the series.
+    /// The chosen runs, in series order.
     fn chosen(&self) -> impl Iterator<Item = &'static Challenge> + '_ {
         let is_chosen = |run: &&Challenge| self.only.is_empty() || self.only.contains(run.id);
         CHALLENGES.iter().filter(is_chosen)
@@ -70,21 +68,22 @@ impl Challenges {
         self.chosen().filter(|run| self.has_program(run)).collect()
     }
 
-    /// Whether there are nodes in memory for all chosen challenges. The lesson's own nodes can run only
-    /// those of `broadcast`.
+    /// Whether all chosen challenges can run in memory. The lesson's nodes only support
+    /// `broadcast`.
     pub fn has_nodes_in_memory(&self) -> bool {
         self.bin.as_ref().is_none_or(|program| {
             program.is_built_in() && self.chosen().all(Challenge::is_broadcast)
         })
     }
 
-    /// The program for the challenge `id`. `None`: hubcast, or the folder has no program for this
-    /// challenge. For `3d` the program is called `3d` or, for example, `3d.py`.
+    /// The program for challenge `id`, such as `3d` or `3d.py`. `None` for hubcast, or if the
+    /// directory has no such program.
     fn program_for(&self, id: &str) -> Option<PathBuf> {
         self.candidates(id).into_iter().next()
     }
 
-    /// The files that could be the program for a challenge. Source code next to its binary is not.
+    /// The files that could be the program for a challenge. Source code next to its binary does not
+    /// count.
     fn candidates(&self, id: &str) -> Vec<PathBuf> {
         let Some(bin) = self.bin.as_deref() else {
             return Vec::new();
@@ -106,7 +105,7 @@ impl Challenges {
         paths
     }
 
-    /// Whether a run has a program. Only a folder of programs can lack one.
+    /// Whether a run has a program. Only a directory of programs can lack one.
     fn has_program(&self, run: &Challenge) -> bool {
         self.bin.is_none() || self.program_for(run.number()).is_some()
     }
@@ -116,8 +115,8 @@ impl Challenges {
         numbers(self.chosen().filter(|run| !self.has_program(run)))
     }
 
-    /// Checks the programs before the first run. With `--only` each chosen challenge must have one.
-    /// Without it, one challenge with a program is enough, and those without are left out.
+    /// Checks the programs before the first run. With `--only`, every chosen challenge needs one.
+    /// Otherwise one is enough, and challenges without a program are skipped.
     fn check_programs(&self) -> Result<(), Failure> {
         let Some(bin) = self.bin.as_deref().filter(|_| !self.virtual_time) else {
             return Ok(());
@@ -171,19 +170,18 @@ impl Challenges {
         Ok(())
     }
 
-    /// Sets one option.
-    pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        match given.name {
+    pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        match arg.name {
             "--only" => {
                 self.only.clear();
-                self.select(given.text()?)?;
+                self.select(arg.text()?)?;
             }
-            "--jobs" => self.jobs = Some(given.whole(1, MAX_JOBS)? as usize),
+            "--jobs" => self.jobs = Some(arg.integer(1, MAX_JOBS)? as usize),
             "--virtual" => self.virtual_time = true,
             "--maelstrom" => self.maelstrom = true,
-            "--seed" => self.seed = given.whole(0, u64::MAX)?,
-            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
-            other => unreachable!("{other} is in the help text alone; a test sets all options"),
+            "--seed" => self.seed = arg.integer(0, u64::MAX)?,
+            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            _ => arg.unhandled(),
         }
         Ok(())
     }
@@ -201,7 +199,7 @@ impl Challenges {
         }
     }
 
-    /// The options for the runs that both `challenges` and `workload` have.
+    /// The options that `challenges` passes on to `workload`.
     fn run_options(&self) -> String {
         let virtual_time = if self.virtual_time { " --virtual" } else { "" };
         let maelstrom = if self.maelstrom { " --maelstrom" } else { "" };
@@ -209,11 +207,11 @@ impl Challenges {
     }
 }
 
-/// Runs the chosen challenges. Returns whether all of them have passed.
+/// Runs the chosen challenges. Returns whether they all passed.
 ///
 /// # Errors
 ///
-/// [`Failure`] if the same command is running here already, if `--bin` has no program for a
+/// [`Failure`] if the same command is already running here, if `--bin` has no program for a
 /// challenge, or if the testbed receives a signal.
 pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     if children::run_if_child(challenges) {
@@ -223,21 +221,21 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     for run in challenges.runnable() {
         job::with_maelstrom(run.options(challenges)?)?;
     }
-    let folder = open_folder("challenges", "challenges")?;
-    let mut children = Children::new(&folder.path, challenges.runnable().len());
+    let dir = open_run_dir("challenges", "challenges")?;
+    let mut children = Children::new(&dir.path, challenges.runnable().len());
     let link_page = |run: &Challenge, summary: &Summary| {
         let listed = Listed {
             verdict: summary.outcome.label().into(),
             program: describe_program(challenges.program_for(run.number()).as_deref()),
         };
-        folder.link_page(run.id, &listed)?;
-        let page = folder.path.join(run.id).join("report.html");
+        dir.link_page(run.id, &listed)?;
+        let page = dir.path.join(run.id).join("report.html");
         Ok(page.exists().then_some(page))
     };
-    let print = |text: &str| print(&job::shorten_paths(text, &folder.path));
+    let print = |text: &str| print(&job::shorten_paths(text, &dir.path));
     let all_pages = caller::is_hubcast()
-        .then(|| crate::store::index_path(&caller::runs_folder()))
+        .then(|| crate::store::index_path(&caller::runs_dir()))
         .flatten()
-        .unwrap_or_else(|| folder.path.join("*/report.html"));
+        .unwrap_or_else(|| dir.path.join("*/report.html"));
     scoreboard::run(challenges, &mut children, link_page, &all_pages, print)
 }

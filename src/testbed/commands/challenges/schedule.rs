@@ -7,7 +7,7 @@ use super::summary::Summary;
 use crate::nodes::Failure;
 use crate::run::result::Outcome;
 
-/// Carries out runs in the background.
+/// Executes runs in the background.
 pub trait Runner {
     /// Starts a run. If that fails, [`Runner::wait`] reports a failed run.
     fn start(&mut self, run: &'static Challenge);
@@ -40,10 +40,11 @@ impl Capacity {
     }
 }
 
-/// Carries out `runs`, and calls `report` with the final summary of each, in the order of `runs`.
+/// Executes `runs`, and calls `report` with the final summary of each, in the order of `runs`.
 ///
 /// A run is repeated once, alone and after all others, if it was inconclusive, or if it missed only
-/// its limits while sharing the machine: busy nodes can slow each other down without a visible stall.
+/// its limits while sharing the machine: busy nodes can slow each other down without a visible
+/// stall.
 ///
 /// # Errors
 ///

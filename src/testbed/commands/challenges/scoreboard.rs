@@ -1,4 +1,5 @@
-//! The scoreboard: a row for each run, then the evidence for failures, the verdict, and their reasons.
+//! The scoreboard: a row for each run, then the evidence for failures, the verdict, and their
+//! reasons.
 
 use std::path::{Path, PathBuf};
 
@@ -17,9 +18,9 @@ use crate::terminal::{self, Style, paint};
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 
-/// Carries out the chosen runs with `runner`, and prints the scoreboard with `print`, each row as soon
-/// as it and those above it are final. `finish` gets each final summary, and returns the run's report
-/// if it has one. `all_reports` leads to all of them. Returns whether all challenges passed.
+/// Executes the chosen runs with `runner`, and prints the scoreboard with `print`, each row as soon
+/// as it and those above it are final. `finish` gets each final summary, and returns the run's
+/// report if it has one. `all_reports` leads to all of them. Returns whether all challenges passed.
 ///
 /// # Errors
 ///
@@ -137,10 +138,11 @@ fn describe_programs(challenges: &Challenges, runs: &[&Challenge]) -> String {
     if !challenges.bin.as_deref().is_some_and(Path::is_dir) {
         return String::new();
     }
-    let programs = numbers(runs.iter().copied())
+    let programs: Vec<String> = numbers(runs.iter().copied())
         .into_iter()
-        .filter_map(|id| challenges.program_for(id));
-    let programs: Vec<String> = programs.map(|path| caller::quote_path(&path)).collect();
+        .filter_map(|id| challenges.program_for(id))
+        .map(|path| caller::quote_path(&path))
+        .collect();
     let mut text = format!("tested {}", programs.join(", "));
     if let skipped @ [_, ..] = &challenges.without_program()[..] {
         text += &format!("; no program in the directory for {}", skipped.join(" "));
@@ -174,8 +176,8 @@ fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
     text + &bin_option(challenges.bin.as_deref())
 }
 
-/// Suggests `torture` for the user's most advanced passing program of each workload. Its stories have
-/// several nodes, so a single-node challenge does not count.
+/// Suggests `torture` for the user's most advanced passing program of each workload. Its stories
+/// have several nodes, so a single-node challenge does not count.
 fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> Option<String> {
     let command = |workload: &&str| {
         let run = passing
@@ -223,7 +225,7 @@ fn row(verdict: &str, name: &str, [messages, median, max]: [&str; 3]) -> String 
     format!("{verdict:<14}{name:<28} {messages:>9} {median:>10} {max:>10}\n")
 }
 
-/// Where the notes of the run `id` must wrap to fit beside it. Unit: columns.
+/// The column at which the notes of run `id` must wrap to fit beside it.
 pub fn notes_width(id: &str) -> usize {
     terminal::width().saturating_sub(id.len() + 2)
 }
@@ -234,11 +236,16 @@ fn format_notes(id: &str, summary: &Summary) -> String {
         Outcome::Pass => Style::Warning,
         other => other.style(),
     };
-    let lines = summary.notes.lines().filter(|line| !line.is_empty());
-    lines
-        .map(|line| match line.starts_with(' ') {
-            true => format!("{:indent$}{line}\n", "", indent = id.len() + 2),
-            false => format!("{}: {line}\n", paint(style, id)),
+    summary
+        .notes
+        .lines()
+        .filter(|line| !line.is_empty())
+        .map(|line| {
+            if line.starts_with(' ') {
+                format!("{:indent$}{line}\n", "", indent = id.len() + 2)
+            } else {
+                format!("{}: {line}\n", paint(style, id))
+            }
         })
         .collect()
 }

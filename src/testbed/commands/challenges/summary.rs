@@ -8,20 +8,19 @@ use crate::run::result::{Outcome, RunResult, Validity};
 use crate::show::report::Layout;
 use crate::terminal::{self, Style};
 
-/// The cell of a figure that was not measured.
+/// The cell for a figure that was not measured.
 const NO_FIGURE: &str = "-";
 
-/// How many lines the evidence and the reasons of a run may take. With the table, the report's path,
-/// the verdict and the shell's prompt, that makes 24.
+/// How many lines the evidence and the reasons of a run may take. With the table, the report's
+/// path, the verdict and the shell's prompt, that makes 24.
 const MAX_LINES: usize = 18;
 
-/// The lines that a challenge with limits needs besides: those, and its run under partitions.
+/// The extra lines for a challenge with limits: the limits, and its run under partitions.
 const LIMIT_LINES: usize = 3;
 
 /// The result of one run, ready to print.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Summary {
-    /// The verdict.
     pub outcome: Outcome,
     /// Whether the run was valid, but exceeded a limit for messages or latency.
     pub missed_only_limits: bool,
@@ -70,8 +69,9 @@ impl Summary {
                 .stable_latency
                 .map(|[_, median, _, _, max]| [median, max].map(|time| format!("{time} ms")))
         } else {
-            let times = result.client_latency();
-            times.map(|times| times.map(|time| format!("{:.1} ms*", time.as_secs_f64() * 1e3)))
+            result
+                .client_latency()
+                .map(|times| times.map(|time| format!("{:.1} ms*", time.as_secs_f64() * 1e3)))
         };
         let [median, max] = latency.unwrap_or([NO_FIGURE; 2].map(String::from));
         let messages = result.messages_per_op.map(|count| format!("{count:.2}"));
@@ -142,7 +142,7 @@ impl Summary {
     }
 }
 
-/// Replaces the middle of a text with dots, so that it has at most this many lines.
+/// Replaces the middle of `text` with an ellipsis, leaving at most `max` lines.
 fn keep_ends(text: &str, max: usize) -> String {
     let mut lines: Vec<&str> = text.lines().collect();
     if lines.len() > max.max(2) {

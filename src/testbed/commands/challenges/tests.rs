@@ -100,7 +100,6 @@ fn result(options: &Options) -> Result<RunResult, Failure> {
     })
 }
 
-/// The settings after this command line.
 fn parse(line: &str) -> Challenges {
     let args: Vec<String> = line.split_whitespace().map(String::from).collect();
     match crate::cli::parse(&args) {
@@ -110,11 +109,14 @@ fn parse(line: &str) -> Challenges {
 }
 
 #[test]
-fn a_challenge_has_the_options_and_the_limits_of_the_series() {
+fn a_challenge_has_the_official_options_and_limits() {
     let options = |id: &str| {
-        let challenge = CHALLENGES.iter().find(|challenge| challenge.id == id);
-        let options = challenge.expect(id).options(&Challenges::default());
-        options.expect("options")
+        CHALLENGES
+            .iter()
+            .find(|challenge| challenge.id == id)
+            .expect(id)
+            .options(&Challenges::default())
+            .expect("options")
     };
     let broadcast = options("3e");
     assert_eq!((broadcast.nodes, broadcast.rate), (25, 100.0));
@@ -134,7 +136,7 @@ fn a_challenge_has_the_options_and_the_limits_of_the_series() {
 }
 
 #[test]
-fn the_scoreboard_has_a_row_for_each_challenge_and_the_reasons_of_all_failures() {
+fn the_scoreboard_lists_every_challenge_and_every_failure() {
     let text = scoreboard(&Challenges::default(), result);
     for part in [
         "FAIL          1 echo                            1.25    1.5 ms*    7.0 ms*\n",
@@ -157,23 +159,23 @@ fn the_reason_comes_last_and_only_failed_challenges_are_rerun() {
     let text = scoreboard(&chosen, result);
     assert!(text.contains("\nFAIL: 2 of 3 passed\n"), "{text}");
     assert!(text.ends_with("\n1: FAIL: n0 did not answer\n"), "{text}");
-    let mut lines = text.lines();
-    let command = lines.find_map(|line| line.strip_prefix("rerun:  ./run.sh "));
-    let command = command.expect("a command");
+    let command = text
+        .lines()
+        .find_map(|line| line.strip_prefix("rerun:  ./run.sh "))
+        .expect("a command");
     assert_eq!(command, "challenges 1 --virtual");
     assert!(parse(command).chosen().map(|one| one.id).eq(["1"]));
 }
 
 #[test]
-fn a_challenge_without_a_program_in_the_folder_is_left_out_or_refused_if_it_was_chosen() {
-    in_scratch_folder(|folder| {
-        std::fs::create_dir_all(folder).expect("a folder");
+fn a_challenge_without_a_program_is_skipped_unless_chosen() {
+    in_scratch_folder(|dir| {
+        std::fs::create_dir_all(dir).expect("a directory");
         for name in ["3d", "3e.py", "3e.md5.txt", "node"] {
-            std::fs::write(folder.join(name), "").expect("a program");
+            std::fs::write(dir.join(name), "").expect("a program");
         }
-        let with_folder =
-            |args: &str| parse(&format!("challenges {args} --bin {}", folder.display()));
-        let text = scoreboard(&with_folder(""), |options| {
+        let with_dir = |args: &str| parse(&format!("challenges {args} --bin {}", dir.display()));
+        let text = scoreboard(&with_dir(""), |options| {
             let Job::Challenge(id) = options.job else {
                 panic!("{options:?}");
             };
@@ -187,42 +189,50 @@ fn a_challenge_without_a_program_in_the_folder_is_left_out_or_refused_if_it_was_
         let verdict = "\nPASS: 2 of 2 passed, 12 left out\n";
         assert!(text.contains(verdict), "{text}");
         let error = |args: &str| {
-            let checked = with_folder(args).check_programs();
-            checked.expect_err("no program").to_string()
+            with_dir(args)
+                .check_programs()
+                .expect_err("no program")
+                .to_string()
         };
         let text = error("--only 5b,3d");
         let words = "has no program for 5b: a program is named after its challenge, 5b or 5b.py";
         assert!(text.contains(words), "{text}");
         let text = error("--only 3c");
         assert!(text.contains("has no program for 3c: "), "{text}");
-        let text = scoreboard(&with_folder("--only 3c"), result);
+        let text = scoreboard(&with_dir("--only 3c"), result);
         assert!(text.contains("\nFAIL: 0 of 0 passed"), "{text}");
     });
 }
 
 #[test]
-fn a_directory_names_the_program_that_is_tested_and_rejects_two_for_one_challenge() {
-    in_scratch_folder(|folder| {
-        std::fs::create_dir_all(folder).expect("a directory");
-        let challenges = parse(&format!("challenges 2 --bin {}", folder.display()));
+fn a_directory_must_have_one_program_per_challenge() {
+    in_scratch_folder(|dir| {
+        std::fs::create_dir_all(dir).expect("a directory");
+        let challenges = parse(&format!("challenges 2 --bin {}", dir.display()));
         let write = |name| {
-            let mut file = std::fs::File::options();
-            let file = file.create(true).write(true).mode(0o755);
-            let mut file = file.open(folder.join(name)).expect("a program");
-            file.write_all(b"#!/bin/sh\n").expect("a script");
+            std::fs::File::options()
+                .create(true)
+                .write(true)
+                .mode(0o755)
+                .open(dir.join(name))
+                .expect("a program")
+                .write_all(b"#!/bin/sh\n")
+                .expect("a script");
         };
         write("2.py");
         let text = scoreboard(&challenges, result);
         assert!(text.contains("tested ") && text.contains("/2.py"), "{text}");
         write("2.bak");
-        let error = challenges.check_programs().expect_err("two programs");
-        let text = error.to_string();
+        let text = challenges
+            .check_programs()
+            .expect_err("two programs")
+            .to_string();
         assert!(text.contains("2.bak") && text.contains("2.py"), "{text}");
     });
 }
 
 #[test]
-fn a_pass_on_one_node_suggests_the_next_challenge_instead_of_torture() {
+fn a_single_node_pass_suggests_the_next_challenge() {
     let text = scoreboard(&parse("challenges 5a --bin node"), result);
     assert!(!text.contains("torture"), "{text}");
     assert!(
@@ -249,7 +259,7 @@ fn another_node_runs_all_challenges_and_gets_no_arguments() {
 }
 
 #[test]
-fn the_command_on_a_challenges_page_gives_the_same_run_with_the_same_limits() {
+fn the_reported_command_reproduces_the_run() {
     for line in [
         "challenges --virtual --seed 7",
         "challenges --bin ./my-node",
@@ -260,8 +270,12 @@ fn the_command_on_a_challenges_page_gives_the_same_run_with_the_same_limits() {
             let command = options.command_line();
             let again = parse(command.strip_prefix("./run.sh ").expect("a command"));
             assert!(again.chosen().all(|run| run.number() == challenge.number()));
-            let chosen = again.chosen().next().expect("a run");
-            let same = chosen.options(&again).expect("options");
+            let same = again
+                .chosen()
+                .next()
+                .expect("a run")
+                .options(&again)
+                .expect("options");
             assert_eq!(format!("{same:?}"), format!("{options:?}"), "{command}");
         }
     }
@@ -281,7 +295,7 @@ fn a_challenge_above_a_limit_names_the_metric_and_the_limit() {
 }
 
 #[test]
-fn a_challenge_that_passes_with_very_many_messages_gets_a_warning() {
+fn a_pass_with_excessive_messages_gets_a_warning() {
     let text = scoreboard(&parse("challenges --only 3b"), |options| {
         Ok(RunResult {
             messages_per_op: Some(7564.0),
@@ -296,7 +310,7 @@ fn a_challenge_that_passes_with_very_many_messages_gets_a_warning() {
 }
 
 #[test]
-fn an_inconclusive_run_is_repeated_once_alone_and_shows_its_figures() {
+fn an_inconclusive_run_is_repeated_once_alone() {
     let challenges = parse("challenges 3b 3d --jobs 3");
     let (text, starts) = play(&challenges, stalled);
     assert_eq!(starts[2..], [vec!["3b", "3d", "3d-partition"], vec!["3d"]]);
@@ -323,7 +337,7 @@ fn an_inconclusive_run_is_repeated_once_alone_and_shows_its_figures() {
 }
 
 #[test]
-fn a_run_that_misses_a_limit_is_repeated_only_if_it_shared_the_machine() {
+fn a_missed_limit_is_retried_only_if_the_machine_was_shared() {
     let count_starts = |line| {
         let slow = |options: &Options| {
             Ok(RunResult {
@@ -385,7 +399,7 @@ fn the_efficient_challenges_must_also_be_valid_under_partitions() {
 }
 
 #[test]
-fn torture_is_suggested_only_after_a_pass_of_the_users_own_node() {
+fn torture_is_suggested_only_when_the_users_node_passes() {
     for line in [
         "challenges 3b",
         "challenges 2 6 --bin node",

@@ -1,7 +1,7 @@
 //! Runs the same options on the real Maelstrom.
 //!
-//! Maelstrom is a separate program in Java. It gets the same options, checks the run, and writes
-//! `results.edn`. The testbed reads that [file](results), so its report looks the same for both.
+//! Maelstrom checks the run and writes `results.edn`. The testbed [reads](results) that file, so
+//! the report looks the same either way.
 
 mod results;
 mod unread;
@@ -18,10 +18,10 @@ use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::world::network::Distribution;
 
-/// The variable with the path of the real Maelstrom.
+/// The environment variable that holds the path of the real Maelstrom.
 const VARIABLE: &str = "MAELSTROM";
 
-/// The error if there is no Maelstrom, with the way to install it.
+/// The error for a missing Maelstrom, with installation instructions.
 pub const HOW_TO_GET: &str = "Maelstrom was not found: unpack maelstrom.tar.bz2 from \
 github.com/jepsen-io/maelstrom/releases (it needs Java) and set MAELSTROM=/path/to/maelstrom/maelstrom";
 
@@ -65,7 +65,7 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
     )))
 }
 
-/// The options as arguments of Maelstrom. They must have passed [`check_options`].
+/// Converts options that have passed [`check_options`] to Maelstrom's arguments.
 fn arguments(options: &Options, program: &Path) -> Vec<String> {
     let plain = Options::new(options.job);
     let mut args: Vec<String> = ["test", "-w", options.workload.name(), "--bin"]
@@ -90,7 +90,7 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
     if options.concurrency != plain.concurrency {
         option("--concurrency", options.concurrency.name());
     }
-    // `efficient` has its own rule for the availability.
+    // `efficient` has its own rule for availability.
     if options.availability > 0.0 && options.job != Job::Efficient {
         option("--availability", options.availability_name());
     }
@@ -131,35 +131,35 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
     args
 }
 
-/// The path of `results.edn` for a run in `folder`. The real Maelstrom keeps its own store there.
-pub fn results_path(options: &Options, folder: &Path) -> PathBuf {
+/// The path of `results.edn` for a run in `dir`. The real Maelstrom keeps its own store there.
+pub fn results_path(options: &Options, dir: &Path) -> PathBuf {
     let store = if options.maelstrom {
         "store/latest"
     } else {
         ""
     };
-    folder.join(store).join("results.edn")
+    dir.join(store).join("results.edn")
 }
 
-/// Runs Maelstrom in `folder`, where its `store` will be, and reads its results.
+/// Runs Maelstrom in `dir`, where its `store` will be, and reads its results.
 ///
 /// # Errors
 ///
 /// [`Failure`] with [`HOW_TO_GET`] if there is no Maelstrom, and with the end of its own output if
 /// it crashed.
-pub fn run(options: &Options, program: &Path, folder: &Path) -> Result<RunResult, Failure> {
+pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
     let maelstrom = find_maelstrom()?;
-    let files = |error: std::io::Error| Failure::new(format!("{}: {error}", folder.display()));
-    fs::create_dir_all(folder).map_err(files)?;
+    let files = |error: std::io::Error| Failure::new(format!("{}: {error}", dir.display()));
+    fs::create_dir_all(dir).map_err(files)?;
     // If this run crashes, the testbed must not read the results of an earlier one.
-    let latest = folder.join("store/latest");
+    let latest = dir.join("store/latest");
     let _ = fs::remove_file(&latest);
-    let output = folder.join("maelstrom.log");
+    let output = dir.join("maelstrom.log");
     let log = fs::File::create(&output).map_err(files)?;
     let status = Command::new(&maelstrom)
         .args(arguments(options, program))
-        .current_dir(folder)
-        // If this is a script that leads back to hubcast, hubcast does the run itself.
+        .current_dir(dir)
+        // If this is a script that calls hubcast again, that one must do the run itself.
         .env_remove(VARIABLE)
         .stdin(Stdio::null())
         .stderr(log.try_clone().map_err(files)?)
@@ -182,7 +182,7 @@ pub fn run(options: &Options, program: &Path, folder: &Path) -> Result<RunResult
     Ok(result)
 }
 
-/// The failure if Maelstrom has left no usable results, with the last lines of its output, `text`.
+/// The failure for a run without usable results, quoting the end of Maelstrom's output.
 fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
     // Maelstrom lists the nemeses that it knows when it rejects one.
     if let Some(line) = text
@@ -203,24 +203,30 @@ fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
 
 /// Whether the variable `MAELSTROM` asks for the real Maelstrom.
 ///
-/// Scripts also set it to hubcast, which takes Maelstrom's place. Then hubcast must not start
-/// itself, which would start itself again.
+/// Scripts also point it at hubcast as a drop-in replacement, which must not start itself in a
+/// loop.
 pub fn is_set() -> bool {
     named_program().is_some_and(|path| !is_own_program(&path))
 }
 
-/// The program in the variable `MAELSTROM`. A name without a folder is on the `PATH`, as in a shell.
+/// The program that `MAELSTROM` names. A bare name is looked up on the `PATH`.
 fn named_program() -> Option<PathBuf> {
     let name = PathBuf::from(std::env::var_os(VARIABLE).filter(|path| !path.is_empty())?);
     let is_name = name.components().count() == 1 && !name.exists();
-    let found = is_name.then(|| programs_on_path(&name).into_iter().next());
-    Some(found.flatten().unwrap_or_else(|| caller::find_path(&name)))
+    Some(
+        is_name
+            .then(|| programs_on_path(&name).into_iter().next())
+            .flatten()
+            .unwrap_or_else(|| caller::find_path(&name)),
+    )
 }
 
-/// Whether this path leads to hubcast or to this testbed, after all links.
+/// Whether `path` resolves to hubcast or this testbed.
 fn is_own_program(path: &Path) -> bool {
-    let own = [std::env::current_exe().ok(), own_program().ok()];
-    let mut own = own.into_iter().flatten().map(fs::canonicalize);
+    let mut own = [std::env::current_exe().ok(), own_program().ok()]
+        .into_iter()
+        .flatten()
+        .map(fs::canonicalize);
     fs::canonicalize(path).is_ok_and(|path| own.any(|own| own.is_ok_and(|own| own == path)))
 }
 
@@ -234,7 +240,7 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
                 "MAELSTROM={path} is hubcast itself. {HOW_TO_GET}"
             )));
         }
-        // Maelstrom runs in a folder of its own, so the path must not be relative.
+        // Maelstrom runs in a directory of its own, so the path must not be relative.
         return fs::canonicalize(&path).map_err(|error| {
             Failure::new(format!(
                 "cannot use MAELSTROM={}: {error}",
@@ -242,8 +248,8 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
             ))
         });
     }
-    let mut programs = programs_on_path(Path::new("maelstrom")).into_iter();
-    programs
+    programs_on_path(Path::new("maelstrom"))
+        .into_iter()
         .find(|path| !is_own_program(path))
         .ok_or_else(|| Failure::new(HOW_TO_GET))
 }
@@ -255,7 +261,7 @@ mod tests {
     use hubcast::workload::Name;
 
     #[test]
-    fn options_become_arguments_of_maelstrom() {
+    fn options_become_maelstrom_arguments() {
         let mut options = Options::new(Job::Partition);
         options.node_args = vec!["--within-ms".into(), "300".into()];
         let args = arguments(&options, Path::new("/x/hubcast")).join(" ");
@@ -267,8 +273,7 @@ mod tests {
         );
         let mut crash = Options::new(Job::Crash);
         crash.data_dir = Some("/run/data".into());
-        let args = arguments(&crash, Path::new("x"));
-        let args = args.join(" ");
+        let args = arguments(&crash, Path::new("x")).join(" ");
         assert!(args.contains("--nemesis partition,kill,pause --nemesis-interval 1.5"));
         assert!(args.ends_with("-- --data-dir /run/data"), "{args}");
         let total = Options {
@@ -277,8 +282,7 @@ mod tests {
             availability: 1.0,
             ..Options::new(Job::Workload)
         };
-        let args = arguments(&total, Path::new("x"));
-        let args = args.join(" ");
+        let args = arguments(&total, Path::new("x")).join(" ");
         assert!(
             args.ends_with(
                 "--latency-dist constant --concurrency 2n --availability total \

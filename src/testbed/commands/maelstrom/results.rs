@@ -1,7 +1,6 @@
-//! Reads `results.edn`, the results that Maelstrom has written.
+//! Reads Maelstrom's `results.edn`.
 //!
-//! EDN is Clojure's notation. The metrics and the reasons of a failure are found by their paths of
-//! keywords.
+//! EDN is Clojure's data notation. Metrics and failure reasons are looked up by keyword path.
 
 use crate::run::options::Options;
 use crate::run::result::{Counts, RunResult, Validity};
@@ -14,8 +13,13 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
     let map = Map::new(&tokens)?;
     let servers = map.get(":net")?.get(":servers")?;
     let latency = |key: &str| {
-        let latencies = map.get(":workload")?.get(":stable-latencies")?;
-        Some(latencies.word(key)?.parse::<f64>().ok()? as u64)
+        Some(
+            map.get(":workload")?
+                .get(":stable-latencies")?
+                .word(key)?
+                .parse::<f64>()
+                .ok()? as u64,
+        )
     };
     let stable = ["0", "0.5", "0.95", "0.99", "1"].map(latency);
     let is_complete = stable.iter().all(Option::is_some);
@@ -26,7 +30,7 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
     };
     let messages_per_op = match servers.word(":msgs-per-op") {
         Some(count) => Some(count.parse().ok()?),
-        // A run without an operation.
+        // The run had no operations.
         None => None,
     };
     Some(RunResult {
@@ -34,7 +38,7 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
         problems: problems(map),
         messages_per_op,
         stable_latency: is_complete.then(|| stable.map(Option::unwrap_or_default)),
-        // Maelstrom has checked the availability itself. The result is in `:valid?`.
+        // Maelstrom has already checked availability, as part of `:valid?`.
         ..RunResult::new(options, Counts::default(), Verdict::default())
     })
 }
@@ -55,29 +59,31 @@ const REASONS: [&str; 9] = [
 /// What Maelstrom found to be wrong, one sentence for each part of its results.
 fn problems(results: Map<'_>) -> Vec<String> {
     let mut problems = Vec::new();
-    if let Some(workload) = results.wrong_part(":workload") {
-        let reasons = REASONS.iter().filter_map(|name| {
-            let value = workload.value(name)?;
-            let is_empty = matches!(value, ["nil"] | [_, _]);
-            let value = value.join(" ").replace("( ", "(").replace(" )", ")");
-            let value = clip(&value);
-            (!is_empty).then(|| format!("{} {value}", name.trim_start_matches(':')))
-        });
-        let reasons: Vec<String> = reasons.collect();
+    if let Some(workload) = results.invalid_part(":workload") {
+        let reasons: Vec<String> = REASONS
+            .iter()
+            .filter_map(|name| {
+                let value = workload.value(name)?;
+                let is_empty = matches!(value, ["nil"] | [_, _]);
+                let value = value.join(" ").replace("( ", "(").replace(" )", ")");
+                let value = clip(&value);
+                (!is_empty).then(|| format!("{} {value}", name.trim_start_matches(':')))
+            })
+            .collect();
         problems.push(format!("the workload check failed: {}", reasons.join(", ")));
     }
-    let stats = results.wrong_part(":stats");
+    let stats = results.invalid_part(":stats");
     let kinds = stats.and_then(|stats| stats.get(":by-f"));
     let names = kinds.into_iter().flat_map(Map::entries);
     // kafka's `crash` operations replace a client. They never succeed, and Maelstrom ignores that.
     for (name, _) in names.filter(|(name, _)| *name != ":crash") {
-        let kind = kinds.and_then(|kinds| kinds.wrong_part(name));
+        let kind = kinds.and_then(|kinds| kinds.invalid_part(name));
         if let Some(count) = kind.and_then(|kind| kind.word(":count")) {
             let name = name.trim_start_matches(':');
             problems.push(format!("none of the {count} {name} operations succeeded"));
         }
     }
-    let availability = results.wrong_part(":availability");
+    let availability = results.invalid_part(":availability");
     if let Some(share) = availability.and_then(|part| part.word(":ok-fraction")) {
         problems.push(format!(
             "availability is too low: the fraction of successful operations is {share}"
@@ -86,7 +92,7 @@ fn problems(results: Map<'_>) -> Vec<String> {
     problems
 }
 
-/// Divides EDN into brackets, strings and words. Commas are white space in EDN.
+/// Splits EDN into brackets, strings and words. Commas are white space in EDN.
 fn tokens(edn: &str) -> Vec<&str> {
     let mut tokens = Vec::new();
     let mut rest = edn;
@@ -102,9 +108,9 @@ fn tokens(edn: &str) -> Vec<&str> {
                 .find(|c: char| c.is_whitespace() || ",{}()[]\"".contains(c))
                 .unwrap_or(rest.len()),
         };
-        let (token, behind) = rest.split_at(length);
+        let (token, after) = rest.split_at(length);
         tokens.push(token);
-        rest = behind;
+        rest = after;
     }
 }
 
@@ -124,7 +130,7 @@ fn string_length(text: &str) -> usize {
 struct Map<'a>(&'a [&'a str]);
 
 impl<'a> Map<'a> {
-    /// Reads tokens that are one map.
+    /// `None` unless the tokens form one map.
     fn new(tokens: &'a [&'a str]) -> Option<Map<'a>> {
         match tokens {
             ["{", inside @ .., "}"] => Some(Map(inside)),
@@ -152,7 +158,7 @@ impl<'a> Map<'a> {
     }
 
     /// The map at `key` if it is not valid.
-    fn wrong_part(&self, key: &str) -> Option<Map<'a>> {
+    fn invalid_part(&self, key: &str) -> Option<Map<'a>> {
         let part = self.get(key)?;
         (part.word(":valid?") != Some("true")).then_some(part)
     }
@@ -165,8 +171,8 @@ impl<'a> Map<'a> {
     }
 }
 
-/// The number of tokens of the first value: one, or all up to its closing bracket. A tag
-/// (`#jepsen.history.Op`) belongs to the value that follows it.
+/// The length of the first value, in tokens. A tag (`#jepsen.history.Op`) belongs to the value
+/// after it.
 fn value_length(tokens: &[&str]) -> Option<usize> {
     let tags = tokens
         .iter()
@@ -191,7 +197,7 @@ mod tests {
     use super::*;
     use crate::run::options::Job;
 
-    /// A part of the results of a real run.
+    /// An excerpt from a real run's results.
     const RESULTS: &str = r#"{:perf {:latency-graph {:valid? true}, :valid? true},
  :net {:all {:send-count 7462, :msgs-per-op 3.7705913},
        :servers {:send-count 3404,
@@ -216,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn the_metrics_are_found_in_maelstroms_results() {
+    fn reads_the_metrics() {
         let result = read(RESULTS).expect("readable");
         assert_eq!(result.validity, Validity::Valid);
         assert_eq!(result.messages_per_op, Some(1.7200606));
@@ -254,17 +260,18 @@ mod tests {
     }
 
     #[test]
-    fn cut_off_or_empty_results_are_no_results() {
+    fn truncated_results_are_rejected() {
         for end in [0, 1, 100, RESULTS.len() / 2, RESULTS.len() - 3] {
             assert!(read(&RESULTS[..end]).is_none(), "{end}");
         }
     }
 
     #[test]
-    fn a_failed_run_on_maelstrom_says_what_maelstrom_found() {
+    fn a_failed_run_reports_what_maelstrom_found() {
         let options = Options::new(Job::Workload);
-        let results = RESULTS.replace(":lost ()", ":lost (17 40)");
-        let results = results.replace(":workload {", ":workload {:valid? false, ");
+        let results = RESULTS
+            .replace(":lost ()", ":lost (17 40)")
+            .replace(":workload {", ":workload {:valid? false, ");
         let result = read_results(&options, &results).expect("results");
         assert_eq!(result.problems, ["the workload check failed: lost (17 40)"]);
     }

@@ -70,8 +70,11 @@ fn undeliverable_field<'a>(line: &'a str, start: &str) -> Option<&'a str> {
 
 /// The node whose reading thread logged this line, if it announces an exception.
 fn failed_reader(line: &str) -> Option<&str> {
-    let start = line.strip_suffix(" stdout - maelstrom.process Error!")?;
-    Some(start.split_once("] ")?.1)
+    Some(
+        line.strip_suffix(" stdout - maelstrom.process Error!")?
+            .split_once("] ")?
+            .1,
+    )
 }
 
 /// Describes the nodes that Maelstrom stopped reading during the run, one sentence per reason.

@@ -5,8 +5,8 @@ use hubcast::workload::Name;
 use crate::nodes::program::{Kind, Program};
 use crate::show::page::string;
 
-/// Pairs a title with the text of a story file, whose path is relative to the repository's root. The
-/// page explains a story with its opening comment, so a file without one needs an `about`.
+/// Pairs a title with the text of a story file, whose path is relative to the repository's root.
+/// The page explains a story with its opening comment, so a file without one needs an `about`.
 macro_rules! example {
     ($title:literal, $path:literal $(, $about:literal)?) => {
         ($title, concat!($("# ", $about, "\n",)? include_str!(concat!("../../../../", $path))))

@@ -1,4 +1,4 @@
-//! A game with processes, on the real clock. It is a run whose steps come while it goes on.
+//! A live session: a run with real processes, whose steps arrive while it is running.
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -23,56 +23,56 @@ use crate::run::run_live;
 use crate::story::MAX_NODES;
 use crate::terminal::strip_controls;
 
-/// A game has no end of its own.
+/// Sessions have no natural end.
 const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
 
-/// How long a healthy node may take to answer a read. It may ask a service first.
-const READ_TIME: Duration = Duration::from_secs(4);
+/// How long a healthy node may take to reply to a read. It may ask a service first.
+const READ_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// How many requests may wait for one node, unless the story needs more. One further client reads for
-/// "why?", which the page recognises by this number (`CLIENTS` in `clients.js`).
+/// How many requests may wait for one node, unless the story needs more. One further client reads
+/// for "why?", which the page recognises by this number (`CLIENTS` in `clients.js`).
 const CLIENTS: usize = 100;
 
-/// How long an order may take. The nodes may still start.
-const PATIENCE: Duration = Duration::from_secs(15);
+/// How long a step may take, given that the nodes may still be starting.
+const STEP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// What the server and the run share.
 #[derive(Debug, Default)]
 struct Shared {
-    /// When the run began on the machine's clock.
-    began: Option<std::time::Instant>,
-    /// How many runs there were.
+    /// When the run began, in real time.
+    started: Option<std::time::Instant>,
+    /// The number of runs so far.
     runs: u64,
-    /// Whether the last run has ended. Until then it takes orders, as soon as its nodes are ready.
+    /// Whether the latest run has ended. Until then it accepts steps, once its nodes are ready.
     has_ended: bool,
-    /// Why the run has ended.
+    /// Why the run ended.
     failure: String,
-    /// The story of the next run.
+    /// The story for the next run.
     next: Option<String>,
 }
 
-/// A session with processes. One thread [runs](Live::run) the nodes, and the server's threads send it
-/// orders.
+/// A session with processes. One thread [runs](Live::run) the nodes, and the server's threads send
+/// it steps.
 pub struct Live {
-    folder: PathBuf,
+    dir: PathBuf,
     orders: Sender<(Order, Answer)>,
     shared: Mutex<Shared>,
 }
 
 impl Live {
-    /// Creates a session that records in `folder`, and the orders to pass to [`Live::run`].
-    pub fn new(folder: &Path) -> (Live, Orders) {
+    /// Creates a session that records in `dir`, and the channel to pass to [`Live::run`].
+    pub fn new(dir: &Path) -> (Live, Orders) {
         let (sender, orders) = mpsc::channel();
         let live = Live {
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             orders: sender,
             shared: Mutex::default(),
         };
         (live, orders)
     }
 
-    /// Carries out one step now, such as `cut n3`, or the loss of a message: `lose 17`. Returns the
-    /// story with it.
+    /// Executes a step now, such as `cut n3`, or `lose 17` to drop a message. Returns the extended
+    /// story.
     pub fn step(&self, step: &str, text: &str) -> Result<String, String> {
         if let Some(id) = read_loss(step) {
             self.order(Order::Lose(id))?;
@@ -80,17 +80,20 @@ impl Live {
                 .ok_or("there is no such message".into());
         }
         let text = story::cut_off(text, MAX_TIME);
-        let last = parse_story(&text)?.actions.last().map(|(at, _)| *at);
-        let last = last.map_or(Duration::ZERO, |at| at - Instant::ZERO);
-        // What a step means, and whether it makes sense, depends on those before.
+        let last = parse_story(&text)?
+            .actions
+            .last()
+            .map(|(at, _)| *at)
+            .map_or(Duration::ZERO, |at| at - Instant::ZERO);
+        // What a step means, and whether it makes sense, depends on the earlier ones.
         let parsed = parse_story(&story::add_step(&text, last, step))?;
         let (_, action) = parsed.actions.last().ok_or("there is no step")?;
         let time = self.order(Order::Step(action.clone()))?;
         Ok(story::add_step(&text, time.max(last), step))
     }
 
-    /// Lets clients read from all nodes, so that the recording shows what each one has. Returns the
-    /// recording, with the times since the beginning of the story.
+    /// Reads from all nodes, so that the recording shows what each one has. Returns the recording,
+    /// with times relative to the story's start.
     ///
     /// # Errors
     ///
@@ -98,11 +101,11 @@ impl Live {
     pub fn read(&self) -> Result<Files, String> {
         // If the run is over, the recording stays as it is.
         let is_running = self.order(Order::Read).is_ok();
-        let begun = std::time::Instant::now();
+        let started = std::time::Instant::now();
         loop {
             thread::sleep(Duration::from_millis(50));
-            let files = Files::read(&self.folder)?;
-            if !is_running || begun.elapsed() > READ_TIME || !waits_for_answer(&files) {
+            let files = Files::read(&self.dir)?;
+            if !is_running || started.elapsed() > READ_TIMEOUT || !has_pending_reply(&files) {
                 return Ok(files);
             }
         }
@@ -110,7 +113,7 @@ impl Live {
 
     /// The messages between nodes so far.
     pub fn read_sent(&self) -> Vec<Sent> {
-        Files::read(&self.folder).map_or(Vec::new(), |files| story::read_sent(&files.parse()))
+        Files::read(&self.dir).map_or(Vec::new(), |files| story::read_sent(&files.parse()))
     }
 
     fn order(&self, order: Order) -> Result<Duration, String> {
@@ -120,17 +123,18 @@ impl Live {
                 return Err("the nodes are not running".into());
             }
         }
-        let (sender, answer) = mpsc::channel();
+        let (sender, reply) = mpsc::channel();
         let _ = self.orders.send((order, sender));
-        let time = answer.recv_timeout(PATIENCE);
-        time.map_err(|_| "the nodes are not running")?
+        reply
+            .recv_timeout(STEP_TIMEOUT)
+            .map_err(|_| "the nodes are not running")?
     }
 
-    /// Begins again, with this story.
-    pub fn begin(&self, story: &str) -> Result<(), String> {
+    /// Starts over with this story.
+    pub fn restart(&self, story: &str) -> Result<(), String> {
         parse_story(story)?;
         let mut shared = locked(&self.shared);
-        // The present run is told once to end. The orders behind that are for the next one.
+        // Tell the current run to end only once. Anything queued after that is for the next run.
         if shared.next.replace(story.to_owned()).is_none() && !shared.has_ended {
             let (sender, _) = mpsc::channel();
             let _ = self.orders.send((Order::End, sender));
@@ -138,15 +142,18 @@ impl Live {
         Ok(())
     }
 
-    /// The recording from a byte on, and the logs of the nodes after a time. `700/1200000/2` names the
-    /// byte, the time and the run. A byte of another run's recording is meaningless, and gets no lines.
-    pub fn lines(&self, place: &str) -> String {
-        let mut numbers = place.split('/').map(|number| number.parse::<u64>().ok());
+    /// The recording from a byte offset, and the nodes' logs after a time. `700/1200000/2` gives
+    /// the offset, the time and the run. An offset into another run's recording is meaningless, and
+    /// gets no lines.
+    pub fn lines(&self, cursor: &str) -> String {
+        let mut numbers = cursor.split('/').map(|number| number.parse::<u64>().ok());
         let [first, time, run] = [(); 3].map(|()| numbers.next().flatten());
         let (first, time) = (first.unwrap_or(0), time.unwrap_or(0));
         // The lock keeps the next run from replacing the recording meanwhile.
         let shared = locked(&self.shared);
-        let now = shared.began.map_or(0, |began| began.elapsed().as_micros());
+        let now = shared
+            .started
+            .map_or(0, |started| started.elapsed().as_micros());
         let (runs, failure) = (shared.runs, string(&shared.failure));
         let (next, lines) = if run.is_none_or(|run| run == runs) {
             self.read_recording(first)
@@ -162,10 +169,10 @@ impl Live {
         )
     }
 
-    /// The complete lines of the recording from a byte on, after the byte at which they end.
+    /// Returns the complete lines from byte `first` on, preceded by the offset at which they end.
     fn read_recording(&self, first: u64) -> (u64, Vec<String>) {
         let (mut next, mut lines) = (first, Vec::new());
-        if let Ok(files) = Files::read(&self.folder) {
+        if let Ok(files) = Files::read(&self.dir) {
             for line in files.messages.lines(first).map_while(Result::ok) {
                 if let Some(text) = line.text.strip_suffix(b"\n") {
                     next += line.text.len() as u64;
@@ -176,12 +183,12 @@ impl Live {
         (next, lines)
     }
 
-    /// What the nodes have written to stderr after this time. Unit: microseconds.
+    /// What the nodes have written to stderr since `after`, in microseconds.
     fn logs(&self, after: u64) -> String {
         let since = Instant::from_micros(after.saturating_add(1));
         (0..MAX_NODES)
             .flat_map(|node| {
-                read_log_since(&self.folder, &cluster::name(node), since)
+                read_log_since(&self.dir, &cluster::name(node), since)
                     .into_iter()
                     .map(move |(at, text)| format!("[{},{node},{}]", at.as_micros(), string(&text)))
             })
@@ -189,7 +196,7 @@ impl Live {
             .join(",")
     }
 
-    /// Runs one story after the other, each with new processes.
+    /// Runs one story after another, each with new processes.
     pub fn run(&self, story: &str, program: &Program, orders: &Orders) -> Result<(), Failure> {
         // Ctrl-C is the normal way to end a session, so there is nothing to report.
         signals::store_signals_with_watchdog(|_| NodeFiles::finish_all());
@@ -216,7 +223,7 @@ impl Live {
         }
     }
 
-    /// Drops the orders that the run has not carried out.
+    /// Drops the steps that the run has not executed.
     fn end_run(&self, failure: Failure, orders: &Orders) {
         let mut shared = locked(&self.shared);
         shared.has_ended = true;
@@ -231,18 +238,17 @@ impl Live {
 
     fn run_once(&self, story: &str, program: &Program, orders: &Orders) -> Result<(), Failure> {
         let parsed = parse_story(story).map_err(Failure::new)?;
-        let options = story_options(&parsed, Some(program), &self.folder);
-        let mut options = options.map_err(Failure::new)?;
+        let mut options = story_options(&parsed, Some(program), &self.dir).map_err(Failure::new)?;
         options.time_limit = MAX_TIME;
         let needed = options.clients() / options.nodes;
         options.concurrency = Concurrency::EachNode(needed.max(CLIENTS) + 1);
         let mut shared = locked(&self.shared);
-        let mut recording = Recording::create(&self.folder)?;
+        let mut recording = Recording::create(&self.dir)?;
         recording.has_values = true;
         let path = std::path::absolute(&**program)?;
-        let _node_files = NodeFiles::watch(&self.folder);
-        let mut nodes = job::start_nodes(&options, &path, &self.folder)?;
-        shared.began = Some(std::time::Instant::now());
+        let _node_files = NodeFiles::watch(&self.dir);
+        let mut nodes = job::start_nodes(&options, &path, &self.dir)?;
+        shared.started = Some(std::time::Instant::now());
         shared.runs += 1;
         shared.failure.clear();
         drop(shared);
@@ -252,10 +258,11 @@ impl Live {
     }
 }
 
-/// Whether a running node has yet to answer a client.
-fn waits_for_answer(files: &Files) -> bool {
+/// Whether a running node has yet to reply to a client.
+fn has_pending_reply(files: &Files) -> bool {
     let run = files.parse();
     let is_down = |node: usize| run.outages[node].iter().any(|outage| outage.end.is_none());
-    let mut operations = run.operations.iter();
-    operations.any(|each| each.ended.is_none() && each.node.is_some_and(|node| !is_down(node)))
+    run.operations
+        .iter()
+        .any(|each| each.ended.is_none() && each.node.is_some_and(|node| !is_down(node)))
 }

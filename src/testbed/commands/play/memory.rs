@@ -1,4 +1,4 @@
-//! A game with nodes in memory: after each change, the whole story runs again.
+//! A session with in-memory nodes, which reruns the whole story after each change.
 
 use std::io;
 
@@ -12,23 +12,24 @@ use crate::run::run_virtual;
 use crate::story::Story;
 use crate::transcript;
 
-/// Runs a story with hubcast's nodes, or with this node of the lesson. Returns the recording and the
-/// transcript's sentences, which only hubcast's nodes have.
+/// Runs a story with hubcast's nodes, or with this node of the lesson. Returns the recording and
+/// the transcript's sentences, which only hubcast's nodes have.
 ///
 /// # Errors
 ///
-/// If the story uses what the node lacks, if the node fails, or if the files cannot be written.
+/// If the story needs a feature that the node lacks, if the node fails, or if the files cannot be
+/// written.
 pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sentence>), String> {
     let named = |error: io::Error| format!("cannot record the run: {error}");
-    let folder = Scratch::new().map_err(named)?;
+    let dir = Scratch::new().map_err(named)?;
     let sentences = if program.is_none() && transcript::can_describe(story) {
-        transcript::run_story(story, folder.path()).map(|transcript| transcript.sentences)
+        transcript::run_story(story, dir.path()).map(|transcript| transcript.sentences)
     } else {
-        let mut recording = Recording::create(folder.path()).map_err(named)?;
+        let mut recording = Recording::create(dir.path()).map_err(named)?;
         recording.has_values = true;
-        let options = story_options(story, program, folder.path())?;
+        let options = story_options(story, program, dir.path())?;
         run_virtual(&options, recording, None, false).map(|_| Vec::new())
     };
     let sentences = sentences.map_err(|failure| failure.text)?;
-    Ok((Files::read(folder.path())?, sentences))
+    Ok((Files::read(dir.path())?, sentences))
 }

@@ -1,22 +1,23 @@
 //! `play`: the playground, where the user sends requests to a small cluster and injects faults.
 //!
-//! Each action becomes a line of a [story](crate::story). With built-in nodes, the page sends the whole
-//! story with each step and gets the recording of its run, so any moment can be revisited and changed.
-//! With processes, the run continues while the user acts ([`live`]). The server keeps the latest story,
-//! so that it survives a reload.
+//! Each action becomes a line of a [story](crate::story). With built-in nodes, the page sends the
+//! whole story with each step and gets the recording of its run, so any moment can be revisited and
+//! changed. With processes, the run continues while the user acts ([`live`]). The server keeps the
+//! latest story, so that it survives a reload.
 //!
 //! | request | response |
 //! |---|---|
 //! | `GET /` | the [page] |
 //! | `POST /story` | runs the story in the body |
-//! | `POST /step` | adds a step to a story, and carries it out |
+//! | `POST /step` | adds a step to a story, and executes it |
 //! | `POST /page` | a standalone page with the story's recording |
 //! | `GET /why/12` | what became of the value 12 by the end of the recording |
 //! | `GET /lines/700/1200000/2` | with processes: run 2's recording from byte 700, and the logs after 1.2 s |
 //!
-//! The first line of a `/step` has its time in microseconds, or `now`, and the step, such as `cut n3`.
-//! `lose 17` drops the message with that `id` in the recording. The story follows. The response has the
-//! new story, both as text and parsed, and with built-in nodes the recording of its run.
+//! The first line of a `/step` has its time in microseconds, or `now`, and the step, such as
+//! `cut n3`. `lose 17` drops the message with that `id` in the recording. The story follows. The
+//! response has the new story, both as text and parsed, and with built-in nodes the recording of
+//! its run.
 
 mod examples;
 mod live;
@@ -36,8 +37,8 @@ use hubcast::json::Json;
 use super::serve::browser;
 use super::serve::http::{self, Body, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
-use super::{bin_option, job, open_folder, print, print_error};
-use crate::args::Given;
+use super::{bin_option, job, open_run_dir, print, print_error};
+use crate::args::Arg;
 use crate::causes;
 use crate::nodes::program::Program;
 use crate::nodes::{Failure, locked, signals};
@@ -48,44 +49,40 @@ use crate::story::{BadLine, Story};
 use live::Live;
 pub use page::saved_page;
 
-/// The story of a new game.
-const BEGIN: &str = "nodes 5\n";
+/// The initial story of a session.
+const NEW_STORY: &str = "nodes 5\n";
 
 /// The same for processes. Messages are as slow as they can be while a round trip still fits into
 /// the common timeout of one second.
-const BEGIN_LIVE: &str = "nodes 5\nlatency 400\n";
+const NEW_LIVE_STORY: &str = "nodes 5\nlatency 400\n";
 
 /// The options of `play`.
 #[derive(Clone, Debug, Default)]
 pub struct Play {
-    /// The node's program; `None`: hubcast.
+    /// The node's program. `None` means hubcast.
     pub bin: Option<Program>,
-    /// The file with the first story.
+    /// A file with the initial story.
     pub file: Option<PathBuf>,
-    /// The workload of a new game; `None`: broadcast.
+    /// The workload of a new session. `None` means broadcast.
     pub workload: Option<String>,
     /// The port; 0 lets the system choose one.
     pub port: u16,
 }
 
 impl Play {
-    /// Sets one option.
-    ///
-    /// # Errors
-    ///
-    /// [`UsageError`] for a bad value.
-    pub fn set(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        match given.name {
-            "--bin" => self.bin = Some(Program::resolve(given.text()?)),
-            "-w" => self.workload = Some(given.value.to_owned()),
-            "--story" => self.file = Some(PathBuf::from(given.value)),
-            _ => self.port = given.whole(0, u64::from(u16::MAX))? as u16,
+    pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        match arg.name {
+            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
+            "-w" => self.workload = Some(arg.value.to_owned()),
+            "--story" => self.file = Some(PathBuf::from(arg.value)),
+            "-p" => self.port = arg.integer(0, u64::from(u16::MAX))? as u16,
+            _ => arg.unhandled(),
         }
         Ok(())
     }
 }
 
-/// Serves the page until the process is ended.
+/// Serves the playground until the process is stopped.
 ///
 /// # Errors
 ///
@@ -95,10 +92,16 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     let story = match &options.file {
         Some(file) => read_story(Some(file)).map_err(Failure::usage)?.text,
         None => {
-            let begin = if has_processes { BEGIN_LIVE } else { BEGIN };
-            let name = options.workload.as_ref();
-            let setting = name.map_or(String::new(), |name| format!("workload {name}\n"));
-            setting + begin
+            let initial = if has_processes {
+                NEW_LIVE_STORY
+            } else {
+                NEW_STORY
+            };
+            let setting = options
+                .workload
+                .as_ref()
+                .map_or(String::new(), |name| format!("workload {name}\n"));
+            setting + initial
         }
     };
     let parsed = parse_story(&story).map_err(Failure::usage)?;
@@ -110,10 +113,10 @@ pub fn main(options: &Play) -> Result<(), Failure> {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
     })?;
     let address = listener.local_addr()?;
-    let folder = has_processes
-        .then(|| open_folder("play", "play"))
+    let run = has_processes
+        .then(|| open_run_dir("play", "play"))
         .transpose()?;
-    let (live, orders) = folder.as_ref().map(|run| Live::new(&run.path)).unzip();
+    let (live, orders) = run.as_ref().map(|run| Live::new(&run.path)).unzip();
     let site = Arc::new(Site {
         program: options.bin.clone(),
         initial: parsed.clone(),
@@ -123,8 +126,9 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     });
     let shared = Arc::clone(&site);
     signals::store_signals();
-    let server = thread::Builder::new().spawn(move || serve(&listener, &shared));
-    server.map_err(Failure::no_thread)?;
+    thread::Builder::new()
+        .spawn(move || serve(&listener, &shared))
+        .map_err(Failure::no_thread)?;
     let url = format!("http://{address}/");
     print(&format!("Open {url} in a browser. Press Ctrl-C to stop.\n"));
     browser::open(&url);
@@ -136,19 +140,19 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     signals::die_of(signal)
 }
 
-/// Answers all connections, each in a thread of its own.
+/// Handles each connection in its own thread.
 fn serve(listener: &TcpListener, site: &Arc<Site>) {
     for mut stream in http::connections(listener) {
         let site = Arc::clone(site);
-        // The other end may be gone. That matters to nobody else.
-        let answer = move || http::answer(&mut stream, |request| site.answer(request));
-        if let Err(error) = thread::Builder::new().spawn(answer) {
+        // A client that has disconnected affects nobody else.
+        let respond = move || http::respond(&mut stream, |request| site.respond(request));
+        if let Err(error) = thread::Builder::new().spawn(respond) {
             print_error(&Failure::no_thread(error).text);
         }
     }
 }
 
-/// What the server needs for its answers.
+/// The server's state.
 struct Site {
     program: Option<Program>,
     /// The story that the session began with.
@@ -161,13 +165,13 @@ struct Site {
 }
 
 impl Site {
-    fn answer(&self, request: &Request) -> Response {
+    fn respond(&self, request: &Request) -> Response {
         if !request.is_for_loopback() || !request.is_same_origin() {
-            return Response::error(Status::OtherHost);
+            return Response::error(Status::Forbidden);
         }
-        let answer = match (request.path.as_str(), &request.sent, &self.live) {
+        let result = match (request.path.as_str(), &request.body, &self.live) {
             ("/", None, _) => return Response::page(self.page()),
-            ("/story", Some(story), _) => self.begin(story),
+            ("/story", Some(story), _) => self.restart(story),
             ("/step", Some(sent), _) => self.add_step(sent),
             ("/page", Some(story), _) => self.save(story),
             (path, None, _) if path.starts_with("/why/") => self.tell(&path["/why/".len()..]),
@@ -176,26 +180,26 @@ impl Site {
             }
             _ => return Response::error(Status::NotFound),
         };
-        let text = answer.unwrap_or_else(|error| format!("{{\"error\":{}}}", string(&error)));
+        let text = result.unwrap_or_else(|error| format!("{{\"error\":{}}}", string(&error)));
         Response {
-            status: Status::Found,
+            status: Status::Ok,
             content_type: "application/json",
             body: Body::Text(text),
         }
     }
 
-    /// Tells what happened to a value.
+    /// Explains what happened to a value.
     fn tell(&self, value: &str) -> Result<String, String> {
         let explanation = match &self.live {
-            Some(live) => causes::tell(&live.read()?.parse(), Some(value)),
+            Some(live) => causes::explain(&live.read()?.parse(), Some(value)),
             None => match &*locked(&self.last_run) {
-                Some(files) => causes::tell(&files.parse(), Some(value)),
+                Some(files) => causes::explain(&files.parse(), Some(value)),
                 None => Err("no story has run yet".into()),
             },
         }?;
         Ok(format!(
             "{{\"text\":{}}}",
-            string(&answer_why(&explanation))
+            string(&explain_why(&explanation))
         ))
     }
 
@@ -223,7 +227,7 @@ impl Site {
         "hubcast trace my.story".to_owned() + &bin_option(self.program.as_deref())
     }
 
-    /// The page of the story so far, with the recording of its run.
+    /// A standalone page with the story so far and its recording.
     fn save(&self, story: &str) -> Result<String, String> {
         let parsed = parse_story(story)?;
         let (program, command) = (self.program.as_ref(), self.command());
@@ -235,7 +239,7 @@ impl Site {
         Ok(format!("{{\"page\":{}}}", Json::String(page.into())))
     }
 
-    /// Carries out a step, and adds it to the story.
+    /// Executes a step, and adds it to the story.
     fn add_step(&self, sent: &str) -> Result<String, String> {
         let (first, story) = sent.split_once('\n').unwrap_or((sent, ""));
         let (time, step) = first.split_once(' ').ok_or("a step needs a time")?;
@@ -248,7 +252,7 @@ impl Site {
         let time = Duration::from_micros(time);
         let story = story::cut_off(story, time);
         let Some(id) = read_loss(step) else {
-            return self.begin(&story::add_step(&story, time, step));
+            return self.restart(&story::add_step(&story, time, step));
         };
         let sent = match &self.live {
             Some(live) => live.read_sent(),
@@ -259,13 +263,13 @@ impl Site {
             }
         };
         let story = story::add_loss(&story, &sent, id);
-        self.begin(&story.ok_or("there is no such message")?)
+        self.restart(&story.ok_or("there is no such message")?)
     }
 
     /// Runs a story from its beginning.
-    fn begin(&self, story: &str) -> Result<String, String> {
+    fn restart(&self, story: &str) -> Result<String, String> {
         let recorded = match &self.live {
-            Some(live) => live.begin(story).map(|()| "null".into())?,
+            Some(live) => live.restart(story).map(|()| "null".into())?,
             None => {
                 let (files, sentences) = memory::run(&parse_story(story)?, self.program.as_ref())?;
                 let json = page::run_as_json(&files, &sentences, u64::MAX);
@@ -286,8 +290,8 @@ fn parse_story(text: &str) -> Result<Story, String> {
     text.parse().map_err(|bad: BadLine| bad.to_string())
 }
 
-/// The answer to "why?": the conclusion, followed by the evidence if something went wrong.
-fn answer_why(explanation: &causes::Explanation) -> String {
+/// The response to "why?": the conclusion, followed by the evidence if something went wrong.
+fn explain_why(explanation: &causes::Explanation) -> String {
     if explanation.mistake.is_none() {
         return explanation.conclusion.clone();
     }

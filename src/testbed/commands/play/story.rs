@@ -1,4 +1,4 @@
-//! Changes the text of a story: what a person does becomes a line of it.
+//! Edits a story's text, turning each user action into a line.
 
 use std::time::Duration;
 
@@ -6,12 +6,12 @@ use hubcast::time::Instant;
 
 use crate::recording::reader::Recorded;
 
-/// Messages between the same two nodes belong to one group if less time is between them. Another run
-/// may send each of them a little earlier or later.
+/// Messages on one link that are closer together than this form a group. Another run may send each
+/// of them a little earlier or later.
 const GROUP_GAP: Duration = Duration::from_millis(40);
 
-/// How long before a message its loss may stand in the story.
-const MAX_ADVANCE: Duration = Duration::from_millis(300);
+/// How long before a message its `lose` step may be placed.
+const MAX_LEAD: Duration = Duration::from_millis(300);
 
 /// A message between two nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,36 +24,42 @@ pub struct Sent {
     pub dest: usize,
 }
 
-/// The time of a line; `None` if the line is no step. Unit: milliseconds.
+/// A step's time in milliseconds; `None` for any other line.
 fn time_of(line: &str) -> Option<u64> {
     line.split_whitespace().next()?.parse().ok()
 }
 
-/// Removes all steps after a time: they have not happened. The end of the story is one of them.
+/// Removes the steps after `at`, which have not happened yet, and any `end`.
 pub fn cut_off(story: &str, at: Duration) -> String {
     let is_before = |line: &&str| {
         let step = line.split_whitespace().nth(1);
         let is_end = step.is_some_and(|step| step.eq_ignore_ascii_case("end"));
         time_of(line).is_none_or(|time| !is_end && Duration::from_millis(time) <= at)
     };
-    let lines = story.lines().filter(is_before);
-    lines.map(|line| format!("{line}\n")).collect()
+    story
+        .lines()
+        .filter(is_before)
+        .map(|line| format!("{line}\n"))
+        .collect()
 }
 
-/// Adds a step behind all others of its time, which is rounded up to whole milliseconds.
+/// Adds a step after all others at the same time, rounded up to a millisecond.
 pub fn add_step(story: &str, at: Duration, step: &str) -> String {
     let at = at.as_micros().div_ceil(1000) as u64;
     insert(story, &format!("{at} {step}"), |time| time > at)
 }
 
-/// Adds the loss of the message with this `id`. `sent` has the messages of the run so far. `None` if
-/// the message is none of them.
+/// Adds a step that drops message `id`. Returns `None` if it is not among those `sent` so far.
 pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
     let message = sent.iter().find(|message| message.id == id)?;
     let is_same = |other: &&Sent| (other.src, other.dest) == (message.src, message.dest);
-    let before = sent.iter().filter(is_same).take_while(|each| each.id != id);
-    let before: Vec<Duration> = before.map(|message| message.at).collect();
-    // The line stands in the pause before the message's group, and names the place in the group.
+    let before: Vec<Duration> = sent
+        .iter()
+        .filter(is_same)
+        .take_while(|each| each.id != id)
+        .map(|message| message.at)
+        .collect();
+    // Put the step in the pause before the message's group, and give its position in the group.
     let (mut first, mut number, mut pause) = (message.at, 1, None);
     for &earlier in before.iter().rev() {
         if first.saturating_sub(earlier) > GROUP_GAP {
@@ -62,11 +68,15 @@ pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
         }
         (first, number) = (earlier, number + 1);
     }
-    // The first message between these nodes may follow from the step before it. In another run the nodes
-    // may be faster.
-    let steps = story.lines().filter_map(time_of).map(Duration::from_millis);
-    let last_step = steps.take_while(|step| *step <= first).last();
-    let at = first.saturating_sub(MAX_ADVANCE);
+    // The link's first message may result from the preceding step, and another run may send it
+    // sooner.
+    let last_step = story
+        .lines()
+        .filter_map(time_of)
+        .map(Duration::from_millis)
+        .take_while(|step| *step <= first)
+        .last();
+    let at = first.saturating_sub(MAX_LEAD);
     let at = match pause {
         Some(pause) => at.max(pause),
         None => at.min(last_step.unwrap_or(at)),
@@ -84,10 +94,10 @@ pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
 /// Inserts a line before the first step whose time is late enough, or at the end.
 fn insert(story: &str, line: &str, is_later: impl Fn(u64) -> bool) -> String {
     let mut lines: Vec<&str> = story.trim_end().lines().collect();
-    let place = lines
+    let index = lines
         .iter()
         .position(|line| time_of(line).is_some_and(&is_later));
-    lines.insert(place.unwrap_or(lines.len()), line);
+    lines.insert(index.unwrap_or(lines.len()), line);
     lines.join("\n") + "\n"
 }
 
@@ -120,7 +130,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_message_is_named_by_its_place_after_the_last_pause() {
+    fn a_dropped_message_is_numbered_from_the_last_pause() {
         let sent = |id, at| Sent {
             id,
             at: Duration::from_millis(at),
@@ -129,9 +139,10 @@ mod tests {
         };
         let sent = [sent(1, 0), sent(4, 1000), sent(5, 1001), sent(8, 1100)];
         let loss = |id| {
-            let story = add_loss(STORY, &sent, id)?;
-            let mut lines = story.lines().map(String::from);
-            lines.find(|line| line.contains("lose"))
+            add_loss(STORY, &sent, id)?
+                .lines()
+                .map(String::from)
+                .find(|line| line.contains("lose"))
         };
         assert_eq!(loss(1).as_deref(), Some("0 lose n1 n0"));
         assert_eq!(loss(4).as_deref(), Some("700 lose n1 n0"));

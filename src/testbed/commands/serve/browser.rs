@@ -24,9 +24,9 @@ pub fn open(url: &str) {
 
 /// The command lines that may open `url`, best first. None is empty.
 ///
-/// `$BROWSER` is a colon-separated list of commands, in which `%s` stands for the URL. It also applies
-/// over SSH, where editors set it to reach the local browser. The system's own opener needs a user at a
-/// terminal of this machine.
+/// `$BROWSER` is a colon-separated list of commands, in which `%s` stands for the URL. It also
+/// applies over SSH, where editors set it to reach the local browser. The system's own opener needs
+/// a user at a terminal of this machine.
 fn openers(
     url: &str,
     variable: impl Fn(&str) -> Option<String>,
@@ -41,7 +41,8 @@ fn openers(
         None if is_set(["DISPLAY", "WAYLAND_DISPLAY"]) => "xdg-open".into(),
         None => String::new(),
     };
-    (commands.split(':'))
+    commands
+        .split(':')
         .filter(|command| !command.trim().is_empty())
         .map(|command| command_line(command, url))
         .collect()
@@ -52,9 +53,11 @@ fn command_line(command: &str, url: &str) -> Vec<String> {
     if std::path::Path::new(command).is_file() {
         return vec![command.into(), url.into()];
     }
-    let words = command.split_whitespace();
+
     let last = (!command.contains("%s")).then(|| url.to_owned());
-    (words.map(|word| word.replace("%s", url)))
+    command
+        .split_whitespace()
+        .map(|word| word.replace("%s", url))
         .chain(last)
         .collect()
 }
@@ -65,11 +68,15 @@ mod tests {
 
     fn commands(variables: &[(&str, &str)], has_terminal: bool) -> Vec<String> {
         let variable = |name: &str| {
-            let found = variables.iter().find(|(known, _)| *known == name);
-            found.map(|(_, value)| value.to_string())
+            variables
+                .iter()
+                .find(|(known, _)| *known == name)
+                .map(|(_, value)| value.to_string())
         };
-        let openers = openers("URL", variable, has_terminal);
-        openers.iter().map(|words| words.join("|")).collect()
+        openers("URL", variable, has_terminal)
+            .iter()
+            .map(|words| words.join("|"))
+            .collect()
     }
 
     #[test]

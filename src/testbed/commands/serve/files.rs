@@ -1,4 +1,4 @@
-//! The files and folders below `store/`.
+//! Serves the files and directories under `store/`.
 
 use std::ffi::OsStr;
 use std::fs::File;
@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::http::{Body, Response, Status};
 use crate::store::index;
 
-/// The types by the end of a file's name. Results and logs are texts, so that a browser shows them.
+/// MIME types by extension. Results and logs are plain text, so that browsers display them.
 const TYPES: [(&str, &str); 12] = [
     ("html", "text/html; charset=utf-8"),
     ("js", "text/javascript; charset=utf-8"),
@@ -26,7 +26,7 @@ const TYPES: [(&str, &str); 12] = [
 const TEXT: &str = "text/plain; charset=utf-8";
 
 /// The file or directory at a path below `store/`; `None` if there is nothing to read.
-pub fn answer(store: &Path, path: &str) -> Option<Response> {
+pub fn respond(store: &Path, path: &str) -> Option<Response> {
     let found = find(store, path)?;
     if found.is_dir() {
         return Some(Response::page(list_directory(&found, path)));
@@ -34,10 +34,10 @@ pub fn answer(store: &Path, path: &str) -> Option<Response> {
     // Opening anything but a regular file, such as a pipe, may block.
     let file = File::open(found.is_file().then_some(&found)?).ok()?;
     let length = file.metadata().ok()?.len();
-    let end = found.extension().and_then(OsStr::to_str);
-    let known = TYPES.iter().find(|(known, _)| Some(*known) == end);
+    let extension = found.extension().and_then(OsStr::to_str);
+    let known = TYPES.iter().find(|(known, _)| Some(*known) == extension);
     Some(Response {
-        status: Status::Found,
+        status: Status::Ok,
         content_type: known.map_or("application/octet-stream", |(_, kind)| kind),
         body: Body::File(file, length),
     })
@@ -48,24 +48,26 @@ fn list_directory(directory: &Path, path: &str) -> String {
     // Relative links work under a proxy's path prefix, with or without a trailing slash.
     let root = "../".repeat(1 + path.matches('/').count());
     let path = path.trim_matches('/');
-    let entries = index::names(directory).into_iter().map(|name| {
-        let is_directory = directory.join(&name).is_dir();
-        let slash = if is_directory { "/" } else { "" };
-        let target = Path::new(path).join(&name);
-        let url = format!("{root}files/{}{slash}", target.display());
-        format!("<li>{}\n", index::link(&url, &(name + slash)))
-    });
-    let entries: String = entries.collect();
+    let entries: String = index::names(directory)
+        .into_iter()
+        .map(|name| {
+            let is_directory = directory.join(&name).is_dir();
+            let slash = if is_directory { "/" } else { "" };
+            let target = Path::new(path).join(&name);
+            let url = format!("{root}files/{}{slash}", target.display());
+            format!("<li>{}\n", index::link(&url, &(name + slash)))
+        })
+        .collect();
     let content = format!("<ul class=\"directory\">\n{entries}</ul>\n");
     let navigation = index::link(&root, "All runs");
     index::page(&format!("store/{path}"), &navigation, &content)
 }
 
-/// The file or folder at this path. `None` if there is none, or if it is outside the store after all
-/// links are followed.
+/// Resolves `path`. Returns `None` if it does not exist, or leads outside the store through
+/// symlinks or `..`.
 fn find(store: &Path, path: &str) -> Option<PathBuf> {
     let store = store.canonicalize().ok()?;
-    // `join` would take an absolute path instead of the store.
+    // Given an absolute path, `join` would discard the store.
     let found = store
         .join(path.trim_start_matches('/'))
         .canonicalize()

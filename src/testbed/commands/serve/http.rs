@@ -1,64 +1,56 @@
-//! As much of HTTP as a browser needs to read files.
+//! Just enough HTTP for a browser.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{IpAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
-/// How long a server waits for a request, and for a reader of its answer.
+/// The timeout for reading a request and for writing the response.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The maximum length of a request. Unit: bytes.
-const MAX_REQUEST: usize = 16 << 10;
+/// The size limit for a request's headers, in bytes.
+const MAX_HEADERS: usize = 16 << 10;
 
-/// The maximum length of what a client sends. Unit: bytes.
-const MAX_SENT: usize = 1 << 20;
+/// The size limit for a request's body, in bytes.
+const MAX_BODY: usize = 1 << 20;
 
-/// The status of an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// The answer has what was requested.
-    Found,
-    /// The request is no HTTP.
-    Malformed,
-    /// The request is for a name that is not the server's.
-    OtherHost,
-    /// There is no such file.
+    Ok,
+    BadRequest,
+    Forbidden,
     NotFound,
-    /// The server only reads.
-    ReadOnly,
-    /// The request is too long.
-    TooLong,
-    /// The server answers too many other requests.
-    Busy,
+    MethodNotAllowed,
+    TooLarge,
+    Unavailable,
 }
 
 impl Status {
     fn line(self) -> &'static str {
         match self {
-            Status::Found => "200 OK",
-            Status::Malformed => "400 Bad Request",
-            Status::OtherHost => "403 Forbidden",
+            Status::Ok => "200 OK",
+            Status::BadRequest => "400 Bad Request",
+            Status::Forbidden => "403 Forbidden",
             Status::NotFound => "404 Not Found",
-            Status::ReadOnly => "405 Method Not Allowed",
-            Status::TooLong => "431 Request Header Fields Too Large",
-            Status::Busy => "503 Service Unavailable",
+            Status::MethodNotAllowed => "405 Method Not Allowed",
+            Status::TooLarge => "431 Request Header Fields Too Large",
+            Status::Unavailable => "503 Service Unavailable",
         }
     }
 
-    /// The explanation for the reader.
+    /// The body of an error response.
     fn text(self) -> &'static str {
         match self {
-            Status::Found => "",
-            Status::Malformed => "This is not an HTTP request.",
-            Status::OtherHost => {
+            Status::Ok => "",
+            Status::BadRequest => "This is not an HTTP request.",
+            Status::Forbidden => {
                 "This server rejects requests for other host names and from other sites' pages. \
                  Open it as localhost, or have your proxy send `Host: localhost`."
             }
             Status::NotFound => "There is no such file in store/.",
-            Status::ReadOnly => "This server is read-only: use GET or HEAD.",
-            Status::TooLong => "The request is too long.",
-            Status::Busy => "The server is busy. Try again.",
+            Status::MethodNotAllowed => "This server is read-only: use GET or HEAD.",
+            Status::TooLarge => "The request is too long.",
+            Status::Unavailable => "The server is busy. Try again.",
         }
     }
 }
@@ -75,12 +67,12 @@ pub fn connections(listener: &TcpListener) -> impl Iterator<Item = TcpStream> {
         .filter_map(move |stream| stream.inspect_err(wait).ok())
 }
 
-/// Reads the request of a connection, and writes the answer.
+/// Reads one request from a connection, and writes the response.
 ///
 /// # Errors
 ///
-/// An error of the connection, or of a file in the answer.
-pub fn answer(stream: &mut TcpStream, find: impl Fn(&Request) -> Response) -> io::Result<()> {
+/// If the connection fails, or the requested file cannot be read.
+pub fn respond(stream: &mut TcpStream, find: impl Fn(&Request) -> Response) -> io::Result<()> {
     stream.set_read_timeout(Some(TIMEOUT))?;
     stream.set_write_timeout(Some(TIMEOUT))?;
     match Request::read(stream)? {
@@ -89,38 +81,37 @@ pub fn answer(stream: &mut TcpStream, find: impl Fn(&Request) -> Response) -> io
     }
 }
 
-/// A request for something to read.
 #[derive(Debug, PartialEq)]
 pub struct Request {
-    /// The path, without its escapes.
+    /// The percent-decoded path.
     pub path: String,
-    /// The name of the server for the client; empty if the request has none.
+    /// The `Host` header, or empty.
     pub host: String,
-    /// Whether the client wants more than the head of the answer.
+    /// False for `HEAD`.
     pub wants_body: bool,
-    /// The site whose page sends the request; empty if no page does.
+    /// The `Origin` header, or empty.
     pub origin: String,
     /// Whether the browser says that the requesting page has the origin of the URL it asked for.
     pub is_from_own_page: bool,
-    /// What the client sends; `None` if it only reads.
-    pub sent: Option<String>,
+    /// The body of a `POST`.
+    pub body: Option<String>,
 }
 
 impl Request {
-    /// Reads a request. If there is no valid one, the inner error is the status for the answer.
+    /// Reads a request. If it is invalid, the inner error is the status to respond with.
     ///
     /// # Errors
     ///
-    /// An error of the connection.
+    /// If the connection fails.
     pub fn read(stream: &mut impl Read) -> io::Result<Result<Request, Status>> {
-        let (mut head, mut piece) = (Vec::new(), [0; 4096]);
+        let (mut head, mut chunk) = (Vec::new(), [0; 4096]);
         while !head.windows(4).any(|end| end == b"\r\n\r\n") {
-            if head.len() > MAX_REQUEST {
-                return Ok(Err(Status::TooLong));
+            if head.len() > MAX_HEADERS {
+                return Ok(Err(Status::TooLarge));
             }
-            match stream.read(&mut piece)? {
-                0 => return Ok(Err(Status::Malformed)),
-                count => head.extend_from_slice(&piece[..count]),
+            match stream.read(&mut chunk)? {
+                0 => return Ok(Err(Status::BadRequest)),
+                count => head.extend_from_slice(&chunk[..count]),
             }
         }
         let end = head.windows(4).position(|end| end == b"\r\n\r\n");
@@ -130,24 +121,24 @@ impl Request {
         let Ok(mut request) = request else {
             return Ok(request);
         };
-        if request.sent.is_some() {
-            let length = field(&head, "content-length").parse().unwrap_or(0);
-            if length > MAX_SENT {
-                return Ok(Err(Status::TooLong));
+        if request.body.is_some() {
+            let length = header(&head, "content-length").parse().unwrap_or(0);
+            if length > MAX_BODY {
+                return Ok(Err(Status::TooLarge));
             }
             while body.len() < length {
-                match stream.read(&mut piece)? {
-                    0 => return Ok(Err(Status::Malformed)),
-                    count => body.extend_from_slice(&piece[..count]),
+                match stream.read(&mut chunk)? {
+                    0 => return Ok(Err(Status::BadRequest)),
+                    count => body.extend_from_slice(&chunk[..count]),
                 }
             }
-            request.sent = Some(String::from_utf8_lossy(&body).into_owned());
+            request.body = Some(String::from_utf8_lossy(&body).into_owned());
         }
         Ok(Ok(request))
     }
 
-    /// The `Host` header without its port or brackets. The port proves nothing, and a tunnel such as
-    /// `ssh -L` changes it.
+    /// The `Host` header without its port or brackets. The port proves nothing, and a tunnel such
+    /// as `ssh -L` changes it.
     pub fn host_name(&self) -> &str {
         let name = match self.host.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
@@ -156,8 +147,8 @@ impl Request {
         name.trim_matches(['[', ']'])
     }
 
-    /// Whether the request is addressed to `localhost` or a loopback address. Any other name may be a
-    /// foreign site's that resolves to this machine (DNS rebinding).
+    /// Whether the request is addressed to `localhost` or a loopback address. Any other name may be
+    /// a foreign site's that resolves to this machine (DNS rebinding).
     pub fn is_for_loopback(&self) -> bool {
         let name = self.host_name();
         name.eq_ignore_ascii_case("localhost")
@@ -166,8 +157,8 @@ impl Request {
 
     /// Whether the request comes from one of this server's pages, or from no page at all.
     ///
-    /// A proxy may rewrite `Host`, so that it no longer matches `Origin`. Then `Sec-Fetch-Site` decides,
-    /// which pages cannot forge.
+    /// A proxy may rewrite `Host`, so that it no longer matches `Origin`. Then `Sec-Fetch-Site`
+    /// decides, which pages cannot forge.
     pub fn is_same_origin(&self) -> bool {
         let authority = self
             .origin
@@ -179,46 +170,49 @@ impl Request {
     }
 
     fn parse(head: &str) -> Result<Request, Status> {
-        let first = head.split("\r\n").next().unwrap_or_default();
-        let first: Vec<&str> = first.split(' ').collect();
+        let first: Vec<&str> = head
+            .split("\r\n")
+            .next()
+            .unwrap_or_default()
+            .split(' ')
+            .collect();
         let [method, target, version] = first[..] else {
-            return Err(Status::Malformed);
+            return Err(Status::BadRequest);
         };
         if !version.starts_with("HTTP/1.") {
-            return Err(Status::Malformed);
+            return Err(Status::BadRequest);
         }
         if !["GET", "HEAD", "POST"].contains(&method) {
-            return Err(Status::ReadOnly);
+            return Err(Status::MethodNotAllowed);
         }
         let path = target.split(['?', '#']).next().unwrap_or_default();
         Ok(Request {
-            path: decode(path).ok_or(Status::Malformed)?,
-            host: field(head, "host").to_owned(),
+            path: decode(path).ok_or(Status::BadRequest)?,
+            host: header(head, "host").to_owned(),
             wants_body: method != "HEAD",
-            origin: field(head, "origin").to_owned(),
-            is_from_own_page: field(head, "sec-fetch-site") == "same-origin",
-            sent: (method == "POST").then(String::new),
+            origin: header(head, "origin").to_owned(),
+            is_from_own_page: header(head, "sec-fetch-site") == "same-origin",
+            body: (method == "POST").then(String::new),
         })
     }
 }
 
-/// A field in the head of a request; empty if it is not there.
-fn field<'a>(head: &'a str, name: &str) -> &'a str {
-    let mut fields = head.split("\r\n").filter_map(|line| line.split_once(':'));
-    let field = fields.find(|(known, _)| known.eq_ignore_ascii_case(name));
-    field.map_or("", |(_, value)| value.trim())
+/// A header's value, or empty if it is missing.
+fn header<'a>(head: &'a str, name: &str) -> &'a str {
+    head.split("\r\n")
+        .filter_map(|line| line.split_once(':'))
+        .find(|(known, _)| known.eq_ignore_ascii_case(name))
+        .map_or("", |(_, value)| value.trim())
 }
 
-/// An answer.
 #[derive(Debug)]
 pub struct Response {
     pub status: Status,
-    /// The type of the content (MIME).
+    /// The MIME type.
     pub content_type: &'static str,
     pub body: Body,
 }
 
-/// The content of an answer.
 #[derive(Debug)]
 pub enum Body {
     Text(String),
@@ -227,16 +221,14 @@ pub enum Body {
 }
 
 impl Response {
-    /// A page of this server.
     pub fn page(html: String) -> Response {
         Response {
-            status: Status::Found,
+            status: Status::Ok,
             content_type: "text/html; charset=utf-8",
             body: Body::Text(html),
         }
     }
 
-    /// An answer without what was requested.
     pub fn error(status: Status) -> Response {
         Response {
             status,
@@ -245,11 +237,11 @@ impl Response {
         }
     }
 
-    /// Writes the answer, after which the connection ends.
+    /// Writes the response, which announces that the connection will close.
     ///
     /// # Errors
     ///
-    /// An error of the connection, or of the file.
+    /// If the connection fails, or the file cannot be read.
     pub fn write(self, stream: &mut impl Write, wants_body: bool) -> io::Result<()> {
         let length = match &self.body {
             Body::Text(text) => text.len() as u64,
@@ -273,13 +265,12 @@ impl Response {
     }
 }
 
-/// Replaces the escapes in a path: `%20` is a blank. `None` if one is wrong, or if the result is no
-/// UTF-8.
+/// Percent-decodes a path. Returns `None` for a bad escape or invalid UTF-8.
 fn decode(path: &str) -> Option<String> {
-    let mut pieces = path.split('%');
-    let mut bytes = pieces.next()?.as_bytes().to_vec();
-    for piece in pieces {
-        let (code, rest) = piece.split_at_checked(2)?;
+    let mut chunks = path.split('%');
+    let mut bytes = chunks.next()?.as_bytes().to_vec();
+    for chunk in chunks {
+        let (code, rest) = chunk.split_at_checked(2)?;
         let is_code = code.bytes().all(|byte| byte.is_ascii_hexdigit());
         bytes.push(u8::from_str_radix(code, 16).ok().filter(|_| is_code)?);
         bytes.extend_from_slice(rest.as_bytes());

@@ -31,7 +31,7 @@ const MAX_COMMANDS: usize = 32;
 /// What the replays of a failed story showed. The worst verdict comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
-    /// It gave a wrong answer or failed again, in this many replays.
+    /// It gave a wrong reply, or failed again in this many replays.
     Broken(usize),
     /// It did not fail again, and time does not explain why.
     Unconfirmed,
@@ -59,10 +59,10 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     if !options.map_err(Failure::usage)?.virtual_time {
         job::find_program(Some(program))?;
     }
-    let (folder, _lock) = claim_folder(workload)?;
+    let (dir, _lock) = claim_dir(workload)?;
     let player = Player {
         program,
-        folder: folder.join("plays"),
+        dir: dir.join("plays"),
     };
     player.delete_old_plays(&stories);
     handle_signals();
@@ -74,7 +74,7 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     )));
     match torture(&player, &stories) {
         Ok(Some((verdict, story, finding))) => {
-            let file = choose_story_file(&folder, story.name, &stories);
+            let file = choose_story_file(&dir, story.name, &stories);
             fs::write(&file, &story.parsed.text).map_err(with_path(&file))?;
             print(&describe_story(story, &finding, &file, &bin));
             print(&describe_verdict(verdict, story, &finding));
@@ -100,8 +100,8 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     }
 }
 
-/// Plays all stories, then replays those that failed, simplest first, until one fails again. Returns
-/// the story with the worst verdict, if any failed.
+/// Plays all stories, then replays those that failed, simplest first, until one fails again.
+/// Returns the story with the worst verdict, if any failed.
 fn torture<'a>(
     player: &Player<'_>,
     stories: &'a [BuiltIn],
@@ -159,9 +159,10 @@ fn torture<'a>(
             "{space}Replaying '{}' {count} times{change}\n",
             story.name
         ));
-        let replays = player.play_all("replay", &vec![replay; count])?;
-        let failures = replays.iter().flatten();
-        let failures = failures
+        let failures = player
+            .play_all("replay", &vec![replay; count])?
+            .iter()
+            .flatten()
             .filter(|each| each.symptom != Symptom::Warning)
             .count();
         let verdict = match (failures, finding.symptom) {
@@ -185,8 +186,12 @@ fn count_replays(story: &BuiltIn) -> usize {
 
 /// The story, what happened in it, and the commands that play its saved `file` again.
 fn describe_story(story: &BuiltIn, finding: &Finding, file: &Path, bin: &str) -> String {
-    let lines = story.parsed.text.lines();
-    let listing: String = lines.map(|line| format!("  {line}\n")).collect();
+    let listing: String = story
+        .parsed
+        .text
+        .lines()
+        .map(|line| format!("  {line}\n"))
+        .collect();
     let details = match finding.details.trim_end() {
         "" => String::new(),
         details => format!("{details}\n\n"),
@@ -262,21 +267,21 @@ fn labeled(style: Style, label: &str, text: &str) -> String {
 }
 
 /// Where to save a story: `<name>.story`, or a numbered file if the user has edited that one.
-fn choose_story_file(folder: &Path, name: &str, stories: &[BuiltIn]) -> PathBuf {
+fn choose_story_file(dir: &Path, name: &str, stories: &[BuiltIn]) -> PathBuf {
     let is_unedited = |text: String| stories.iter().any(|each| each.parsed.text == text);
-    let mut file = folder.join(format!("{name}.story"));
+    let mut file = dir.join(format!("{name}.story"));
     let mut number = 1;
     while file.exists() && !fs::read_to_string(&file).is_ok_and(is_unedited) {
         number += 1;
-        file = folder.join(format!("{name}-{number}.story"));
+        file = dir.join(format!("{name}-{number}.story"));
     }
     file
 }
 
 /// Locks a directory that no other `torture` is using: `torture/<workload>`, or else one with a
 /// number. It is not in the store's list of runs, so it never evicts one.
-fn claim_folder(workload: Name) -> Result<(PathBuf, File), Failure> {
-    let parent = caller::runs_folder().join("torture");
+fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
+    let parent = caller::runs_dir().join("torture");
     let claim = |name: &str| Ok((parent.join(name), store::lock(&parent, name)?));
     (2..=MAX_COMMANDS).fold(claim(workload.name()), |claimed, number| {
         claimed.or_else(|_: Failure| claim(&format!("{}-{number}", workload.name())))
@@ -290,16 +295,16 @@ mod tests {
 
     #[test]
     fn an_edited_story_is_not_overwritten() {
-        in_scratch_folder(|folder| {
-            fs::create_dir_all(folder).expect("a directory");
+        in_scratch_folder(|dir| {
+            fs::create_dir_all(dir).expect("a directory");
             let stories = stories::for_workload(Name::Kafka);
-            let saved = folder.join("one.story");
+            let saved = dir.join("one.story");
             fs::write(&saved, &stories[0].parsed.text).expect("a file");
-            assert_eq!(choose_story_file(folder, "one", &stories), saved);
+            assert_eq!(choose_story_file(dir, "one", &stories), saved);
             fs::write(&saved, "nodes 2").expect("a file");
             assert_eq!(
-                choose_story_file(folder, "one", &stories),
-                folder.join("one-2.story")
+                choose_story_file(dir, "one", &stories),
+                dir.join("one-2.story")
             );
         });
     }

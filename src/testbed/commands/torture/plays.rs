@@ -49,10 +49,10 @@ pub struct Finding {
     pub had_fault: bool,
 }
 
-/// The worst that a play showed.
+/// The most serious problem that a play showed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Symptom {
-    /// An answer that no amount of time can make right.
+    /// A reply that no amount of time can make right.
     WrongAnswer,
     /// A final read was incomplete, which more time might fix.
     Incomplete,
@@ -66,10 +66,10 @@ pub enum Symptom {
     Warning,
 }
 
-/// Plays stories with one program, each in a new subdirectory of `folder`.
+/// Plays stories with one program, each in a new subdirectory of `dir`.
 pub struct Player<'a> {
     pub program: &'a Program,
-    pub folder: PathBuf,
+    pub dir: PathBuf,
 }
 
 /// A play in progress.
@@ -83,7 +83,7 @@ struct Running<'scope> {
 impl Player<'_> {
     /// Deletes the plays of an earlier command, so that they are not mistaken for new ones.
     pub fn delete_old_plays(&self, stories: &[BuiltIn]) {
-        for play in cleanup::subdirectories(&self.folder) {
+        for play in cleanup::subdirectories(&self.dir) {
             let name = play.file_name().unwrap_or_default().to_string_lossy();
             if let ["running" | "replay", number, story] =
                 name.splitn(3, '-').collect::<Vec<_>>()[..]
@@ -96,8 +96,8 @@ impl Player<'_> {
         }
     }
 
-    /// Plays all `stories`, and returns what each one found. `label` names the round in the progress
-    /// line and in the directories.
+    /// Plays all `stories`, and returns what each one found. `label` names the round in the
+    /// progress line and in the directories.
     ///
     /// Nodes mostly sleep, but not while they start. So a story only starts once the nodes of the
     /// previous one are set up.
@@ -114,8 +114,11 @@ impl Player<'_> {
         waiting.sort_by_key(|&index| std::cmp::Reverse(stories[index].duration()));
         let mut waiting = VecDeque::from(waiting);
         let mut findings: Vec<Option<Finding>> = stories.iter().map(|_| None).collect();
-        let longest = stories.iter().map(BuiltIn::duration).max();
-        let longest = longest.unwrap_or_default();
+        let longest = stories
+            .iter()
+            .map(BuiltIn::duration)
+            .max()
+            .unwrap_or_default();
         let started = Instant::now();
         let ended = thread::scope(|scope| {
             let mut running: Vec<Running<'_>> = Vec::new();
@@ -137,10 +140,10 @@ impl Player<'_> {
                 {
                     waiting.pop_front();
                     let story = &stories[index];
-                    let folder = format!("{label}-{}-{}", index + 1, story.name);
+                    let dir = format!("{label}-{}-{}", index + 1, story.name);
                     let has_begun = Arc::<AtomicBool>::default();
                     let flag = Arc::clone(&has_begun);
-                    let play = move || self.play(story, &self.folder.join(folder), &flag);
+                    let play = move || self.play(story, &self.dir.join(dir), &flag);
                     let thread = thread::Builder::new()
                         .spawn_scoped(scope, play)
                         .map_err(Failure::no_thread)?;
@@ -166,28 +169,28 @@ impl Player<'_> {
     fn play(
         &self,
         story: &BuiltIn,
-        folder: &Path,
+        dir: &Path,
         has_begun: &Arc<AtomicBool>,
     ) -> Result<Option<Finding>, Failure> {
         let options =
-            story_options(&story.parsed, Some(self.program), folder).map_err(Failure::usage)?;
+            story_options(&story.parsed, Some(self.program), dir).map_err(Failure::usage)?;
         let mut starts = 0;
         loop {
             starts += 1;
-            let mut recording = Recording::create(folder)?;
+            let mut recording = Recording::create(dir)?;
             recording.has_values = true;
             recording.has_begun = Arc::clone(has_begun);
             let ended = if options.virtual_time {
                 run_virtual(&options, recording, None, false)
             } else {
                 let program = job::find_program(Some(self.program))?;
-                let _node_files = NodeFiles::watch(folder);
-                let mut nodes = job::start_nodes(&options, &program, folder)?;
+                let _node_files = NodeFiles::watch(dir);
+                let mut nodes = job::start_nodes(&options, &program, dir)?;
                 run(&options, &mut nodes, recording, false).inspect(|_| nodes.stop())
             };
             match ended {
                 Ok((result, _)) => {
-                    let finding = check(story, &result, folder)?;
+                    let finding = check(story, &result, dir)?;
                     let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
                     if finding.is_none() || !was_suspended || starts == MAX_STARTS {
                         return Ok(finding);
@@ -225,10 +228,10 @@ impl Finding {
 }
 
 /// Checks the recording of a story as `expect all` does.
-fn check(story: &BuiltIn, result: &RunResult, folder: &Path) -> Result<Option<Finding>, Failure> {
-    let files = Files::read(folder).map_err(Failure::new)?;
+fn check(story: &BuiltIn, result: &RunResult, dir: &Path) -> Result<Option<Finding>, Failure> {
+    let files = Files::read(dir).map_err(Failure::new)?;
     let run = files.parse();
-    let problems = ending::judge(&story.parsed, &run, findings(result)).problems;
+    let problems = ending::check_ending(&story.parsed, &run, findings(result)).problems;
     let had_fault = ending::had_fault(&run);
     if problems.is_empty() {
         return Ok(ending::find_stale_commit(&run).map(|summary| Finding {
@@ -238,7 +241,7 @@ fn check(story: &BuiltIn, result: &RunResult, folder: &Path) -> Result<Option<Fi
             had_fault,
         }));
     }
-    let trace = causes::tell(&run, find_failed_item(result, &run).as_deref());
+    let trace = causes::explain(&run, find_failed_item(result, &run).as_deref());
     Ok(Some(Finding {
         summary: problems.join("; "),
         details: trace.map_or(String::new(), |trace| trace.text(&run)),
@@ -257,8 +260,11 @@ fn find_symptom(story: &BuiltIn, result: &RunResult, run: &Recorded<'_>) -> Symp
         NothingStable,
     ];
     let is_definite = |operation: &Operation<'_>| {
-        let code = operation.answer.get("code").and_then(Json::as_int);
-        code.and_then(find_error)
+        operation
+            .answer
+            .get("code")
+            .and_then(Json::as_int)
+            .and_then(find_error)
             .is_some_and(|error| error.is_definite)
     };
     let has_wrong_read = ending::has_wrong_read(run);

@@ -1,10 +1,9 @@
-//! The invariants of all workloads except sets.
+//! The invariants for all workloads except sets.
 //!
-//! Every state is the result of merging. So after each turn of a node two things must hold:
+//! Every state is built by merging, so two things must hold after each turn:
 //!
-//! - The node has lost no part of its state: nothing changes if its earlier state is merged into
-//!   the present one.
-//! - The state stays the same if it is written and read back.
+//! - The node has lost nothing: merging its earlier state into the current one changes nothing.
+//! - The state survives being written and read back.
 //!
 //! In the end all nodes have the same state. If the workload has a replicated log, its
 //! [voters](super::voters) agree.
@@ -33,12 +32,12 @@ pub trait Merging: Workload {
     /// Whether all nodes receive the same state.
     const IS_REPLICATED: bool = true;
 
-    /// The parts of the state that spread to the other nodes.
+    /// The pieces of the state that spread to other nodes.
     fn shared_pieces(&self) -> impl Iterator<Item = Self::Piece> {
         self.pieces()
     }
 
-    /// The node's replicated log, if the workload has one and it differs from this `earlier` one.
+    /// The node's replicated log, if it has one that differs from `earlier`.
     fn read_log(&self, _earlier: &VoterLog) -> Option<VoterLog> {
         None
     }
@@ -78,26 +77,26 @@ impl<S: Service> Merging for OrderedService<S> {
 /// Checks a workload whose states are merged.
 #[derive(Debug)]
 pub struct MergeChecker<W> {
-    /// The shared state of each node after its last turn.
+    /// Each node's shared state after its last turn.
     states: Vec<W>,
-    /// The same states as text.
+    /// The same states, serialised.
     serialised: Vec<Vec<u8>>,
     voters: Voters,
     /// The nodes that will restart with an older copy of their journal.
     old_copies: BTreeSet<usize>,
-    /// The cluster of each node after its last turn.
+    /// Each node's cluster after its last turn.
     clusters: Vec<Option<ClusterId>>,
-    /// The first ID that a node of this run has had.
+    /// The first cluster ID seen in this run.
     first_id: Option<ClusterId>,
     /// Whether lost journals have at some time left a majority of the voters without that ID.
     may_found_again: bool,
     /// The ID of an earlier cluster. Its nodes are not checked until they leave it.
     stale_id: Option<ClusterId>,
-    /// Whether a part of the state was lost with the only node that had it.
+    /// Whether some state was lost with the only node that had it.
     has_lost_state: bool,
 }
 
-/// The shared parts of a state as text, one part on each line.
+/// Serialises a state's shared pieces, one per line.
 fn shared_text<W: Merging>(state: &W) -> Vec<u8> {
     let mut text = Vec::new();
     for piece in state.shared_pieces() {
@@ -107,16 +106,17 @@ fn shared_text<W: Merging>(state: &W) -> Vec<u8> {
     text
 }
 
-/// The result of merging the shared parts of these states.
+/// Merges the shared pieces of these states.
 fn merge<'a, W: Merging>(states: impl IntoIterator<Item = &'a W>) -> W {
     let mut merged = W::default();
-    let pieces = states.into_iter().flat_map(W::shared_pieces);
-    pieces.for_each(|piece| merged.restore(&piece));
+    states
+        .into_iter()
+        .flat_map(W::shared_pieces)
+        .for_each(|piece| merged.restore(&piece));
     merged
 }
 
-/// Checks that no part of an `earlier` state is missing from a later one, of which this is the
-/// text.
+/// Checks that the serialised state in `text` contains every piece of `earlier`.
 fn check_nothing_lost<W: Merging>(text: &[u8], earlier: &W) -> Result<(), String> {
     let mut state = W::default();
     for line in text
@@ -137,7 +137,6 @@ fn check_nothing_lost<W: Merging>(text: &[u8], earlier: &W) -> Result<(), String
 }
 
 impl<W: Merging> MergeChecker<W> {
-    /// Creates the checker for a run with this plan.
     pub fn new(plan: &Plan) -> MergeChecker<W> {
         MergeChecker {
             states: (0..plan.nodes).map(|_| W::default()).collect(),
@@ -196,14 +195,14 @@ impl<W: Merging> MergeChecker<W> {
         Ok(false)
     }
 
-    /// Checks the state of a node, and stores it.
+    /// Checks and records a node's state.
     fn update_state(&mut self, index: usize, state: &W) -> Result<(), String> {
         if self.update_cluster(index, state)? {
             return Ok(());
         }
         let read = |earlier: &VoterLog| state.read_log(earlier);
         self.voters.check_turn(index, read)?;
-        // A comparison takes much less time than a text of the whole state.
+        // Comparing is much faster than serialising the whole state.
         let is_same = || state.shared_pieces().eq(self.states[index].shared_pieces());
         if !self.serialised[index].is_empty() && is_same() {
             return Ok(());
@@ -254,16 +253,17 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             self.voters.handle_old_copy(index, restored);
             return Ok(());
         }
-        let checked = self.voters.check_restart(index, &restored);
-        checked.map_err(|reason| format!("n{index}: {reason}"))
+        self.voters
+            .check_restart(index, &restored)
+            .map_err(|reason| format!("n{index}: {reason}"))
     }
 
     fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
-        let checked = self.update_state(index, downcast::<W>(node).workload());
-        checked.map_err(|reason| format!("n{index}: {reason}"))
+        self.update_state(index, downcast::<W>(node).workload())
+            .map_err(|reason| format!("n{index}: {reason}"))
     }
 
-    /// If a majority of the voters has lost its memory, only all of them together can go on.
+    /// Once a majority of the voters has lost its memory, progress needs all of them.
     fn is_synced(&self, _nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
         let mut voters = 0..self.serialised.len().min(MAX_VOTERS);
         let is_blocked =
@@ -272,9 +272,9 @@ impl<W: Merging> Invariants for MergeChecker<W> {
         !W::IS_REPLICATED || is_blocked || component.iter().all(agrees)
     }
 
-    /// After a loss of committed entries the states may differ for ever: another message may get
-    /// the offset of a lost one, and a node's digest does not show which of them it has. But the
-    /// voters still agree in the end.
+    /// Once committed entries are lost, the states may differ for good: another message may reuse a
+    /// lost offset, and a digest does not show which of the two a node has. The voters must still
+    /// converge.
     fn is_complete(&self, _nodes: &[Box<dyn AnyNode>]) -> bool {
         if !W::IS_REPLICATED {
             true

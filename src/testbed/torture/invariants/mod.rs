@@ -1,8 +1,7 @@
 //! The invariants of a run: what must hold inside the nodes after each step, and when all is quiet.
 //!
-//! The clients see nothing of this. What they see is judged by the checkers of the workloads
-//! (`run/clients.rs`). The workloads with a set of integers have the [`SetChecker`],
-//! and all others the [`MergeChecker`].
+//! None of this is visible to clients, whose view goes to the workload's checker
+//! (`run/clients.rs`). Integer sets use [`SetChecker`], and all other workloads [`MergeChecker`].
 
 use hubcast::cluster::{Claim, ClusterId};
 use hubcast::json::Json;
@@ -28,28 +27,28 @@ mod voters;
 
 /// Checks the invariants of one run.
 pub trait Invariants {
-    /// Handles a client's request with this value, which a node is about to receive.
+    /// Records a client's request, just before the node receives it.
     fn handle_request(&mut self, _node: usize, _value: i64) {}
 
     /// Checks the items that a neighbour sends to a node, just before they are delivered.
     ///
     /// # Errors
     ///
-    /// The violated invariant. The same holds for all functions that follow.
+    /// The violated invariant, here and in the methods below.
     fn check_items(&mut self, _node: usize, _items: &[Json<'_>]) -> Result<(), String> {
         Ok(())
     }
 
-    /// Handles the kill of a node. `is_memory_lost` is true if the node has no journal, or loses
-    /// it. `has_copy` is true if all other nodes are there and have everything, so that nothing may
-    /// be lost. Returns whether the kill may have cost the node items that it had just received.
+    /// Records a kill. `is_memory_lost` is set if the node has no journal or loses it. `has_copy`
+    /// is set if all other nodes are up and have everything, so nothing may be lost. Returns
+    /// whether the node may have lost items that it had just received.
     fn handle_kill(&mut self, node: usize, is_memory_lost: bool, has_copy: bool) -> bool;
 
-    /// Handles the replacement of a node's journal by an older copy.
+    /// Records that a node's journal was replaced with an older copy.
     fn handle_old_copy(&mut self, _node: usize) {}
 
-    /// Handles the replacement of a node's journal by one from the earlier cluster with this ID. That
-    /// excuses no loss of committed entries.
+    /// Records that a node's journal was replaced with one from an earlier cluster. This does not
+    /// excuse losing committed entries.
     fn handle_stale_journal(&mut self, _node: usize, _id: ClusterId) {}
 
     /// Returns what a node says about its cluster.
@@ -57,10 +56,10 @@ pub trait Invariants {
         None
     }
 
-    /// Checks the state with which a node has restarted, before its first turn is checked.
+    /// Checks a node's state after a restart, before its first turn is checked.
     fn check_restart(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String>;
 
-    /// Checks the state of a node after its turn.
+    /// Checks a node's state after its turn.
     fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String>;
 
     /// Whether the nodes of a connected component have the same state.
@@ -69,12 +68,11 @@ pub trait Invariants {
     /// Whether all nodes have everything.
     fn is_complete(&self, nodes: &[Box<dyn AnyNode>]) -> bool;
 
-    /// Finds something that a node does not have: the index of the node, and the missing part.
-    /// `None` if all nodes have everything.
+    /// Finds a node that is missing something. Returns its index and the missing piece.
     fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)>;
 
-    /// Whether acknowledged data may be lost, because all nodes that had them were killed without a
-    /// journal. Then the checker of the workload cannot judge the run.
+    /// Whether acknowledged data may be lost, because every node that had it was killed without a
+    /// journal. The workload's checker does not apply to such a run.
     fn is_loss_possible(&self) -> bool;
 
     /// The number of values that were lost with the only node that had them.
@@ -83,7 +81,6 @@ pub trait Invariants {
     }
 }
 
-/// Creates the checker for the workload of this plan.
 pub fn create_checker(plan: &Plan) -> Box<dyn Invariants> {
     match plan.config.workload {
         Name::Echo => Box::new(MergeChecker::<Echo>::new(plan)),

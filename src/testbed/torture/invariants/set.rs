@@ -1,5 +1,4 @@
-//! The invariants of a set of integers: each node has all values that were delivered to it, and no
-//! others.
+//! The invariant for integer sets: each node has exactly the values that were delivered to it.
 
 use std::collections::BTreeSet;
 
@@ -13,38 +12,36 @@ use crate::torture::plan::Plan;
 /// Checks a workload whose state is a set of integers.
 #[derive(Debug)]
 pub struct SetChecker {
-    /// Returns the set of a node.
+    /// Returns a node's set.
     integers: fn(&dyn AnyNode) -> &IntervalSet,
     /// All values that clients have sent.
     sent: IntervalSet,
     /// The values that each node must have: those that clients or neighbours have delivered to its
-    /// present incarnation, and those from its journal.
+    /// current incarnation, and those from its journal.
     expected: Vec<IntervalSet>,
     /// The values that were delivered to each node since its last complete turn. If the node is
     /// killed now, they may or may not be in its journal.
-    unconfirmed: Vec<Vec<i64>>,
-    /// The values that were lost with the only node that had them. A message on its way or a
-    /// journal may still bring them back.
+    unsynced: Vec<Vec<i64>>,
+    /// The values that were lost with the only node that had them. A message in flight or a journal
+    /// may still bring them back.
     lost: BTreeSet<i64>,
 }
 
 impl SetChecker {
-    /// Creates the checker for a run with this plan. `integers` returns a node's set.
     pub fn new(plan: &Plan, integers: fn(&dyn AnyNode) -> &IntervalSet) -> SetChecker {
         SetChecker {
             integers,
             sent: IntervalSet::new(),
             expected: vec![IntervalSet::new(); plan.nodes],
-            unconfirmed: vec![Vec::new(); plan.nodes],
+            unsynced: vec![Vec::new(); plan.nodes],
             lost: BTreeSet::new(),
         }
     }
 
-    /// Handles the delivery of a value to a node.
     fn handle_value(&mut self, node: usize, value: i64) {
         self.lost.remove(&value);
         if self.expected[node].insert(value) {
-            self.unconfirmed[node].push(value);
+            self.unsynced[node].push(value);
         }
     }
 }
@@ -70,11 +67,11 @@ impl Invariants for SetChecker {
     fn handle_kill(&mut self, node: usize, is_memory_lost: bool, _has_copy: bool) -> bool {
         let mut lost = std::mem::take(&mut self.expected[node]);
         if !is_memory_lost {
-            // All confirmed values are in the journal.
-            let unconfirmed: IntervalSet = self.unconfirmed[node].iter().copied().collect();
-            let stored = lost.iter().filter(|value| !unconfirmed.contains(*value));
+            // The journal has every value from a completed turn.
+            let unsynced: IntervalSet = self.unsynced[node].iter().copied().collect();
+            let stored = lost.iter().filter(|value| !unsynced.contains(*value));
             self.expected[node] = stored.collect();
-            lost = unconfirmed;
+            lost = unsynced;
         }
         let is_elsewhere = |value: &i64| self.expected.iter().any(|own| own.contains(*value));
         self.lost
@@ -90,7 +87,7 @@ impl Invariants for SetChecker {
                 "n{index} has restarted without {missing}, which its journal had"
             ));
         }
-        for value in std::mem::take(&mut self.unconfirmed[index]) {
+        for value in std::mem::take(&mut self.unsynced[index]) {
             if values.contains(value) {
                 self.lost.remove(&value);
                 expected.insert(value);
@@ -100,7 +97,7 @@ impl Invariants for SetChecker {
     }
 
     fn check_turn(&mut self, index: usize, node: &dyn AnyNode) -> Result<(), String> {
-        self.unconfirmed[index].clear();
+        self.unsynced[index].clear();
         match (node.items(), self.expected[index].len()) {
             (count, expected) if count != expected => Err(format!(
                 "n{index} has {count} values, but {expected} were delivered to it"
@@ -111,8 +108,9 @@ impl Invariants for SetChecker {
 
     fn is_synced(&self, nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
         let values = |node: usize| (self.integers)(&*nodes[node]);
-        let mut pairs = component.windows(2);
-        pairs.all(|pair| values(pair[0]).ranges().eq(values(pair[1]).ranges()))
+        component
+            .windows(2)
+            .all(|pair| values(pair[0]).ranges().eq(values(pair[1]).ranges()))
     }
 
     fn is_complete(&self, nodes: &[Box<dyn AnyNode>]) -> bool {

@@ -1,5 +1,5 @@
-//! The invariants of the replicated log: its voters agree on the committed entries, and on the state
-//! to which these lead.
+//! The replicated log's invariants: voters agree on the committed entries and on the resulting
+//! state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,16 +9,16 @@ use hubcast::workload::Item;
 
 use crate::torture::plan::is_majority;
 
-/// The log of one voter. Nodes without a vote have an empty one.
+/// One voter's log. It is empty for non-voters.
 #[derive(Clone, Debug, Default)]
 pub struct VoterLog {
     /// Whether the voter has no log, because it has lost its memory.
     has_lost_memory: bool,
-    /// The term of the leader who has this log.
+    /// The term of the leader that this log came from.
     term: u64,
     /// The index of the first entry. A snapshot has replaced those before it.
     start: u64,
-    /// The entries as text.
+    /// The serialised entries.
     entries: Vec<String>,
     /// The number of committed entries.
     commit: u64,
@@ -27,8 +27,8 @@ pub struct VoterLog {
 }
 
 impl VoterLog {
-    /// Reads the log from the records of a node's journal. `state` returns the state as text.
-    /// Returns `None` if the log is as long as before.
+    /// Reads the log from a node's journal records. `state` serialises the state. Returns `None` if
+    /// the log is unchanged.
     pub fn read<C: Item, S>(
         &self,
         records: impl Iterator<Item = Record<C, S>>,
@@ -58,12 +58,13 @@ impl VoterLog {
         })
     }
 
-    /// Finds the first entry that a log had `before` and this one does not have. A log from a leader
-    /// of a later term may leave out entries that are not committed.
+    /// Finds the first entry that a log had `before` and this one does not have. A log from a
+    /// leader of a later term may leave out entries that are not committed.
     fn find_lost<'a>(&self, before: &'a VoterLog) -> Option<(u64, &'a String)> {
-        let entries = (before.start..).zip(&before.entries);
-        let mut kept = entries.filter(|(at, _)| self.term == before.term || *at < before.commit);
-        kept.find(|(at, entry)| !self.contains(*at, entry))
+        (before.start..)
+            .zip(&before.entries)
+            .filter(|(at, _)| self.term == before.term || *at < before.commit)
+            .find(|(at, entry)| !self.contains(*at, entry))
     }
 
     fn end(&self) -> u64 {
@@ -72,15 +73,16 @@ impl VoterLog {
 
     /// Whether the log contains this entry at this index.
     fn contains(&self, index: u64, entry: &String) -> bool {
-        let offset = index.checked_sub(self.start);
-        offset.is_none_or(|offset| self.entries.get(offset as usize) == Some(entry))
+        index
+            .checked_sub(self.start)
+            .is_none_or(|offset| self.entries.get(offset as usize) == Some(entry))
     }
 }
 
-/// The maximum length of a text. Unit: bytes.
+/// The most bytes of an item that [`text`] keeps.
 const MAX_TEXT: usize = 10_000;
 
-/// An item as text. Of a long one it is the beginning, with the length and the checksum of all.
+/// Serialises an item. A long one is truncated, and followed by its full length and checksum.
 pub fn text(item: &impl Item) -> String {
     let mut text = Vec::new();
     item.write(&mut text);
@@ -139,10 +141,10 @@ impl Voters {
             return Ok(());
         };
         if log.has_lost_memory && self.unaware.remove(&index) {
-            // The voter has taken its restart for the first start of the cluster, because it reached
-            // none that remembers it. Now it gives up what it has committed since.
+            // The voter mistook its restart for the cluster's first start, because it reached
+            // nobody who remembered it. Now it discards what it has committed since.
             let given_up = self.logs.insert(index, VoterLog::default());
-            self.is_loss_possible |= self.is_any_in_danger(&given_up.unwrap_or_default());
+            self.is_loss_possible |= self.is_any_at_risk(&given_up.unwrap_or_default());
         }
         self.check_term(index, &log)?;
         if log.commit != self.logs[&index].commit && !self.is_loss_possible {
@@ -154,8 +156,10 @@ impl Voters {
                     ));
                 }
             }
-            let first = self.states.entry(log.commit);
-            let first = first.or_insert_with(|| log.state.clone());
+            let first = self
+                .states
+                .entry(log.commit)
+                .or_insert_with(|| log.state.clone());
             if *first != log.state {
                 return Err(format!(
                     "has the state {} after {} entries, where another voter has {first}",
@@ -188,8 +192,9 @@ impl Voters {
 
     /// Whether this voter stores the entry at index `at`. One that has had no turn stores nothing.
     fn stores(&self, voter: usize, at: u64, entry: &String) -> bool {
-        let log = self.logs.get(&voter);
-        log.is_some_and(|log| log.contains(at, entry))
+        self.logs
+            .get(&voter)
+            .is_some_and(|log| log.contains(at, entry))
     }
 
     /// Finds a voter that does not store the last committed entry: its index, and the entry. A
@@ -200,16 +205,16 @@ impl Voters {
         Some((voter, format!("the committed entry {entry}")))
     }
 
-    /// Checks the log with which node `index` has restarted. It must have everything that the node
-    /// had stored, in one piece or in parts.
+    /// Checks that a restarted node's log has everything that it had stored, whole or in parts.
     pub fn check_restart(&mut self, index: usize, restored: &VoterLog) -> Result<(), String> {
-        // After this the next turn compares the whole log and the state with those of all voters.
+        // Once it is removed, the next turn compares the whole log and state with the other
+        // voters'.
         let Some(before) = self.logs.remove(&index) else {
             return Ok(());
         };
         if restored.has_lost_memory {
-            // In the turn in which it crashed, the voter has learned from the others that it had lost
-            // its memory before. So it has given up its log.
+            // In the turn in which it crashed, the voter learned of an earlier memory loss, and
+            // discarded its log.
             return Ok(());
         }
         if let Some((at, entry)) = restored.find_lost(&before) {
@@ -234,17 +239,20 @@ impl Voters {
                 && log.state == first.state
                 && entries.all(|(at, entry)| log.contains(at, entry))
         };
-        let mut others = self.logs.range(1..self.count);
-        let (&voter, log) = others.find(|(_, log)| !is_same(log))?;
+        let (&voter, log) = self
+            .logs
+            .range(1..self.count)
+            .find(|(_, log)| !is_same(log))?;
         let text = format!("the same log as n0, after a loss: {log:?}; n0 has {first:?}");
         Some((voter, text))
     }
 
-    /// Handles the restart of node `index` with the log from an older copy of its journal.
+    /// Records that a node restarted with an older copy of its journal.
     pub fn handle_old_copy(&mut self, index: usize, restored: VoterLog) {
         let before = self.logs.remove(&index).unwrap_or_default();
-        // The voter may have committed an entry in the turn in which it crashed, so that no check has
-        // seen it. If the journals were lost after that, the others have committed another entry.
+        // The voter may have committed an entry in the turn in which it crashed, so that no check
+        // has seen it. If the journals were lost after that, the others have committed another
+        // entry.
         let mut committed = (restored.start..restored.commit).zip(&restored.entries);
         self.is_loss_possible |= committed
             .any(|(at, entry)| self.committed.get(&at).is_some_and(|first| first != entry));
@@ -255,7 +263,7 @@ impl Voters {
             self.restored_terms.insert(index, restored.term);
         }
         self.logs.insert(index, restored);
-        self.is_loss_possible |= self.is_any_in_danger(&before);
+        self.is_loss_possible |= self.is_any_at_risk(&before);
         // The next turn compares the whole log.
         self.logs.remove(&index);
     }
@@ -265,23 +273,21 @@ impl Voters {
         self.logs.remove(&index);
     }
 
-    /// Handles the memory loss of node `index`. Unless the others are known to have a copy of
+    /// Records that a node lost its memory. Unless the others are known to have a copy of
     /// everything, it may cost committed entries.
     pub fn handle_memory_loss(&mut self, index: usize, has_copy: bool) {
         if let Some(lost) = self.logs.remove(&index) {
-            self.is_loss_possible |= !has_copy && self.is_any_in_danger(&lost);
+            self.is_loss_possible |= !has_copy && self.is_any_at_risk(&lost);
         }
         self.unaware.insert(index);
     }
 
-    /// Whether one of the committed entries that a voter has `lost` is now on the disks of less than a
-    /// majority.
+    /// Whether any committed entry in the `lost` log is now stored by less than a majority.
     ///
-    /// An entry is safe while a majority of the voters stores it, because then each other majority has
-    /// one of them. Otherwise a majority without the entry may go on, if it cannot reach the other
-    /// voters. So this is the rule: *a committed entry may be lost only if at some moment less than
-    /// a majority had it on disk.*
-    fn is_any_in_danger(&self, lost: &VoterLog) -> bool {
+    /// An entry is safe while a majority stores it, because any two majorities overlap. Otherwise a
+    /// majority without it may carry on while cut off from the rest. Hence the rule: *a committed
+    /// entry may be lost only if at some moment less than a majority had it on disk.*
+    fn is_any_at_risk(&self, lost: &VoterLog) -> bool {
         self.committed.iter().any(|(&at, entry)| {
             lost.contains(at, entry)
                 && is_majority(self.count, |&voter| !self.stores(voter, at, entry))

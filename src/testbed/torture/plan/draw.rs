@@ -1,7 +1,6 @@
-//! How a plan is drawn from a seed.
+//! Draws a plan from a seed.
 //!
-//! Later additions have their own random sequences. So they do not change the other parts of a
-//! plan.
+//! Each feature has its own random sequence, so that adding one does not change the rest of a plan.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,21 +17,18 @@ use crate::world::nemesis::Kind;
 use crate::world::network::{Distribution, NetworkConfig};
 use crate::world::rng::Rng;
 
-/// The maximum number of nodes. It is enough for a tree of eight hubs.
+/// Enough for a tree of eight hubs.
 const MAX_NODES: u64 = 60;
 
-/// The maximum number of requests, except for `broadcast`. After each step the test checks the
-/// whole state of a node, so more requests would take too long.
+/// The most requests for workloads other than `broadcast`. A node's whole state is checked after
+/// each step, so more would take too long.
 const MAX_REQUESTS: usize = 80;
 
-/// The additional time of a run with a long partition.
-///
-/// Unit: time. After this time, a backoff without a maximum has grown from 1.5 s to more than a
-/// minute.
+/// The extra time for a run with a long partition. In this time, an uncapped backoff would grow
+/// from 1.5 s to over a minute.
 const LONG_PARTITION: Duration = Duration::from_secs(100);
 
-/// The epoch from each node's clock at the start of the run. Unit: microseconds. It is far from 0,
-/// so that clocks can be set back.
+/// Every node's initial epoch, in microseconds. It is far from 0, so that clocks can be set back.
 const FIRST_EPOCH: u64 = 1 << 40;
 
 /// Draws a time from `min` to `max` milliseconds.
@@ -40,20 +36,21 @@ pub(super) fn draw_ms(rng: &mut Rng, min: u64, max: u64) -> Duration {
     Duration::from_millis(min + rng.below(max - min + 1))
 }
 
-/// Draws a chance: 0 in half of the plans, and from 0 to `max` in the others.
+/// Draws a probability: 0 in half of the plans, and up to `max` in the rest.
 fn draw_chance(rng: &mut Rng, max: f64) -> f64 {
-    match rng.chance(0.5) {
-        true => rng.fraction() * max,
-        false => 0.0,
+    if rng.chance(0.5) {
+        rng.fraction() * max
+    } else {
+        0.0
     }
 }
 
-/// Draws until the fault has an effect. A partition of a small cluster may cut no direction, and a
-/// random part of the nodes may be none.
+/// Draws until the fault has an effect. A partition of a small cluster may cut nothing, and a
+/// random subset of the nodes may be empty.
 fn draw_effective(draw: impl FnMut() -> FaultEffect) -> FaultEffect {
-    let mut effects = std::iter::repeat_with(draw);
-    let effect = effects.find(FaultEffect::has_effect);
-    effect.expect("a node can always be paused")
+    std::iter::repeat_with(draw)
+        .find(FaultEffect::has_effect)
+        .expect("a node can always be paused")
 }
 
 impl Plan {
@@ -63,7 +60,7 @@ impl Plan {
         let nodes = 1 + rng.below(MAX_NODES) as usize;
         let has_defaults = rng.chance(0.3);
         let mut config = Config {
-            // The journals are in memory, so there is no such folder.
+            // The journals are in memory, so the directory is never created.
             data_dir: rng.chance(0.5).then(|| "memory".into()),
             epoch: FIRST_EPOCH,
             log: Level::Warn,
@@ -131,8 +128,8 @@ impl Plan {
         self.network.latency_dist = Distribution::Constant;
         (self.network.loss, self.network.duplicate, self.reorder) = (0.0, 0.0, 0.0);
         self.heal = self.heal.max(Instant::from_millis(6000));
-        // There are 20 values a second, and the hub receives every other one. A hub without new
-        // values for its leaves suspects none of them, and sends no probe.
+        // 20 values per second, every other one to the hub. A hub with nothing new for its leaves
+        // would suspect none of them, and send no probes.
         for value in 0..self.heal.as_micros() / 50_000 {
             let time = Instant::from_micros(value * 50_000 + rng.below(50_000));
             let node = match value % 2 {
@@ -154,13 +151,14 @@ impl Plan {
         self.faults.push(Fault { start, end, effect });
     }
 
-    /// The kills among the faults.
     pub(super) fn kills_mut(&mut self) -> impl Iterator<Item = &mut Kill> {
-        let effects = self.faults.iter_mut().map(|fault| &mut fault.effect);
-        effects.filter_map(|effect| match effect {
-            FaultEffect::Kill(kill) => Some(kill),
-            _ => None,
-        })
+        self.faults
+            .iter_mut()
+            .map(|fault| &mut fault.effect)
+            .filter_map(|effect| match effect {
+                FaultEffect::Kill(kill) => Some(kill),
+                _ => None,
+            })
     }
 
     fn draw_node(&self, rng: &mut Rng) -> usize {
@@ -183,7 +181,7 @@ impl Plan {
             let time = self.draw_time(rng);
             let node = self.draw_node(rng);
             // One in a hundred is a burst. Some bursts are larger than a batch, and one in ten is
-            // larger than the window of a link.
+            // larger than a link's window.
             let count = match rng.below(1000) {
                 0 => 20_000,
                 1..=9 => 1 + rng.below(3000),
@@ -214,7 +212,7 @@ impl Plan {
 
     fn draw_faults(&mut self, rng: &mut Rng) {
         if rng.chance(0.05) && self.nodes > 1 {
-            // This partition is so long that a backoff without a maximum would exceed the limits.
+            // Long enough for an uncapped backoff to exceed the time limits.
             let start = self.draw_time(rng);
             let effect = draw_effective(|| {
                 let kinds = Kind::STRUCTURED;
@@ -232,9 +230,11 @@ impl Plan {
                 0 => FaultEffect::Pause(self.draw_node(rng)),
                 1 => FaultEffect::Kill(self.draw_kill(rng)),
                 2 => {
-                    // Of most pairs of nodes at most one direction is cut.
-                    let all = (0..self.nodes).flat_map(|a| (0..self.nodes).map(move |b| (a, b)));
-                    let directions = all.filter(|(a, b)| a != b && rng.chance(0.3)).collect();
+                    // Most pairs of nodes are cut in at most one direction.
+                    let directions = (0..self.nodes)
+                        .flat_map(|a| (0..self.nodes).map(move |b| (a, b)))
+                        .filter(|(a, b)| a != b && rng.chance(0.3))
+                        .collect();
                     FaultEffect::Partition("one-way", directions)
                 }
                 kind => self.draw_partition(Kind::STRUCTURED[kind as usize - 3], rng),
@@ -254,7 +254,7 @@ impl Plan {
     /// Adds many crashes to a quarter of the plans with journals. Only the next restart of a node
     /// shows whether it has recovered correctly from the last crash.
     fn draw_crashes(&mut self, rng: &mut Rng) {
-        // There is enough room for the shortest journals, but not for those with many values.
+        // Enough room for the shortest journals, but not for those with many values.
         self.compaction_room = rng.chance(0.25).then(|| 1 << (6 + rng.below(6)));
         if !self.has_journals() || !rng.chance(0.25) {
             return;
@@ -295,9 +295,11 @@ impl Plan {
         if workload.map_or(is_broadcast, |workload| workload == Name::Broadcast) {
             return;
         }
-        let others = Name::ALL.iter().map(|(_, workload)| *workload);
-        let others = others.filter(|workload| ![Name::Broadcast, Name::Echo].contains(workload));
-        let others: Vec<Name> = others.collect();
+        let others: Vec<Name> = Name::ALL
+            .iter()
+            .map(|(_, workload)| *workload)
+            .filter(|workload| ![Name::Broadcast, Name::Echo].contains(workload))
+            .collect();
         let drawn = others[rng.below(others.len() as u64) as usize];
         self.config.workload = workload.unwrap_or(drawn);
         if self.config.workload == Name::UniqueIds {
@@ -314,8 +316,8 @@ impl Plan {
         }
     }
 
-    /// Makes the state of some small clusters with a replicated log large. More of their voters are
-    /// killed, and many of them while a part of the state is on its way to them.
+    /// Gives some small clusters with a replicated log a large state. It also adds kills, many of
+    /// which hit a voter while a state transfer is in flight.
     fn draw_large_state(&mut self, rng: &mut Rng) {
         if !self.has_replicated_log() || self.nodes > MAX_VOTERS || !rng.chance(0.05) {
             return;
@@ -351,7 +353,7 @@ impl Plan {
     }
 
     /// Sets back some clocks before a restart, and loses some journals. The new times are random
-    /// microseconds, so no clock shows the same one twice.
+    /// microseconds, so no clock repeats an epoch.
     fn draw_restarts(&mut self, rng: &mut Rng) {
         let is_loss_possible = self.may_lose_journals();
         for kill in self.kills_mut() {
@@ -360,8 +362,8 @@ impl Plan {
         }
     }
 
-    /// Turns some crashes into errors of the disk, and lets the nodes of some plans compact their
-    /// journals at any moment.
+    /// Turns some crashes into disk errors, and lets some plans compact their journals at any
+    /// moment.
     fn draw_disk_faults(&mut self, rng: &mut Rng) {
         if !self.has_journals() {
             return;
@@ -370,7 +372,7 @@ impl Plan {
             kill.is_disk_error = kill.crash_after.is_some() && rng.chance(0.3);
         }
         if rng.chance(0.3) {
-            // A snapshot of many values takes long.
+            // Snapshots with many values are slow.
             let max = if self.requests.len() > MAX_REQUESTS {
                 0.01
             } else {
@@ -401,11 +403,11 @@ impl Plan {
         }
     }
 
-    /// Lets some nodes die in a third of the plans. They stay dead until the others have been checked,
-    /// long after the heal.
+    /// Kills some nodes for good in a third of the plans. They stay dead until the others have been
+    /// checked, long after the heal.
     ///
-    /// Most of them die soon after the last request, while messages are still lost. No later
-    /// message shows then what a node lacks. The hubs die most often, and the next in line.
+    /// Most die soon after the last request, while messages are still being dropped, so no later
+    /// message reveals what a node lacks. Hubs and their successors are the likeliest victims.
     fn draw_deaths(&mut self, rng: &mut Rng) {
         let Some(last) = self.requests.last().copied() else {
             return;
@@ -413,7 +415,7 @@ impl Plan {
         if self.nodes < 3 || !rng.chance(0.35) {
             return;
         }
-        // In this time the last value departs, and the hub receives the last acks.
+        // The time for the last value to be flushed, and for the hub to get the last acks.
         let pause = self.config.within + link::ack_delay(self.config.within);
         self.heal = self.heal.max(last.time + pause);
         let (hubs, nodes) = (self.hubs() as u64, self.nodes as u64);
@@ -426,9 +428,10 @@ impl Plan {
                 8 => last.node,
                 _ => self.draw_node(rng),
             };
-            let start = match rng.chance(0.8) {
-                true => last.time + pause.mul_f64(rng.fraction()),
-                false => self.draw_time(rng),
+            let start = if rng.chance(0.8) {
+                last.time + pause.mul_f64(rng.fraction())
+            } else {
+                self.draw_time(rng)
             };
             deaths.insert(node, start);
             let is_alive = |node: &usize| !deaths.contains_key(node);
@@ -447,7 +450,7 @@ impl Plan {
         }
     }
 
-    /// Adds stalls to some plans, as on a busy machine, and the delays of a JVM to others.
+    /// Adds stalls to some plans, as on a busy machine, and JVM-like delays to others.
     fn draw_machine(&mut self, rng: &mut Rng) {
         if rng.chance(0.3) {
             self.max_stall = Duration::from_millis(1 + rng.below(50));
@@ -465,7 +468,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn each_fault_of_a_plan_has_an_effect() {
+    fn every_fault_has_an_effect() {
         for workload in [None, Some(Name::Kafka)] {
             for seed in 0..1000 {
                 let plan = Plan::draw_for(workload, seed);

@@ -53,8 +53,9 @@ impl Plan {
         name: &'static str,
         is_cut: impl Fn(usize, usize) -> bool,
     ) -> FaultEffect {
-        let all = (0..self.nodes).flat_map(|a| (0..self.nodes).map(move |b| (a, b)));
-        let directions = all.filter(|&(a, b)| a != b && is_cut(a, b));
+        let directions = (0..self.nodes)
+            .flat_map(|a| (0..self.nodes).map(move |b| (a, b)))
+            .filter(|&(a, b)| a != b && is_cut(a, b));
         FaultEffect::Partition(name, directions.collect())
     }
 }

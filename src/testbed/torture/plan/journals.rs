@@ -1,5 +1,5 @@
-//! What people do to the journals of a replicated log: restore old copies, wipe a cluster, and bring
-//! back journals from before a wipe.
+//! What people do to the journals of a replicated log: restore old copies, wipe a cluster, and
+//! bring back journals from before a wipe.
 
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
@@ -10,8 +10,8 @@ use super::{Fault, Kill, Plan, is_majority};
 use crate::world::rng::Rng;
 
 impl Plan {
-    /// Draws a plan in which journals are wiped or replaced, from the first suitable seed in a sequence
-    /// that starts at `seed`. The workload must be one that uses the replicated log.
+    /// Draws a plan in which journals are wiped or replaced, from the first suitable seed in a
+    /// sequence that starts at `seed`. The workload must be one that uses the replicated log.
     pub fn draw_with_journal_faults(workload: Option<Name>, seed: u64) -> Plan {
         let is_journal_fault = |kill: &Kill| {
             kill.is_journal_lost || !kill.copies.is_empty() || kill.stale_at.is_some()
@@ -28,20 +28,20 @@ impl Plan {
             .expect("an endless sequence")
     }
 
-    /// Lets people mix up the journals of some clusters with a replicated log. Voters restart with
-    /// older copies: one of them, several, or all. The copies are made one after another, and the
-    /// nodes go on meanwhile. Or all nodes stop, and one comes back without its journal.
+    /// Simulates operator errors in some clusters with a replicated log. One, several or all voters
+    /// restart from older copies, taken one after another while the nodes were running. Or all
+    /// nodes stop, and one comes back without its journal.
     pub(super) fn draw_old_copies(&mut self, rng: &mut Rng) {
         if !self.has_replicated_log() || !self.has_journals() || !rng.chance(0.5) {
             return;
         }
-        // An old copy brings back messages whose offsets others have by now. Nodes without a vote keep
-        // the first message that reaches them, so they may differ.
+        // An old copy brings back messages whose offsets have been reused. Non-voters keep the
+        // first message that reaches them, so they may diverge.
         let has_deaths = self.faults.iter().any(|fault| fault.end > self.heal);
         if has_deaths && self.config.workload == Name::Kafka {
             return;
         }
-        // With an old copy and a clock that was set back, a node could use an epoch again.
+        // With an old copy and a clock that was set back, a node could reuse an epoch.
         for kill in self.kills_mut() {
             kill.earlier_epoch = None;
         }
@@ -103,7 +103,8 @@ impl Plan {
         match rng.below(4) {
             0 => self.add_wipe(few, start, end, rng),
             1 | 2 if !few.is_empty() => {
-                // Half of them were offline during the wipe, and have never been part of this cluster.
+                // Half of them were offline during the wipe, and have never been part of this
+                // cluster.
                 let start = if rng.chance(0.5) {
                     start
                 } else {
@@ -135,8 +136,8 @@ impl Plan {
         }
     }
 
-    /// Restarts `nodes` with journals from an earlier cluster. No other journal is harmed, so nothing
-    /// that is committed may be lost.
+    /// Restarts `nodes` with journals from an earlier cluster. No other journal is harmed, so
+    /// nothing that is committed may be lost.
     fn add_stale_journals(
         &mut self,
         nodes: Vec<usize>,
@@ -164,8 +165,8 @@ impl Plan {
         self.add_kill(start, end, kill);
     }
 
-    /// Returns the plan of the cluster that ran on the same nodes before they were wiped. It had other
-    /// requests, and its nodes lost their journals whenever they were killed alone.
+    /// Returns the plan of the cluster that ran on the same nodes before they were wiped. It had
+    /// other requests, and its nodes lost their journals whenever they were killed alone.
     pub fn earlier_cluster(&self) -> Plan {
         let mut plan = self.clone();
         plan.seed = !self.seed;

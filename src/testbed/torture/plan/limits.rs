@@ -1,7 +1,7 @@
 //! The node's [limits](hubcast::limits) in a plan.
 //!
 //! A random subset is small (*swarm testing*; Groce and others, 2012). If all were small in every
-//! run, the first limit on a request's way would hide the later ones.
+//! run, the first limit that a request meets would hide the later ones.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::world::rng::Rng;
 /// The most requests in a run with small limits, which needs no large bursts.
 const MAX_REQUESTS: usize = 200;
 
-/// What one short request may weigh as an item or a command, in bytes.
+/// The most bytes that a short request takes as an item or a command.
 pub const REQUEST_BYTES: usize = 256;
 
 /// The most requests that are in flight at once, and their bytes.
@@ -35,7 +35,8 @@ fn is_harmless(limit: Limit) -> bool {
         || format!("{limit:?}").starts_with("Compaction")
 }
 
-/// Whether what exceeds a limit is left out and made up for later, so that it caps no throughput.
+/// Whether the excess over a limit is skipped and recovered later, so that it does not cap
+/// throughput.
 fn is_best_effort(limit: Limit) -> bool {
     let name = format!("{limit:?}");
     let prefixes = ["Delayed", "Digest", "Early", "Suspect", "Vote"];
@@ -71,8 +72,10 @@ impl Demand {
 impl Plan {
     /// The value of a limit in this run.
     pub fn limit(&self, limit: Limit) -> usize {
-        let small = self.small_limits.get(&limit);
-        small.copied().unwrap_or(limit.default_value())
+        self.small_limits
+            .get(&limit)
+            .copied()
+            .unwrap_or(limit.default_value())
     }
 
     /// Creates the nodes' limits, with counters at zero.
@@ -82,8 +85,12 @@ impl Plan {
 
     /// The largest of the limits in bytes.
     pub fn largest_byte_limit(&self) -> usize {
-        let limits = Limit::ALL.iter().filter(|&&limit| is_in_bytes(limit));
-        limits.map(|&limit| self.limit(limit)).max().unwrap_or(0)
+        Limit::ALL
+            .iter()
+            .filter(|&&limit| is_in_bytes(limit))
+            .map(|&limit| self.limit(limit))
+            .max()
+            .unwrap_or(0)
     }
 
     /// Whether the load is within the limits, so that a node has no reason to reject or delay it.
@@ -96,11 +103,12 @@ impl Plan {
     /// The number of rounds in which the whole load passes the narrowest of the small limits.
     pub(super) fn count_rounds(&self) -> u32 {
         let total = self.demand(Duration::MAX);
-        let limits = self.small_limits.iter();
-        let rounds = limits
+        self.small_limits
+            .iter()
             .filter(|(limit, _)| !is_harmless(**limit) && !is_best_effort(**limit))
-            .map(|(&limit, &value)| total.in_unit_of(limit).div_ceil(value));
-        rounds.max().unwrap_or(0) as u32
+            .map(|(&limit, &value)| total.in_unit_of(limit).div_ceil(value))
+            .max()
+            .unwrap_or(0) as u32
     }
 
     /// Makes some limits small in a third of the plans, and gives some of those a bandwidth.
@@ -124,20 +132,21 @@ impl Plan {
             2
         };
         let bytes = requests * REQUEST_BYTES;
-        // Only small limits in bytes, with large counts, show a queue that counts nothing but items.
+        // Only small limits in bytes, with large counts, show a queue that counts nothing but
+        // items.
         let shares = [(0.2, 0.2), (0.5, 0.5), (1.0, 1.0), (0.0, 1.0), (0.3, 1.0)];
         let (counts, sizes) = shares[rng.below(shares.len() as u64) as usize];
         let share = |limit| if is_in_bytes(limit) { sizes } else { counts };
         self.draw_limits(share, |limit| match limit {
-            // A digest has several keys in the room of one request.
+            // A digest fits several keys into the size of one request.
             Limit::DigestBytes => REQUEST_BYTES / 4,
             // Few runs get as far as these, so a single item must reach them.
             Limit::DelayedBytes | Limit::EarlyBytes | Limit::VoteBytes => 1,
             _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
             _ => Demand { requests, bytes }.in_unit_of(limit),
         });
-        // A receiver acknowledges a full segment at once, and anything less after a delay. So a window
-        // must hold several segments, as the default one does.
+        // A receiver acknowledges a full segment at once, and anything less after a delay. So a
+        // window must hold several segments, as the default one does.
         for (window, value) in self.small_limits.clone() {
             let name = format!("{window:?}").replace("Window", "Segment");
             let is_segment = |limit: &&Limit| **limit != window && format!("{limit:?}") == name;

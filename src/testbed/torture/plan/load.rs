@@ -21,11 +21,9 @@ pub struct Stream {
     pub start: Instant,
     /// The time between two requests. If it is zero, the node gets them all in one turn.
     pub interval: Duration,
-    /// The number of requests.
     pub count: u32,
-    /// The node that gets them. `None`: all nodes in turn.
+    /// The node that gets them. `None` means all nodes in turn.
     pub node: Option<usize>,
-    /// What they ask for.
     pub call: Call,
 }
 
@@ -77,8 +75,9 @@ impl Plan {
     /// The most requests, and the most bytes, that are sent within any period of this length.
     pub(super) fn demand(&self, period: Duration) -> Demand {
         let streamed = self.streams.iter().flat_map(|stream| {
-            let requests = stream.requests(self.nodes);
-            requests.map(|(time, _)| (time, stream.call.bytes()))
+            stream
+                .requests(self.nodes)
+                .map(|(time, _)| (time, stream.call.bytes()))
         });
         let single = self.requests.iter().map(|request| (request.time, 0));
         let mut all: Vec<(Instant, usize)> = streamed.chain(single).collect();
@@ -98,8 +97,10 @@ impl Plan {
 
     /// The bytes that the [bulk](Call::is_bulk) requests store.
     pub fn bulk_bytes(&self) -> usize {
-        let bulk = self.streams.iter().filter(|stream| stream.call.is_bulk());
-        bulk.map(|stream| stream.call.bytes() * stream.count as usize)
+        self.streams
+            .iter()
+            .filter(|stream| stream.call.is_bulk())
+            .map(|stream| stream.call.bytes() * stream.count as usize)
             .sum()
     }
 }

@@ -1,6 +1,6 @@
-//! The plan of a run: its cluster, its network, its requests and its faults.
+//! A run's plan: its cluster, network, requests and faults.
 //!
-//! A plan is plain data, drawn from a seed. The time limits of the run follow from the plan.
+//! A plan is plain data, drawn from a seed. The run's time limits follow from it.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -31,8 +31,8 @@ pub use load::{BULK_KEY_BYTES, Call, Stream};
 pub use shrink::shrink;
 pub use time_limits::CLIENT_TIMEOUT;
 
-/// The maximum extra delay of a message that is delayed for reordering, and the maximum of each
-/// latency. Without a maximum, an exponential latency could be longer than any time limit.
+/// The cap on each latency, and on the extra delay for reordering. Uncapped, an exponential latency
+/// could exceed any time limit.
 pub const MAX_DELAY: Duration = Duration::from_secs(2);
 
 /// The most cut directions that a printed plan lists for one partition.
@@ -41,45 +41,40 @@ const MAX_SHOWN_DIRECTIONS: usize = 24;
 /// All settings of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
-    /// The seed of the plan. The random events of the network depend on it, too.
+    /// Also seeds the network's random events.
     pub seed: u64,
-    /// The number of nodes.
     pub nodes: usize,
-    /// The settings of the nodes, with the workload.
+    /// The nodes' settings, including the workload.
     pub config: Config,
     /// The limits that are below their defaults.
     pub small_limits: BTreeMap<Limit, usize>,
-    /// Journals are compacted from this length on. Unit: bytes.
+    /// The smallest journal that is compacted, in bytes.
     pub min_compaction_length: u64,
-    /// The chance that a node compacts its journal after a turn, however short it is. From 0 to 1.
+    /// The probability that a node compacts its journal after a turn, however short the journal is.
     pub compaction_chance: f64,
-    /// The room on each disk for the compacted journal. `None`: there is always enough. Unit:
-    /// bytes.
+    /// The bytes free on each disk for the compacted journal. `None` means unlimited.
     pub compaction_room: Option<usize>,
-    /// Whether the state of the replicated log is so large that it is sent and stored in several
-    /// parts.
+    /// Whether the replicated log's state is large enough to be sent and stored in several parts.
     pub has_large_state: bool,
-    /// The network between the nodes.
     pub network: NetworkConfig,
-    /// The bandwidth of the links. `None`: they carry any amount at once.
+    /// `None` means unlimited.
     pub bandwidth: Option<Bandwidth>,
-    /// The maximum time for which a node stalls. If it is 0, there are no stalls.
+    /// The longest stall. Zero disables stalls.
     pub max_stall: Duration,
-    /// The mean time between two stalls of a node.
+    /// The mean time between a node's stalls.
     pub mean_stall_gap: Duration,
-    /// The chance that a message is delayed for reordering, from 0 to 1.
+    /// The probability that a message is delayed for reordering.
     pub reorder: f64,
-    /// The requests of the clients, in the order of their times.
+    /// Sorted by time.
     pub requests: Vec<Request>,
-    /// The further requests of a [steady run](Plan::is_steady).
+    /// The extra requests in a [steady run](Plan::is_steady).
     pub streams: Vec<Stream>,
-    /// The faults.
     pub faults: Vec<Fault>,
     /// When the network heals. All faults end by then, except that dead nodes stay dead until the
     /// others have been checked.
     pub heal: Instant,
-    /// The restarts after that. Each one begins when all other nodes are there, have everything and
-    /// are quiet. So nothing may be lost.
+    /// The restarts after the heal. Each begins when all other nodes are up, complete and quiet, so
+    /// nothing may be lost.
     pub restarts: Vec<Restart>,
     /// Whether the only fault is a partition of the hub, with the default settings and a steady
     /// load. After such a partition all nodes must have all values within 1.3 s.
@@ -112,32 +107,25 @@ impl Bandwidth {
     }
 }
 
-/// A request of a client.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Request {
     /// When the node receives the request.
     pub time: Instant,
-    /// The node that receives the request.
     pub node: usize,
     /// The value in the request. A workload without such values derives the request from it.
     pub value: i64,
 }
 
-/// A fault and its time.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fault {
-    /// When the fault begins.
     pub start: Instant,
-    /// When the fault ends.
     pub end: Instant,
-    /// The effect of the fault.
     pub effect: FaultEffect,
 }
 
-/// The effect of a fault.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultEffect {
-    /// Messages in these directions (source, destination) are dropped. The text is the name of the
+    /// Messages in these directions (source, destination) are dropped. The string names the
     /// partition.
     Partition(&'static str, Vec<(usize, usize)>),
     /// This node is paused.
@@ -146,10 +134,10 @@ pub enum FaultEffect {
     Kill(Kill),
 }
 
-/// The restart of a node after the faults.
+/// A restart after the faults.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Restart {
-    /// The time between the kill of the node and its start.
+    /// How long the node stays down.
     pub pause: Duration,
     /// The node, and its state at the start.
     pub kill: Kill,
@@ -158,24 +146,23 @@ pub struct Restart {
 /// The nodes that a fault kills, and their state at the restart.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Kill {
-    /// The nodes.
     pub nodes: Vec<usize>,
-    /// Each node crashes after this many more operations on its disk, so in the middle of a write.
-    /// `None`: the nodes are killed at once, and so is each node without a journal.
+    /// Each node crashes mid-write, after this many more disk operations. With `None`, or without a
+    /// journal, it is killed at once.
     pub crash_after: Option<u64>,
-    /// Whether only one operation on the disk fails instead of the crash. Then the node goes on or
-    /// ends, as the real process does.
+    /// Whether that disk operation merely fails instead. The node then carries on or exits, as the
+    /// real process does.
     pub is_disk_error: bool,
-    /// A random number. It determines which data that were not synced are still on the disks.
+    /// Decides which unsynced data survives.
     pub disk_draw: u64,
-    /// The epoch from the nodes' clocks at the restart, if the clocks were set back.
+    /// The nodes' epoch at the restart, if their clocks were set back.
     pub earlier_epoch: Option<u64>,
     /// Whether the nodes' journals are lost.
     pub is_journal_lost: bool,
     /// The nodes whose journals are replaced by older copies, and when each copy was made.
     pub copies: BTreeMap<usize, Instant>,
     /// The nodes restart with the journals that an [earlier cluster](Plan::earlier_cluster) had at
-    /// this time, provided that a majority of the other voters knows the present cluster's ID.
+    /// this time, provided that a majority of the other voters knows the current cluster's ID.
     pub stale_at: Option<Instant>,
 }
 
@@ -188,7 +175,6 @@ pub fn is_majority(voters: usize, is_member: impl Fn(&usize) -> bool) -> bool {
 }
 
 impl Fault {
-    /// The kill, if this fault is one.
     pub fn kill(&self) -> Option<&Kill> {
         match &self.effect {
             FaultEffect::Kill(kill) => Some(kill),
@@ -209,7 +195,7 @@ impl FaultEffect {
         }
     }
 
-    /// Whether the fault concerns any node.
+    /// Whether the fault affects any node.
     fn has_effect(&self) -> bool {
         match self {
             FaultEffect::Partition(_, directions) => !directions.is_empty(),
@@ -221,51 +207,55 @@ impl FaultEffect {
 
 impl Plan {
     /// Whether this is a *steady run*: one with continuous load, at most one fault, and a network
-    /// that drops nothing else. That is simple enough to say how fast and how cheap the nodes must be.
+    /// that drops nothing else. That is simple enough to say how fast and how cheap the nodes must
+    /// be.
     pub fn is_steady(&self) -> bool {
         !self.streams.is_empty()
     }
 
-    /// Whether the workload is one of the counters.
     pub fn is_counter(&self) -> bool {
         matches!(self.config.workload, Name::GCounter | Name::PnCounter)
     }
 
-    /// Whether the nodes have journals.
     pub fn has_journals(&self) -> bool {
         self.config.data_dir.is_some()
     }
 
     /// Whether this node dies, and stays dead until the others have been checked.
     fn stays_dead(&self, node: usize) -> bool {
-        let deaths = self.faults.iter().filter(|fault| fault.end > self.heal);
-        deaths
+        self.faults
+            .iter()
+            .filter(|fault| fault.end > self.heal)
             .filter_map(Fault::kill)
             .any(|kill| kill.nodes.contains(&node))
     }
 
     /// When the recovery of the whole cluster begins: at the heal, or when the dead nodes restart.
     pub fn recovery_start(&self) -> Instant {
-        let ends = self.faults.iter().map(|fault| fault.end);
-        ends.fold(self.heal, Instant::max)
+        self.faults
+            .iter()
+            .map(|fault| fault.end)
+            .fold(self.heal, Instant::max)
     }
 
     /// Whether the clocks of some nodes are set back before a restart.
     fn has_clocks_set_back(&self) -> bool {
         let restarts = self.restarts.iter().map(|restart| &restart.kill);
-        let mut kills = self.faults.iter().filter_map(Fault::kill).chain(restarts);
-        kills.any(|kill| kill.earlier_epoch.is_some())
+        self.faults
+            .iter()
+            .filter_map(Fault::kill)
+            .chain(restarts)
+            .any(|kill| kill.earlier_epoch.is_some())
     }
 
-    /// The number of hubs.
     fn hubs(&self) -> usize {
         self.config
             .hubs
             .unwrap_or_else(|| tree::default_hubs(self.nodes))
     }
 
-    /// Whether the workload can go on if only these nodes live. The replicated log needs a majority
-    /// of its voters.
+    /// Whether the workload can make progress with only these nodes. The replicated log needs a
+    /// majority of its voters.
     fn has_majority(&self, is_alive: impl Fn(&usize) -> bool) -> bool {
         !self.has_replicated_log() || is_majority(self.nodes.min(MAX_VOTERS), is_alive)
     }
@@ -292,7 +282,6 @@ impl Plan {
     }
 }
 
-/// The plan in some lines.
 impl fmt::Display for Plan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let config = &self.config;
@@ -323,8 +312,9 @@ impl fmt::Display for Plan {
             };
             writeln!(f, "  from {start} s: {rate} kB/s per {unit}")?;
         }
-        let limits = self.small_limits.iter();
-        let limits: Vec<_> = limits
+        let limits: Vec<_> = self
+            .small_limits
+            .iter()
             .map(|(limit, value)| format!("{limit:?} {value}"))
             .collect();
         for limits in limits.chunks(3) {
@@ -377,7 +367,6 @@ impl fmt::Display for Plan {
     }
 }
 
-/// The effect in some words.
 impl fmt::Display for FaultEffect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -388,20 +377,21 @@ impl fmt::Display for FaultEffect {
                     return Ok(());
                 }
                 f.write_str(":")?;
-                directions
-                    .iter()
-                    .try_for_each(|&(a, b)| match directions.contains(&(b, a)) {
-                        true if a > b => Ok(()),
-                        true => write!(f, " n{a}-n{b}"),
-                        false => write!(f, " n{a}>n{b}"),
-                    })
+                directions.iter().try_for_each(|&(a, b)| {
+                    if !directions.contains(&(b, a)) {
+                        write!(f, " n{a}>n{b}")
+                    } else if a <= b {
+                        write!(f, " n{a}-n{b}")
+                    } else {
+                        Ok(())
+                    }
+                })
             }
             FaultEffect::Kill(kill) => kill.fmt(f),
         }
     }
 }
 
-/// The killed nodes in some words.
 impl fmt::Display for Kill {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names: Vec<String> = self.nodes.iter().copied().map(cluster::name).collect();

@@ -1,4 +1,4 @@
-//! The search for a smaller plan that also fails.
+//! Searches for a smaller plan that also fails.
 
 use std::time::Duration;
 
@@ -64,7 +64,7 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     plans
 }
 
-/// Keeps only the first nodes. Requests and pauses of a removed node move to another one.
+/// Keeps only the first nodes. A removed node's requests and pauses move to another one.
 fn keep_nodes(plan: &mut Plan, nodes: usize) {
     plan.nodes = nodes;
     for request in &mut plan.requests {
@@ -86,6 +86,7 @@ fn keep_nodes(plan: &mut Plan, nodes: usize) {
     if !plan.has_majority(|&node| !plan.stays_dead(node)) {
         plan.faults.retain(|fault| fault.end <= plan.heal);
     }
-    // The restart of the only node may lose everything.
-    (plan.restarts).retain(|restart| nodes > 1 && restart.kill.nodes[0] < nodes);
+    // Restarting the only node may lose everything.
+    plan.restarts
+        .retain(|restart| nodes > 1 && restart.kill.nodes[0] < nodes);
 }

@@ -1,4 +1,4 @@
-//! How a [steady run](Plan::is_steady) is drawn.
+//! Draws a [steady run](Plan::is_steady).
 //!
 //! ```text
 //! | warm-up | window | fault: settle, window | settle | window | last replies | heal
@@ -18,7 +18,8 @@ use super::{Bandwidth, Fault, FaultEffect, Kill, Plan, Request};
 use crate::world::network::{Distribution, NetworkConfig};
 use crate::world::rng::Rng;
 
-/// The workloads of steady runs. The sets get their edge values and bursts in the other runs.
+/// The workloads for steady runs, with their weights. Sets get their edge values and bursts in the
+/// other runs.
 const WORKLOADS: [(Name, usize); 6] = [
     (Name::Kafka, 6),
     (Name::LinKv, 6),
@@ -52,10 +53,11 @@ fn pick<T: Copy>(rng: &mut Rng, choices: &[T]) -> T {
 impl Plan {
     /// Turns a quarter of the plans into steady ones. Returns whether it did.
     pub(super) fn draw_steady(&mut self, workload: Option<Name>, rng: &mut Rng) -> bool {
-        let names = WORKLOADS.iter();
-        let names = names.flat_map(|&(name, weight)| std::iter::repeat_n(name, weight));
-        let names = names.filter(|&name| workload.is_none_or(|wanted| wanted == name));
-        let names: Vec<Name> = names.collect();
+        let names: Vec<Name> = WORKLOADS
+            .iter()
+            .flat_map(|&(name, weight)| std::iter::repeat_n(name, weight))
+            .filter(|&name| workload.is_none_or(|wanted| wanted == name))
+            .collect();
         if !rng.chance(0.25) || names.is_empty() {
             return false;
         }
@@ -93,11 +95,11 @@ impl Plan {
             _ => 1500,
         };
         if latency >= 300 {
-            // These runs are long, and every voter repeats its messages many times.
+            // These runs are long, and every voter retransmits its messages many times.
             self.nodes = self.nodes.min(pick(rng, &[3, 3, 6]));
             self.config.hubs = self.config.hubs.filter(|&hubs| hubs < self.nodes);
         }
-        // Reordering matters most to nodes without a vote, whose requests travel one by one.
+        // Reordering matters most to non-voters, whose requests travel one by one.
         let chance = if self.nodes > MAX_VOTERS { 0.5 } else { 0.3 };
         let has_jitter = focus != Focus::CatchUp && latency < 300 && rng.chance(chance);
         self.network = NetworkConfig {
@@ -153,7 +155,7 @@ impl Plan {
         });
         let nodes = self.nodes;
         let mut add = |rng: &mut Rng, start, interval, count, call| {
-            // The last node is the most likely to have no vote.
+            // The last node is the most likely to be a non-voter.
             let any = rng.below(nodes as u64) as usize;
             let node = Some(pick(rng, &[any, nodes - 1, nodes - 1]));
             self.streams.push(Stream {
@@ -210,7 +212,7 @@ impl Plan {
             }),
             _ => self.cut_where("one", |a, b| a == node || b == node),
         };
-        // Even a short outage makes a node without a vote turn to other voters.
+        // Even a short outage makes a non-voter turn to other voters.
         let last = self.nodes - 1;
         if !is_long && last >= MAX_VOTERS && Rng::new(self.seed, "outage").chance(0.7) {
             return Some(self.cut_where("one", |a, b| a == last || b == last));
@@ -218,8 +220,8 @@ impl Plan {
         effect.has_effect().then_some(effect)
     }
 
-    /// Builds a state within `time` from `start` on. From `slow_from` on, the links have a bandwidth
-    /// at which the state takes longer than their timeouts.
+    /// Builds a state within `time` from `start` on. From `slow_from` on, the links have a
+    /// bandwidth at which the state takes longer than their timeouts.
     fn draw_bulk(&mut self, start: Instant, time: Duration, slow_from: Instant, rng: &mut Rng) {
         let bandwidth = Bandwidth {
             start: slow_from,

@@ -1,4 +1,4 @@
-//! The checks of a run: after each turn, when the connections change, and at the end.
+//! The checks after each turn, when connectivity changes, and at the end of a run.
 
 use hubcast::cluster::ClusterError;
 use hubcast::event::Event;
@@ -57,7 +57,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Checks the new events of a node. It must not reject any message from another node.
+    /// Checks a node's new events. It must not reject any message from another node.
     fn check_events(&mut self, index: usize) -> Result<(), String> {
         while let Some(event) = self.cluster.poll_event(index) {
             let may_reject = || !self.plan.has_large_state || self.has_several_clusters();
@@ -83,14 +83,18 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Checks that on no link of a node more items were received than sent.
+    /// Checks that none of a node's links has received more items than were sent.
     fn check_links(&self, index: usize) -> Result<(), String> {
         let own_name = cluster::name(index);
         for (peer, link) in self.cluster.nodes()[index].links() {
             let peer_index = cluster::index(peer).ok_or("a neighbour is not a node")?;
-            let mut links = self.cluster.nodes()[peer_index].links().into_iter();
-            // A node that searches for a backup hub has links of which the other node has no end.
-            let Some((_, peer_link)) = links.find(|(name, _)| *name == own_name) else {
+            // A node that is looking for a backup hub has links that the peer does not know about
+            // yet.
+            let Some((_, peer_link)) = self.cluster.nodes()[peer_index]
+                .links()
+                .into_iter()
+                .find(|(name, _)| *name == own_name)
+            else {
                 continue;
             };
             let is_same_connection = link.epochs == (peer_link.epochs.1, peer_link.epochs.0);
@@ -108,14 +112,14 @@ impl Run<'_> {
     /// Checks the connected components, just before the connections change.
     ///
     /// A component is a group of nodes that can all exchange messages with each other, and with no
-    /// other node. They must have the same state if for the time `Plan::component_sync_limit` no
-    /// connection has changed, and no request has reached any of them.
+    /// other node. They must converge once `Plan::component_sync_limit` has passed without a
+    /// connectivity change or a request to any of them.
     ///
     /// This holds only if one of them has received a new item since the last change. Otherwise no
-    /// node has anything to send, so none notices that its hub does not answer.
+    /// node has anything to send, so none notices that its hub is silent.
     ///
-    /// After the heal only dead nodes are missing, and then it holds always: the guards of a dead
-    /// hub notice that it does not answer.
+    /// After the heal it always holds: only dead nodes are missing, and a dead hub's guards notice
+    /// its silence.
     pub(super) fn check_components(&mut self) -> Result<(), String> {
         let now = self.cluster.now();
         let since = std::mem::replace(&mut self.last_change, now);
@@ -132,10 +136,12 @@ impl Run<'_> {
             return Ok(());
         }
         for component in self.components() {
-            let mut nodes = component.iter();
-            let is_idle = nodes.all(|&node| self.last_request[node] + limit <= now);
-            let mut nodes = component.iter();
-            let has_new_item = nodes.any(|&node| self.last_new_item[node] > since);
+            let is_idle = component
+                .iter()
+                .all(|&node| self.last_request[node] + limit <= now);
+            let has_new_item = component
+                .iter()
+                .any(|&node| self.last_new_item[node] > since);
             if !(self.is_healed || is_idle && has_new_item) {
                 continue;
             }
@@ -159,8 +165,11 @@ impl Run<'_> {
             |a: usize, b: usize| !self.network.is_cut(a, b) && !self.network.is_cut(b, a);
         // All nodes that are connected with this one, itself included.
         let neighbours = |node: usize| -> Vec<usize> {
-            let others = running.iter().copied();
-            others.filter(|&other| is_connected(node, other)).collect()
+            running
+                .iter()
+                .copied()
+                .filter(|&other| is_connected(node, other))
+                .collect()
         };
         let mut components = Vec::new();
         for &first in &running {
@@ -175,16 +184,18 @@ impl Run<'_> {
     }
 
     fn count_items(&self, nodes: &[usize]) -> Vec<u64> {
-        let nodes = nodes.iter().map(|&node| &self.cluster.nodes()[node]);
-        nodes.map(|node| node.items()).collect()
+        nodes
+            .iter()
+            .map(|&node| &self.cluster.nodes()[node])
+            .map(|node| node.items())
+            .collect()
     }
 
     /// Checks the cluster when there is nothing left to do. `complete` is the time since which all
     /// nodes have had everything.
     pub(super) fn check_quiet(&mut self, complete: Option<Instant>) -> Result<(), String> {
         for (index, node) in self.cluster.nodes().iter().enumerate() {
-            let mut links = node.links().into_iter();
-            if let Some((peer, _)) = links.find(|(_, link)| !link.is_quiet) {
+            if let Some((peer, _)) = node.links().into_iter().find(|(_, link)| !link.is_quiet) {
                 return Err(format!(
                     "n{index} has items that {peer} has not acknowledged, but no timer"
                 ));
@@ -198,13 +209,13 @@ impl Run<'_> {
             // Audits are too rare to time a recovery.
             return Ok(());
         }
-        let recovery = complete - self.recovery_start;
-        let recovery = recovery.div_duration_f64(self.plan.recovery_limit());
+        let recovery =
+            (complete - self.recovery_start).div_duration_f64(self.plan.recovery_limit());
         self.statistics.recovery = self.statistics.recovery.max(recovery);
         Ok(())
     }
 
-    /// Checks the answers to all clients at the end of the run, and adds the last statistics.
+    /// Checks all replies at the end of the run, and records the final statistics.
     pub(super) fn check_end(&mut self) -> Result<(), String> {
         // The streams add to a counter without the checker's knowledge.
         let has_unknown_sum = self.plan.is_steady() && self.plan.is_counter();
@@ -236,8 +247,10 @@ impl Run<'_> {
             if node.poll_timeout() != Some(next) {
                 continue;
             }
-            let links = node.links().into_iter();
-            let due = links.filter(|(_, link)| link.due == Some(next));
+            let due = node
+                .links()
+                .into_iter()
+                .filter(|(_, link)| link.due == Some(next));
             let count = timers.len();
             timers.extend(due.map(|(peer, link)| format!("n{index} to {peer}: {link:?}")));
             if timers.len() == count {
@@ -249,7 +262,7 @@ impl Run<'_> {
         )
     }
 
-    /// Explains what is still missing: a part of a node's state, or the answer to a client.
+    /// Explains what is still missing: some of a node's state, or a reply to a client.
     pub(super) fn describe_incomplete(&self) -> String {
         if self.has_several_clusters() {
             return "the nodes still belong to several clusters".into();

@@ -1,8 +1,8 @@
-//! The clients of a run. They send the operations of the workload's [`Load`], and pass the answers
-//! to its checker, as in every other run of the testbed.
+//! A run's clients. They send the operations of the workload's [`Load`], and pass the replies to
+//! its checker, as in any other testbed run.
 //!
-//! A client waits until its node answers, or until the node is killed. A request may expire in
-//! silence only on a network so slow that an error could be late; its client gives up once the
+//! A client waits until its node replies, or until the node is killed. A request may expire
+//! silently only on a network so slow that an error could be late; its client gives up once the
 //! cluster is quiet. After the faults, rounds of *final* operations show what the nodes have kept.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,22 +19,22 @@ use crate::torture::plan::Plan;
 use crate::workloads::{Load, LocalEnd, Mark, Operation, Rule};
 use crate::world::rng::Rng;
 
-/// The maximum number of final operations of a client. In `lin-kv` each one reads another key, and
-/// with a read of each key at each node the end would take longer than the rest of the run.
+/// The most final operations per client. In `lin-kv` each reads a different key, and reading every
+/// key on every node would take longer than the rest of the run.
 const MAX_FINAL_OPERATIONS: usize = 5;
 
-/// How many final operations a node may refuse. A voter that has just restarted may do so, because
+/// How many final operations a node may reject. A voter that has just restarted may do so, because
 /// it must measure a slow network first.
-const MAX_REFUSALS: u32 = 2;
+const MAX_REJECTIONS: u32 = 2;
 
 /// The longest that a node lets a request wait. A `lin-kv` node times out sooner, which a slow but
-/// healthy network can cause, so such a timeout counts as a fraction of a refusal.
+/// healthy network can cause, so such a timeout counts as a fraction of a rejection.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
 /// The earliest that `lin-kv` lets a request expire.
 const MIN_WAIT: Duration = Duration::from_secs(1);
 
-/// The latency from which `lin-kv` may never answer in time. A request can take more than ten hops,
+/// The latency from which `lin-kv` may never reply in time. A request can take more than ten hops,
 /// and the node gives up when Maelstrom's client does, after 1 s or ten times the latency.
 const SLOW_LATENCY: Duration = Duration::from_millis(50);
 
@@ -42,36 +42,37 @@ const SLOW_LATENCY: Duration = Duration::from_millis(50);
 /// of the margin between [`MAX_WAIT`] and the client's timeout.
 const SAFE_ROUND_TRIP: Duration = Duration::from_millis(250);
 
-/// The latency from which those two may never answer in time either.
+/// The latency from which those two may never reply in time either.
 const VERY_SLOW_LATENCY: Duration = Duration::from_millis(301);
 
-/// The maximum number of problems in the report of a failure.
+/// The most problems that a failure reports.
 const MAX_PROBLEMS: usize = 3;
 
 /// The clients of one node. Client `c` sends to node `c` modulo the number of nodes.
 #[derive(Debug)]
 struct Group {
-    /// The name of the node for the checker. After a loss of memory it is another one, because the
-    /// node need not show again what it has shown before.
+    /// The name under which the checker knows the node. It changes after a memory loss, because the
+    /// node need not return again what it returned before.
     node: String,
     /// The number of clients.
     clients: usize,
-    /// The clients that wait for no answer.
+    /// The clients that are not waiting for a reply.
     idle: BTreeSet<usize>,
-    /// The number of final operations that have begun, without refused ones.
+    /// The number of final operations started, not counting rejected ones.
     final_operations: usize,
-    /// How long final operations have waited in vain. An outright refusal counts as [`MAX_WAIT`].
-    refused_for: Duration,
+    /// How long final operations have waited without success. An outright rejection counts as
+    /// [`MAX_WAIT`].
+    rejected_for: Duration,
 }
 
-/// A request without an answer so far.
+/// A request in flight.
 #[derive(Debug)]
 struct Request {
     /// The index of the request's own kind in [`Load::kinds`].
     kind: usize,
     operation: Operation,
-    /// The reply to the operation's first request, if this is a further one.
-    first_answer: Option<Json<'static>>,
+    /// The reply to the operation's first request, if this is a follow-up.
+    first_reply: Option<Json<'static>>,
 }
 
 /// All clients, and the checker of their operations.
@@ -79,26 +80,26 @@ struct Request {
 pub struct Clients {
     load: Box<dyn Load>,
     groups: Vec<Group>,
-    /// The requests without an answer by their numbers.
+    /// The requests in flight, by `msg_id`.
     waiting: BTreeMap<i64, Request>,
     /// The number of requests so far.
     requests: i64,
-    /// The number of beginnings and ends of operations so far.
+    /// The number of invocations and completions so far.
     marks: u64,
-    /// Whether a node may refuse requests, because it needs a majority of the voters.
+    /// Whether a node may reject requests, because it needs a majority of the voters.
     needs_majority: bool,
     /// Whether the network is too slow or lossy for the workload's deadline.
     may_time_out: bool,
     /// Whether a node may let a request expire without an error.
     may_be_silent: bool,
-    /// How long a request that expired in silence has waited at least.
+    /// The least time that a silently expired request has waited.
     silent_wait: Duration,
     /// Whether the final operations have begun.
     is_final: bool,
 }
 
 impl Clients {
-    /// The clients of a run with this plan. Each node has two at first, and more if these wait.
+    /// Each node starts with two clients, and gets more when those are busy.
     pub fn new(plan: &Plan) -> Clients {
         let options = Options {
             workload: plan.config.workload,
@@ -110,7 +111,7 @@ impl Clients {
             clients: 2,
             idle: BTreeSet::from([node, node + plan.nodes]),
             final_operations: 0,
-            refused_for: Duration::ZERO,
+            rejected_for: Duration::ZERO,
         };
         let is_lin_kv = plan.config.workload == Name::LinKv;
         let (may_time_out, is_error_in_time) = if is_lin_kv {
@@ -134,16 +135,15 @@ impl Clients {
         }
     }
 
-    /// Whether a client waits for an answer that is still due.
+    /// Whether a client is waiting for a reply that is still due.
     pub fn is_waiting(&self, now: Instant) -> bool {
-        let newest = self.waiting.values().next_back();
-        newest.is_some_and(|request| {
+        self.waiting.values().next_back().is_some_and(|request| {
             !self.may_be_silent || now - request.operation.begun.time < MAX_WAIT
         })
     }
 
-    /// Times out the requests that have expired in silence. The cluster must be quiet, so that no
-    /// answer can follow. Returns whether there were any.
+    /// Times out the requests that have expired silently. The cluster must be quiet, so that no
+    /// reply can follow. Returns whether there were any.
     ///
     /// # Errors
     ///
@@ -162,7 +162,7 @@ impl Clients {
         Ok(true)
     }
 
-    /// Names the node that has let a client wait longest.
+    /// Names the node that has kept a client waiting longest.
     pub fn describe_waiting(&self) -> String {
         let Some(request) = self.waiting.values().next() else {
             return "no client waits".into();
@@ -172,8 +172,8 @@ impl Clients {
         format!("{node} has not answered {kind}, which it received at {since} s")
     }
 
-    /// A client begins an operation at `node`. The operation adds `value`, or is drawn from it.
-    /// Returns the line with the request.
+    /// Starts an operation on `node` that adds `value`, or is drawn from it. Returns the request
+    /// line.
     pub fn begin_operation(&mut self, now: Instant, node: usize, value: i64) -> Vec<u8> {
         let rng = &mut Rng::new(value as u64, "operation");
         let nodes = self.groups.len();
@@ -185,16 +185,18 @@ impl Clients {
         // If all idle clients took part, `lin-kv` would have fewer operations on each key.
         let drawn = rng.below(group.idle.len().min(2) as u64) as usize;
         let client = *group.idle.iter().nth(drawn).expect("an idle client");
-        let operation = self.load.add_value(value);
-        let operation = operation.unwrap_or_else(|| self.load.next_operation(client, rng));
+        let operation = self
+            .load
+            .add_value(value)
+            .unwrap_or_else(|| self.load.next_operation(client, rng));
         self.begin(now, client, operation)
     }
 
     /// Returns the requests of the next final round, each with its node. There are none if all
     /// clients have finished.
     ///
-    /// The operations that change something come first. If a node has refused one, the others wait
-    /// until it has succeeded. Otherwise their last reads would come too early.
+    /// Writes come first. If a node rejects one, the other nodes wait until it succeeds, or their
+    /// last reads would come too early.
     pub fn begin_final_round(&mut self, now: Instant) -> Vec<(usize, Vec<u8>)> {
         self.is_final = true;
         let is_behind =
@@ -209,16 +211,16 @@ impl Clients {
             .collect()
     }
 
-    /// The first client of a node, which has the node's number, begins its next final operation if
-    /// there is one. With a replicated log the first one is a normal operation, which must succeed.
+    /// Starts the next final operation, if any, on a node's first client, which has the node's
+    /// number. With a replicated log, the first is a normal operation that must succeed.
     fn begin_final_operation(&mut self, now: Instant, client: usize) -> Option<Vec<u8>> {
         loop {
             let count = self.groups[client].final_operations;
             if count == MAX_FINAL_OPERATIONS {
                 return None;
             }
-            // The checker must not take the normal operation for a final one: a poll may show messages
-            // that were not known when the others chose what to read.
+            // The checker must not take the normal operation for a final one: a poll may show
+            // messages that were not known when the others chose what to read.
             let count = count.checked_sub(usize::from(self.needs_majority));
             let operation = match count {
                 Some(count) => Operation {
@@ -253,11 +255,11 @@ impl Clients {
     }
 
     /// Waits for the reply to the request that was written last.
-    fn wait_for(&mut self, kind: usize, operation: Operation, first_answer: Option<Json<'static>>) {
+    fn wait_for(&mut self, kind: usize, operation: Operation, first_reply: Option<Json<'static>>) {
         let request = Request {
             kind,
             operation,
-            first_answer,
+            first_reply,
         };
         self.waiting.insert(self.requests, request);
     }
@@ -270,7 +272,7 @@ impl Clients {
         }
     }
 
-    /// Returns the line with a new request.
+    /// Serialises a new request.
     fn write_request(&mut self, client: usize, request: &Operation) -> Vec<u8> {
         self.requests += 1;
         let node = cluster::name(client % self.groups.len());
@@ -283,30 +285,31 @@ impl Clients {
         })
     }
 
-    /// Handles the answer to a client. Returns the next request of the same operation, if there is
-    /// one.
+    /// Handles a reply to a client. Returns the operation's next request, if there is one.
     ///
     /// # Errors
     ///
-    /// The reason why no correct node sends this answer.
-    pub fn handle_answer(
+    /// Why no correct node would send this reply.
+    pub fn handle_reply(
         &mut self,
         now: Instant,
         body: Fields<'_>,
     ) -> Result<Option<Vec<u8>>, String> {
-        let request = self.waiting.remove(&body.int("in_reply_to")?);
-        let request = request.ok_or("no client waits for this answer")?;
+        let request = self
+            .waiting
+            .remove(&body.int("in_reply_to")?)
+            .ok_or("no client waits for this answer")?;
         let (kind, mut operation) = (self.load.kinds()[request.kind], request.operation);
-        let answered = body.text("type")?;
-        if answered == "error" {
+        let reply_type = body.text("type")?;
+        if reply_type == "error" {
             self.handle_error(now, &operation, body.int("code")?)?;
             self.end(operation.client);
             return Ok(None);
         }
-        if answered.strip_suffix("_ok") != Some(kind) {
+        if reply_type.strip_suffix("_ok") != Some(kind) {
             return Err(format!("the client has sent {kind}"));
         }
-        if request.first_answer.is_none()
+        if request.first_reply.is_none()
             && let Some(next) = self.load.next_request(&operation, body.0)
         {
             let line = self.write_request(operation.client, &next);
@@ -314,13 +317,13 @@ impl Clients {
             return Ok(Some(line));
         }
         operation.ended = self.create_mark(now);
-        let answer = request.first_answer.as_ref().unwrap_or(body.0);
-        self.load.handle_ok(&operation, answer)?;
+        let reply = request.first_reply.as_ref().unwrap_or(body.0);
+        self.load.handle_ok(&operation, reply)?;
         self.end(operation.client);
         Ok(None)
     }
 
-    /// Handles an error as the answer to an operation. All requests are valid.
+    /// Handles an error reply. Every request is valid.
     fn handle_error(
         &mut self,
         now: Instant,
@@ -332,12 +335,12 @@ impl Clients {
         if self.needs_majority && is_one_of([Timeout, TemporarilyUnavailable]) {
             if self.is_final {
                 let group = &mut self.groups[operation.client];
-                group.refused_for += if code == Timeout as i64 {
+                group.rejected_for += if code == Timeout as i64 {
                     (now - operation.begun.time).min(MAX_WAIT)
                 } else {
                     MAX_WAIT
                 };
-                if group.refused_for <= MAX_WAIT * MAX_REFUSALS {
+                if group.rejected_for <= MAX_WAIT * MAX_REJECTIONS {
                     group.final_operations -= 1;
                 } else if !(self.may_time_out && code == Timeout as i64) {
                     return Err("all nodes were connected and quiet before the request".into());
@@ -355,13 +358,13 @@ impl Clients {
         Ok(())
     }
 
-    /// The operation of a client has ended.
+    /// Marks a client as idle.
     fn end(&mut self, client: usize) {
         let nodes = self.groups.len();
         self.groups[client % nodes].idle.insert(client);
     }
 
-    /// Handles the kill of a node. Its clients do not wait any longer.
+    /// Makes a killed node's clients stop waiting.
     pub fn handle_kill(&mut self, now: Instant, node: usize, is_memory_lost: bool) {
         let nodes = self.groups.len();
         let mut clients = Vec::new();
@@ -390,13 +393,17 @@ impl Clients {
         let mut verdict = self.load.verdict();
         // Maelstrom fails a run in which almost nothing happens, but torture draws some on purpose.
         verdict.problems.ignore_lack_of_data();
-        let problems = verdict.problems.select(Rule::STRICT).into_iter();
-
-        let problems = problems.chain(verdict.undecided).take(MAX_PROBLEMS);
-        let problems: Vec<String> = problems.collect();
-        match problems.is_empty() {
-            true => Ok(()),
-            false => Err(problems.join("; ")),
+        let problems: Vec<String> = verdict
+            .problems
+            .select(Rule::STRICT)
+            .into_iter()
+            .chain(verdict.undecided)
+            .take(MAX_PROBLEMS)
+            .collect();
+        if problems.is_empty() {
+            Ok(())
+        } else {
+            Err(problems.join("; "))
         }
     }
 }
@@ -407,25 +414,25 @@ mod tests {
 
     use super::*;
 
-    /// Answers each request of the clients with this id.
-    fn answer_all(clients: &mut Clients, id: i64) {
+    /// Replies to every waiting request with this ID.
+    fn reply_to_all(clients: &mut Clients, id: i64) {
         let numbers: Vec<i64> = clients.waiting.keys().copied().collect();
         for number in numbers {
-            let answer = format!(r#"{{"type":"generate_ok","in_reply_to":{number},"id":{id}}}"#);
-            let answer = Json::parse(answer.as_bytes()).expect("JSON");
-            let next = clients.handle_answer(Instant::ZERO, Fields(&answer));
+            let reply = format!(r#"{{"type":"generate_ok","in_reply_to":{number},"id":{id}}}"#);
+            let reply = Json::parse(reply.as_bytes()).expect("JSON");
+            let next = clients.handle_reply(Instant::ZERO, Fields(&reply));
             assert_eq!(next, Ok(None));
         }
     }
 
     #[test]
-    fn the_checker_of_the_workload_judges_the_answers() {
+    fn replies_go_to_the_workloads_checker() {
         let mut clients = Clients::new(&Plan::draw_for(Some(Name::UniqueIds), 1));
         clients.begin_operation(Instant::ZERO, 3, 0);
-        answer_all(&mut clients, 7);
+        reply_to_all(&mut clients, 7);
         assert_eq!(clients.check(), Ok(()));
         clients.begin_operation(Instant::ZERO, 3, 0);
-        answer_all(&mut clients, 7);
+        reply_to_all(&mut clients, 7);
         assert_eq!(clients.check(), Err("n3 returned the id 7 twice".into()));
     }
 
@@ -463,7 +470,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lin_kv_node_that_never_answers_on_a_healthy_network_fails() {
+    fn a_silent_lin_kv_node_fails_on_a_healthy_network() {
         let mut plan = Plan::draw_for(Some(Name::LinKv), 1);
         (plan.network.latency, plan.network.loss) = (Duration::from_millis(20), 0.0);
         let mut clients = Clients::new(&plan);

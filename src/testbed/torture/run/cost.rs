@@ -1,4 +1,4 @@
-//! The checks of cost in a steady run: what a node holds, and what it takes to catch up.
+//! Cost checks for steady runs: what a node holds, and what it takes to catch up.
 //!
 //! The size of the state comes from the requests, and not from the nodes, whose own accounts are
 //! under test.
@@ -47,9 +47,13 @@ pub struct CatchUp(BTreeMap<(usize, usize), Carried>);
 
 /// The bytes in a node's longest queue for a suspect neighbour.
 fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {
-    let links = downcast::<W>(node).links().map(|(_, link)| link);
-    let suspects = links.filter(|link| link.is_suspect());
-    suspects.map(|link| link.queue_weight()).max().unwrap_or(0)
+    downcast::<W>(node)
+        .links()
+        .map(|(_, link)| link)
+        .filter(|link| link.is_suspect())
+        .map(|link| link.queue_weight())
+        .max()
+        .unwrap_or(0)
 }
 
 impl Run<'_> {
@@ -79,9 +83,10 @@ impl Run<'_> {
         let node = &*self.cluster.nodes()[index];
         // A queue holds all recent load until its link has noticed the fault.
         let (plan, now) = (self.plan, self.cluster.now());
-        let mut faults = plan.faults.iter();
-        let is_noticed =
-            faults.any(|fault| fault.start + plan.settle_time() <= now && now <= fault.end);
+        let is_noticed = plan
+            .faults
+            .iter()
+            .any(|fault| fault.start + plan.settle_time() <= now && now <= fault.end);
         let queue = match self.plan.config.workload {
             _ if !is_noticed => 0,
             Name::Kafka => longest_queue::<Log>(node),
@@ -133,7 +138,7 @@ impl Run<'_> {
         carried.keys += count(KEY_FILLER);
         self.statistics[Counter::CatchUpBytes] += (count(VALUE_FILLER) + count(KEY_FILLER)) as u64;
 
-        // A snapshot, or the answer to a hash of registers, has the whole state however little is
+        // A snapshot, or the reply to a hash of registers, has the whole state however little is
         // missing. Only the digest of `kafka` says what a node has.
         let is_kafka = plan.config.workload == Name::Kafka;
         let has_lost_state = fault

@@ -1,11 +1,10 @@
-//! The faults of a run: their start, their end, and the restarts of killed nodes.
+//! Starts and ends faults, and restarts killed nodes.
 
 use super::{Event, Run};
 use crate::torture::plan::{FaultEffect, Kill};
 use crate::torture::statistics::Counter;
 
 impl Run<'_> {
-    /// Begins the fault with this index.
     pub(super) fn begin_fault(&mut self, fault: usize) {
         match &self.plan.faults[fault].effect {
             FaultEffect::Partition(_, directions) => {
@@ -35,7 +34,7 @@ impl Run<'_> {
         }
     }
 
-    /// Ends the fault with this index. A node resumes or restarts if no other fault prevents it.
+    /// Ends a fault. A node resumes or restarts unless another fault keeps it down.
     pub(super) fn end_fault(&mut self, fault: usize) -> Result<(), String> {
         match &self.plan.faults[fault].effect {
             FaultEffect::Partition(_, directions) => self.network.heal(directions),
@@ -50,13 +49,17 @@ impl Run<'_> {
                 for &index in &kill.nodes {
                     self.kills[index] -= 1;
                 }
-                let nodes = kill.nodes.iter().copied();
-                let nodes: Vec<usize> = nodes.filter(|&index| self.kills[index] == 0).collect();
+                let nodes: Vec<usize> = kill
+                    .nodes
+                    .iter()
+                    .copied()
+                    .filter(|&index| self.kills[index] == 0)
+                    .collect();
                 if let Some(time) = kill.stale_at {
                     self.restore_stale_journals(&nodes, time)?;
                 }
                 for index in nodes {
-                    // If the node has written nothing during the fault, it still runs.
+                    // A node that wrote nothing during the fault is still running.
                     self.kill(index, kill);
                     self.restart(index, kill)?;
                 }
@@ -80,7 +83,6 @@ impl Run<'_> {
         true
     }
 
-    /// Starts the node of this restart after the faults.
     pub(super) fn end_restart(&mut self, restart: usize) -> Result<(), String> {
         let kill = &self.plan.restarts[restart].kill;
         let index = kill.nodes[0];
@@ -96,8 +98,10 @@ impl Run<'_> {
             self.cluster.lose_journal(index);
         }
         let mut is_memory_lost = kill.is_journal_lost || !self.plan.has_journals();
-        let time = kill.copies.get(&index);
-        let copy = time.and_then(|&time| self.copies.get(&(index, time)));
+        let copy = kill
+            .copies
+            .get(&index)
+            .and_then(|&time| self.copies.get(&(index, time)));
         if let Some(copy) = copy {
             self.statistics[Counter::OldCopies] += 1;
             self.cluster.restore_journal(index, copy.clone());
@@ -116,9 +120,10 @@ impl Run<'_> {
     /// Starts a killed node, and checks the state from its journal.
     pub(super) fn restart(&mut self, index: usize, kill: &Kill) -> Result<(), String> {
         let has_journal = self.plan.has_journals() && !kill.is_journal_lost;
-        self.statistics[match has_journal {
-            true => Counter::RestartsWithJournal,
-            false => Counter::RestartsWithoutJournal,
+        self.statistics[if has_journal {
+            Counter::RestartsWithJournal
+        } else {
+            Counter::RestartsWithoutJournal
         }] += 1;
         self.statistics[Counter::ClocksSetBack] += u64::from(kill.earlier_epoch.is_some());
         match kill.earlier_epoch {

@@ -1,5 +1,5 @@
-//! Journals from another cluster: where they come from, and the operator who steps in when no cluster
-//! has a majority.
+//! Journals from another cluster: where they come from, and the operator who steps in when no
+//! cluster has a majority.
 
 use std::collections::BTreeSet;
 
@@ -41,7 +41,7 @@ impl Run<'_> {
         })
     }
 
-    /// Whether a node would answer polls from the earlier cluster's log. It cannot know better until
+    /// Whether a node would serve polls from the earlier cluster's log. It cannot know better until
     /// it has heard from the others.
     pub(super) fn serves_stale_polls(&self, node: usize) -> bool {
         self.plan.config.workload == Name::Kafka
@@ -50,7 +50,7 @@ impl Run<'_> {
     }
 
     /// Gives the nodes, which are down, the journals that the earlier cluster had at `time`. Does
-    /// nothing unless the other voters are a majority in the present cluster.
+    /// nothing unless the other voters are a majority in the current cluster.
     pub(super) fn restore_stale_journals(
         &mut self,
         nodes: &[usize],
@@ -62,8 +62,9 @@ impl Run<'_> {
         let plan = self.plan.earlier_cluster();
         let mut earlier = Run::new(&plan);
         while earlier.cluster.due().is_some_and(|due| due <= time) {
-            let step = earlier.take_step();
-            step.map_err(|reason| format!("in the earlier cluster: {reason}"))?;
+            earlier
+                .take_step()
+                .map_err(|reason| format!("in the earlier cluster: {reason}"))?;
         }
         for &node in nodes {
             // A node that is down may have learned more than its journal has.
@@ -86,9 +87,9 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Does what the nodes' error asks for, if lost journals have left several clusters and none has a
-    /// majority: keeps one cluster, and restarts the nodes of the others without their journals.
-    /// Returns whether there was such a conflict.
+    /// Does what the nodes' error asks for, if lost journals have left several clusters and none
+    /// has a majority: keeps one cluster, and restarts the nodes of the others without their
+    /// journals. Returns whether there was such a conflict.
     pub(super) fn resolve_conflict(&mut self) -> Result<bool, String> {
         if !self.has_several_clusters()
             || self.has_majority()

@@ -1,7 +1,7 @@
-//! The requests that make the state of the replicated log large.
+//! Requests that give the replicated log a large state.
 //!
-//! Their keys are unknown to the clients of the run, and no client waits for an answer. Whether the
-//! voters keep them is an invariant.
+//! The run's clients do not know these keys, and nobody waits for the replies. The invariants check
+//! that the voters keep them.
 
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -11,16 +11,16 @@ use crate::nodes::cluster;
 /// The number of requests. After 1024 commands a snapshot replaces the first part of the log.
 const REQUESTS: usize = 1100;
 
-/// The size of all long keys and values. Unit: bytes. A state has several parts from 512 KiB on.
+/// The total bytes of long keys and values. From 512 KiB, a state has several parts.
 const SIZE: usize = 700 << 10;
 
-/// The maximum length of a key of `kafka`. Unit: bytes. Messages are not in the state of its voters.
+/// The longest `kafka` key, in bytes. Messages are not part of the voters' state.
 const MAX_KEY: usize = 4096;
 
-/// The length of a long value in the other workloads. Unit: bytes.
+/// The length of a long value in the other workloads, in bytes.
 const VALUE: usize = 64 << 10;
 
-/// Returns the requests as lines. Those with a long key or value are spread over all.
+/// Returns the request lines, with the long keys and values spread evenly among them.
 pub fn requests(workload: Name) -> Vec<Vec<u8>> {
     let length = match workload {
         Name::Kafka => MAX_KEY,

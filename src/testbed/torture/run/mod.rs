@@ -33,8 +33,7 @@ mod progress;
 mod traffic;
 mod wires;
 
-/// The maximum number of steps. The largest runs have some hundred thousand. With more than the
-/// maximum, messages cause ever more messages.
+/// The largest runs take a few hundred thousand steps. Exceeding this limit means a message storm.
 const MAX_STEPS: u64 = 20_000_000;
 
 /// The bytes of a line that a failure quotes.
@@ -55,7 +54,6 @@ struct Packet {
     items: Rc<[Json<'static>]>,
 }
 
-/// An event in the queue.
 #[derive(Debug)]
 enum Event {
     /// A node receives requests with these values in one turn.
@@ -64,9 +62,8 @@ enum Event {
     Calls(usize, Call, usize),
     /// The first node receives the requests that make the state large.
     LargeState,
-    /// A node receives a further request of an operation, as a line.
-    FurtherRequest(usize, Vec<u8>),
-    /// A message arrives.
+    /// A node receives an operation's follow-up request.
+    FollowUp(usize, Vec<u8>),
     Deliver(Packet),
     /// The fault with this index begins.
     BeginFault(usize),
@@ -74,14 +71,13 @@ enum Event {
     EndFault(usize),
     /// The journal of this node is copied, for a later fault that names this time.
     CopyJournal(usize, Instant),
-    /// The node of this restart after the faults starts again.
+    /// The node in this rolling restart comes back.
     EndRestart(usize),
-    /// The network heals: no message is lost, duplicated or delayed for reordering any more. All
-    /// faults have ended before, except that some nodes may be dead.
+    /// The network stops dropping, duplicating and reordering messages. All faults have ended, but
+    /// some nodes may still be dead.
     Heal,
 }
 
-/// The state of a run.
 struct Run<'a> {
     plan: &'a Plan,
     cluster: Cluster<Event>,
@@ -89,22 +85,21 @@ struct Run<'a> {
     network: Network,
     wires: Wires,
     rng: Rng,
-    /// The random numbers that decide when a journal is compacted.
+    /// Decides when journals are compacted.
     compaction_rng: Rng,
-    /// The number of restarts after the faults that have begun.
+    /// The number of rolling restarts started so far.
     restarts: usize,
-    /// For each node, the number of present faults that pause it.
+    /// For each node, the number of active faults that pause it.
     pauses: Vec<u32>,
-    /// For each node, the number of present faults that keep it down.
+    /// For each node, the number of active faults that keep it down.
     kills: Vec<u32>,
-    /// The copies of journals, by their nodes and times.
+    /// Journal copies, by node and time.
     copies: BTreeMap<(usize, Instant), Vec<u8>>,
     /// The ID of the earlier cluster, once nodes have restarted with its journals.
     stale_id: Option<ClusterId>,
-    /// Each node's epoch.
     epochs: Vec<u64>,
     /// For each node (first) and neighbour (second), the latest epoch of the neighbour that the
-    /// present incarnation of the node has seen.
+    /// node's current incarnation has seen.
     seen_epochs: BTreeMap<(usize, usize), u64>,
     is_healed: bool,
     /// When the recovery began: at the heal, when the dead nodes restarted, or with the last final
@@ -132,12 +127,12 @@ struct Run<'a> {
 /// The time, the node and the violated invariant, as a sentence.
 pub fn run(plan: &Plan) -> Result<Statistics, String> {
     let mut run = Run::new(plan);
-    let result = run.run_to_end();
-    result.map_err(|text| format!("at {} s: {text}", run.cluster.now()))?;
+    run.run_to_end()
+        .map_err(|text| format!("at {} s: {text}", run.cluster.now()))?;
     Ok(run.statistics)
 }
 
-/// As [`run`], but a panic is an error, too. It can be repeated with the same seed.
+/// Like [`run`], but turns a panic into an error, which the same seed reproduces.
 pub fn run_and_catch_panics(plan: &Plan) -> Result<Statistics, String> {
     std::panic::catch_unwind(|| run(plan)).unwrap_or_else(|_| Err("a panic; see stderr".into()))
 }
@@ -208,7 +203,7 @@ impl<'a> Run<'a> {
         let mut limit = self.recovery_start + self.plan.recovery_limit();
         // Since when all nodes have had everything.
         let mut complete = None;
-        // When the cluster must be quiet. It is derived once, because that takes long.
+        // When the cluster must be quiet. It is cached, because computing it is slow.
         let mut quiet_limit = None;
         let audit_interval = (self.plan.heal - Instant::ZERO) / AUDITS;
         let mut next_audit = Instant::ZERO;
@@ -274,7 +269,7 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Whether all nodes have everything, and all clients have their answers.
+    /// Whether all nodes have everything, and all clients have their replies.
     fn is_complete(&self) -> bool {
         let is_running = self.kills.iter().all(|&kills| kills == 0);
         is_running
@@ -301,7 +296,7 @@ impl<'a> Run<'a> {
                 let lines = large_state::requests(self.plan.config.workload);
                 self.deliver_lines(0, &lines)
             }
-            Event::FurtherRequest(node, line) => self.deliver_lines(node, &[line]),
+            Event::FollowUp(node, line) => self.deliver_lines(node, &[line]),
             Event::Deliver(packet) => self.deliver(&packet),
             Event::BeginFault(index) => {
                 self.audit()?;
@@ -345,11 +340,13 @@ impl<'a> Run<'a> {
         }
         self.statistics[Counter::Requests] += values.len() as u64;
         let now = self.cluster.now();
-        let lines = values.iter().map(|&value| {
-            self.invariants.handle_request(node, value);
-            self.clients.begin_operation(now, node, value)
-        });
-        let lines: Vec<Vec<u8>> = lines.collect();
+        let lines: Vec<Vec<u8>> = values
+            .iter()
+            .map(|&value| {
+                self.invariants.handle_request(node, value);
+                self.clients.begin_operation(now, node, value)
+            })
+            .collect();
         let items = self.cluster.nodes()[node].items();
         self.deliver_lines(node, &lines)?;
         self.last_request[node] = now;
@@ -367,8 +364,9 @@ impl<'a> Run<'a> {
         self.statistics[Counter::Requests] += count as u64;
         let now = self.cluster.now();
         self.last_request[node] = now;
-        let lines = (0..count).map(|_| self.traffic.begin(self.plan, now, node, call));
-        let lines: Vec<Vec<u8>> = lines.collect();
+        let lines: Vec<Vec<u8>> = (0..count)
+            .map(|_| self.traffic.begin(self.plan, now, node, call))
+            .collect();
         self.deliver_lines(node, &lines)
     }
 
@@ -390,7 +388,7 @@ impl<'a> Run<'a> {
             self.begin_incarnation(dest, epoch);
         }
         let seen = self.seen_epochs.entry((dest, src)).or_default();
-        // The receiver does not take the items of a stale segment.
+        // The receiver ignores the items in a stale segment.
         if epoch >= *seen {
             *seen = epoch;
             self.invariants.check_items(dest, &packet.items)?;
@@ -414,8 +412,7 @@ impl<'a> Run<'a> {
         self.check_turn(node)
     }
 
-    /// Handles a line from node `src`. If it is a message to another node, the network transmits
-    /// it.
+    /// Handles a line from `src`, and transmits it if it is for another node.
     fn handle_line(&mut self, src: usize, line: &[u8]) -> Result<(), String> {
         let packet = self.read_line(src, line).map_err(|reason| {
             let line = String::from_utf8_lossy(&line[..line.len().min(MAX_QUOTED)]);
@@ -448,8 +445,8 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Reads a line from node `src`. Returns the message if it is one to another node. The client
-    /// handles an answer at once, and there is no other kind of line.
+    /// Parses a line from `src`. Returns a packet if it is for another node. The only other kind is
+    /// a reply, which its client handles at once.
     fn read_line(&mut self, src: usize, line: &[u8]) -> Result<Option<Packet>, String> {
         if line.len() > MAX_LINE {
             return Err(format!(
@@ -462,15 +459,20 @@ impl<'a> Run<'a> {
         if message.is_reply {
             let now = self.cluster.now();
             if !self.traffic.handle_reply(now, &message)?
-                && let Some(line) = self.clients.handle_answer(now, message.body)?
+                && let Some(line) = self.clients.handle_reply(now, message.body)?
             {
-                self.cluster.schedule(now, Event::FurtherRequest(src, line));
+                self.cluster.schedule(now, Event::FollowUp(src, line));
             }
             return Ok(None);
         }
-        let items = json.get("body").and_then(|body| body.get("values"));
-        let items = items.and_then(Json::as_array).unwrap_or(&[]).iter();
-        let items: Vec<Json<'static>> = items.map(Json::to_static).collect();
+        let items: Vec<Json<'static>> = json
+            .get("body")
+            .and_then(|body| body.get("values"))
+            .and_then(Json::as_array)
+            .unwrap_or(&[])
+            .iter()
+            .map(Json::to_static)
+            .collect();
         let parts = items.iter().filter(|item| item.get("index").is_some());
         self.statistics[Counter::Parts] += parts.count() as u64;
         for term in items.iter().filter_map(|item| item.get("term")?.as_count()) {

@@ -1,4 +1,4 @@
-//! The checks of progress in a steady run: who must be served, and how fast.
+//! Progress checks for steady runs: who must be served, and how fast.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -72,8 +72,12 @@ impl Progress<'_> {
     /// hand the lead back once.
     fn check_elections(&self) -> Result<(), String> {
         let plan = self.plan;
-        let fault_end = plan.faults.first().map(|fault| fault.end);
-        let settled = fault_end.unwrap_or(plan.warm_up_end()) + plan.settle_time();
+        let settled = plan
+            .faults
+            .first()
+            .map(|fault| fault.end)
+            .unwrap_or(plan.warm_up_end())
+            + plan.settle_time();
         match self.terms.values().filter(|&&time| time >= settled).count() {
             0 | 1 => Ok(()),
             count => Err(format!(
@@ -85,13 +89,15 @@ impl Progress<'_> {
     /// The writes that a node received early enough to reply within a period.
     fn writes(&self, node: usize, period: &Range<Instant>) -> Vec<&Exchange> {
         let time = self.plan.response_time();
-        let writes = self.exchanges.iter().filter(|exchange| {
-            matches!(exchange.call, Call::Write(_))
-                && exchange.node == node
-                && exchange.sent >= period.start
-                && exchange.sent + time < period.end
-        });
-        writes.collect()
+        self.exchanges
+            .iter()
+            .filter(|exchange| {
+                matches!(exchange.call, Call::Write(_))
+                    && exchange.node == node
+                    && exchange.sent >= period.start
+                    && exchange.sent + time < period.end
+            })
+            .collect()
     }
 
     /// A healthy cluster serves every request, and nearly all within the response time. Returns the
@@ -140,8 +146,8 @@ impl Progress<'_> {
         Ok(all as u64)
     }
 
-    /// The median latency after a fault is at most 1.5 times that before it. A detour through another
-    /// voter doubles it. Returns the number of comparisons: none if the network varies.
+    /// The median latency after a fault is at most 1.5 times that before it. A detour through
+    /// another voter doubles it. Returns the number of comparisons: none if the network varies.
     fn check_latency(
         &self,
         node: usize,
@@ -153,8 +159,11 @@ impl Progress<'_> {
             return Ok(0);
         }
         let median = |period| {
-            let writes = self.writes(node, period).into_iter();
-            let mut latencies: Vec<Duration> = writes.filter_map(Exchange::latency).collect();
+            let mut latencies: Vec<Duration> = self
+                .writes(node, period)
+                .into_iter()
+                .filter_map(Exchange::latency)
+                .collect();
             latencies.sort_unstable();
             latencies.get(latencies.len() / 2).copied()
         };
@@ -231,11 +240,13 @@ mod tests {
         };
         plan.config.workload = Name::LinKv;
         let served = |links: &[(usize, usize)]| -> Vec<usize> {
-            let all = (0..7).flat_map(|a| (0..7).map(move |b| (a, b)));
-            let cut = all.filter(|&(a, b)| a != b && !links.contains(&(a.min(b), a.max(b))));
+            let cut = (0..7)
+                .flat_map(|a| (0..7).map(move |b| (a, b)))
+                .filter(|&(a, b)| a != b && !links.contains(&(a.min(b), a.max(b))));
             let effect = FaultEffect::Partition("", cut.collect());
-            let nodes = (0..7).filter(|&node| must_be_served(&plan, &effect, node));
-            nodes.collect()
+            (0..7)
+                .filter(|&node| must_be_served(&plan, &effect, node))
+                .collect()
         };
         assert_eq!(served(&[(0, 1), (1, 2), (1, 5), (2, 6)]), [0, 1, 2, 5]);
         assert_eq!(served(&[(0, 1), (1, 5), (1, 6), (2, 3)]), []);

@@ -1,7 +1,7 @@
 //! The clients of a plan's [streams](crate::torture::plan::Stream).
 //!
 //! Each request has a client of its own, `s0`, `s1` and so on. Their keys are unknown to the
-//! workload's checker. They record how and when they were answered, for the checks of progress.
+//! workload's checker. They record each reply and its time, for the progress checks.
 
 use std::time::Duration;
 
@@ -14,7 +14,8 @@ use crate::nodes::cluster;
 use crate::torture::plan::{BULK_KEY_BYTES, Call, Plan};
 use crate::world::rng::Rng;
 
-/// The character that fills bulk values. No message has it otherwise, so their copies can be counted.
+/// The character that fills bulk values. No message has it otherwise, so their copies can be
+/// counted.
 pub const VALUE_FILLER: u8 = b'#';
 
 /// The same for bulk keys.

@@ -17,8 +17,8 @@ pub const SILENCE: Duration = Duration::from_secs(10);
 const COUNTER_SEEDS: [u64; 3] = [1, 2, 3];
 
 macro_rules! files {
-    ($folder:literal: $($name:literal),+) => {
-        &[$(($name, include_str!(concat!($folder, "/", $name, ".story")))),+]
+    ($dir:literal: $($name:literal),+) => {
+        &[$(($name, include_str!(concat!($dir, "/", $name, ".story")))),+]
     };
 }
 
@@ -27,7 +27,6 @@ macro_rules! files {
 pub struct BuiltIn {
     /// The file's name, without `.story`. Variants with different seeds share it.
     pub name: &'static str,
-    /// The parsed file.
     pub parsed: Story,
 }
 
@@ -69,8 +68,10 @@ impl BuiltIn {
 
     /// The time from the first event to the final reads.
     pub fn duration(&self) -> Duration {
-        let last = self.parsed.actions.last();
-        last.map_or(Duration::ZERO, |(at, _)| *at - Instant::ZERO)
+        self.parsed
+            .actions
+            .last()
+            .map_or(Duration::ZERO, |(at, _)| *at - Instant::ZERO)
     }
 
     /// This story with `silence` before its final reads instead of [`SILENCE`].
@@ -100,12 +101,14 @@ impl BuiltIn {
     }
 
     fn fault(&self) -> Option<&'static str> {
-        let mut actions = self.parsed.actions.iter();
-        actions.find_map(|(_, action)| match action {
-            Action::Isolate(_) => Some("partition"),
-            Action::Cut(..) => Some("dropped messages"),
-            _ => None,
-        })
+        self.parsed
+            .actions
+            .iter()
+            .find_map(|(_, action)| match action {
+                Action::Isolate(_) => Some("partition"),
+                Action::Cut(..) => Some("dropped messages"),
+                _ => None,
+            })
     }
 }
 
@@ -114,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_story_expects_all_after_a_silence_that_can_be_extended() {
+    fn every_story_expects_all_after_an_extensible_silence() {
         for (workload, count) in [
             (Name::Broadcast, 6),
             (Name::GCounter, 24),

@@ -2,7 +2,7 @@
 
 use hubcast::time::Instant;
 
-use super::answer_why;
+use super::explain_why;
 use crate::causes;
 use crate::causes::diagram::Sentence;
 use crate::commands::stories::items;
@@ -16,7 +16,7 @@ use crate::terminal::strip_controls;
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 
-/// The scripts share one scope. Each begins with a line that says what its job is.
+/// The scripts share one scope. Each begins with a line that says what it does.
 const SCRIPTS: &[&str] = &[
     include_str!("script/basics.js"),
     include_str!("script/recording.js"),
@@ -40,11 +40,11 @@ const SCRIPTS: &[&str] = &[
 const PRESENT: &str =
     r#"<button id="present" title="Show only the cluster, for a talk (T)">Present</button>"#;
 
-/// The most of a recording that a saved page includes. Unit: bytes.
+/// The most bytes of a recording that a saved page includes.
 const MAX_SAVED: u64 = 4_000_000;
 
-/// Returns a page that shows a story's recording without a server. `program` ran the story (`None` for
-/// hubcast), `command` runs it again, and `note` is shown when the page opens.
+/// Returns a page that shows a story's recording without a server. `program` ran the story (`None`
+/// for hubcast), `command` runs it again, and `note` is shown when the page opens.
 pub fn saved_page(
     parsed: &Story,
     program: Option<&Program>,
@@ -54,12 +54,15 @@ pub fn saved_page(
     sentences: &[Sentence],
 ) -> String {
     let run = files.parse();
-    let ((items, more), tell) = (items(parsed, &run), causes::tell_each(&run));
-    let whys = items.iter().filter_map(|item| {
-        let why = answer_why(&tell(Some(item)).ok()?);
-        Some(format!("{}:{}", string(item), string(&why)))
-    });
-    let whys = whys.collect::<Vec<_>>().join(",");
+    let ((items, more), tell) = (items(parsed, &run), causes::explain_each(&run));
+    let whys = items
+        .iter()
+        .filter_map(|item| {
+            let why = explain_why(&tell(Some(item)).ok()?);
+            Some(format!("{}:{}", string(item), string(&why)))
+        })
+        .collect::<Vec<_>>()
+        .join(",");
     let mut note = note.to_owned();
     if files.messages.size() > MAX_SAVED {
         note += "The story is too long to show in full; this is its beginning.";
@@ -73,8 +76,8 @@ pub fn saved_page(
     fill(parsed, program, command, &fields)
 }
 
-/// Returns the page for a story. `fields` are the remaining members of `PageData` in `basics.js`, as
-/// JSON.
+/// Returns the page for a story. `fields` are the remaining members of `PageData` in `basics.js`,
+/// as JSON.
 pub fn fill(story: &Story, program: Option<&Program>, command: &str, fields: &str) -> String {
     let kind = match program.map_or(Kind::Hubcast, |program| program.kind) {
         Kind::Hubcast => "hubcast",
