@@ -1,11 +1,11 @@
-//! The kinds of anomalies that the checkers find, and their names.
+//! The kinds of anomaly that the checkers report.
 
 use super::transactions::models::{Cycle, Order};
 
 /// What a checker found.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AnomalyKind {
-    /// A dependency cycle, and the weakest order in time that it needs.
+    /// A dependency cycle, and the weakest time order needed to close it.
     Cycle(Cycle, Order),
     AbortedRead,
     IntermediateRead,
@@ -40,7 +40,7 @@ pub enum AnomalyKind {
     /// Two messages have the same offset. The operations are those that reported it.
     SharedOffset,
     /// A poll returns a message whose send failed with a definite error. The operations are both.
-    RefusedMessage,
+    RejectedMessage,
     /// A message has two offsets. The operations are its send and those that reported the offsets.
     TwoOffsets,
     /// A poll skips a message. The operations are the message's send and the poll.
@@ -50,8 +50,8 @@ pub enum AnomalyKind {
     LostMessage,
     /// Like [`LostMessage`](Self::LostMessage), but no poll got that far.
     UnseenMessage,
-    /// Like [`UnseenMessage`](Self::UnseenMessage), but the last poll for its key did not succeed. The
-    /// operations are its send and that poll.
+    /// Like [`UnseenMessage`](Self::UnseenMessage), but the last poll for its key did not succeed.
+    /// The operations are its send and that poll.
     UnpolledMessage,
     /// A node lists a lower committed offset than it has acknowledged or listed before.
     ForgottenCommit,
@@ -71,7 +71,7 @@ pub enum Pair {
 }
 
 impl AnomalyKind {
-    /// The term in reports.
+    /// The name used in reports.
     pub fn term(self) -> &'static str {
         self.names().0
     }
@@ -94,7 +94,7 @@ impl AnomalyKind {
         }
     }
 
-    /// Whether it means only that too little happened for a check.
+    /// Whether this only means that too little happened to check anything.
     pub fn is_lack_of_data(self) -> bool {
         matches!(self, Self::EmptyGraph | Self::NothingStable)
     }
@@ -132,7 +132,7 @@ impl AnomalyKind {
             Self::NotLinearizable => ("no order", None),
             Self::UnknownMessage => ("unknown message", None),
             Self::SharedOffset => ("shared offset", None),
-            Self::RefusedMessage => ("refused message", None),
+            Self::RejectedMessage => ("refused message", None),
             Self::TwoOffsets => ("two offsets", None),
             Self::SkippedOffset(_) => ("skipped offset", None),
             Self::LostMessage | Self::UnseenMessage => ("lost message", None),

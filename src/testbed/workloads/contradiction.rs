@@ -1,19 +1,18 @@
-//! Contradictions: operations of a run that cannot all be right. A checker finds them, and whoever has
-//! the recording of the run can look for the reason.
+//! Contradictions: operations that cannot all be right. Checkers find them, and the run's recording
+//! can then be searched for the cause.
 
 use super::{AnomalyKind, Mark, Operation};
 
-/// Names an operation of a run.
+/// Identifies an operation within a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct OperationId {
-    /// The moment at which it began.
     pub begun: Mark,
-    /// The client's number. A client has one operation after the other.
+    /// A client has at most one operation in flight.
     pub client: usize,
 }
 
 impl Operation {
-    /// The name of this operation, which must have begun.
+    /// Only meaningful once the operation has begun.
     pub fn operation_id(&self) -> OperationId {
         OperationId {
             begun: self.begun,
@@ -25,19 +24,17 @@ impl Operation {
 /// Operations that contradict each other.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Contradiction {
-    /// The item that they are about, as the user types it after `trace RUN`. `None` if the checker
-    /// cannot name it.
+    /// The item involved, as the user types it after `trace RUN`, if the checker can tell.
     pub item: Option<String>,
     pub kind: AnomalyKind,
-    /// The operations, in the order in which they began. The last one is that which cannot be, even if
-    /// another one began later.
+    /// In start order, except that the impossible operation always comes last.
     pub operations: Vec<OperationId>,
-    /// What contradicts what, as a sentence for people.
+    /// A one-sentence description for the user.
     pub text: String,
 }
 
 impl Contradiction {
-    /// A contradiction between the operation `last` and these earlier ones, in any order.
+    /// A contradiction between `last` and the `earlier` operations, which may be in any order.
     pub fn new(
         item: impl ToString,
         kind: AnomalyKind,

@@ -1,39 +1,37 @@
-//! The entry of a workload: all that the rest of the testbed must know of it.
+//! Everything the rest of the testbed needs to know about a workload.
 
 use super::transactions::Consistency;
-use super::{Draws, Load};
+use super::{KeyDistribution, Load};
 
-/// A workload.
 #[derive(Clone, Copy, Debug)]
 pub struct Entry {
-    /// Creates the load against so many nodes. Transactions must follow these models.
-    pub create_load: fn(Consistency, Draws, usize) -> Box<dyn Load>,
-    /// The models that transactions must follow if the user names none. `None`: the workload has no
-    /// transactions.
+    /// Creates the load. The last argument is the node count.
+    pub create_load: fn(Consistency, KeyDistribution, usize) -> Box<dyn Load>,
+    /// The default consistency models, or `None` if the workload has no transactions.
     pub consistency: Option<Consistency>,
-    /// The clients that work together. `None`: each one works alone.
+    /// `None` if clients work independently.
     pub group: Option<Group>,
-    /// The name of an item that the nodes exchange, for the reader of the page.
+    /// What the report calls the items that nodes exchange.
     pub item: &'static str,
     /// Whether these items are the integers that clients add.
     pub has_integer_items: bool,
-    /// Whether clients expect from each node what the others were given.
+    /// Whether clients expect each node to know what the others were sent.
     pub needs_messages: bool,
 }
 
-/// Clients that work together. A run has only whole groups.
+/// Clients that work together. The client count must be a multiple of the group size.
 #[derive(Clone, Copy, Debug)]
 pub struct Group {
-    /// The number of clients of each node in a group.
+    /// Clients per node.
     pub clients: usize,
-    /// What they have in common, as a sentence.
+    /// Why they form a group, as a sentence.
     pub reason: &'static str,
 }
 
 impl Entry {
-    /// A workload without transactions, whose clients work alone.
+    /// A workload with independent clients and no transactions.
     pub const fn new(
-        create_load: fn(Consistency, Draws, usize) -> Box<dyn Load>,
+        create_load: fn(Consistency, KeyDistribution, usize) -> Box<dyn Load>,
         item: &'static str,
     ) -> Entry {
         Entry {

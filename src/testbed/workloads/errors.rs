@@ -1,11 +1,10 @@
 //! Maelstrom's error codes (its `resources/errors.edn`).
 
-/// An error code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ErrorCode {
     pub code: i64,
     pub name: &'static str,
-    /// Whether the operation has certainly not happened, and never will.
+    /// Whether the operation definitely did not happen, and never will.
     pub is_definite: bool,
 }
 
@@ -17,7 +16,7 @@ const fn error(code: i64, name: &'static str, is_definite: bool) -> ErrorCode {
     }
 }
 
-/// All codes with a meaning. Those from 1000 on are the nodes' own, and are not definite.
+/// The predefined codes. Codes from 1000 up are application-defined, and indefinite.
 pub const ERRORS: [ErrorCode; 11] = [
     error(0, "timeout", false),
     error(1, "node-not-found", true),
@@ -32,7 +31,6 @@ pub const ERRORS: [ErrorCode; 11] = [
     error(30, "txn-conflict", true),
 ];
 
-/// The error with this code; `None` if the code has no meaning.
 pub fn find_error(code: i64) -> Option<&'static ErrorCode> {
     ERRORS.iter().find(|error| error.code == code)
 }

@@ -1,32 +1,32 @@
-//! The keys that clients use: a few at a time. New keys replace keys with many writes.
+//! The keys that clients use. Only a few are active at a time.
 //!
-//! Maelstrom draws keys in the same way for `kafka` and for transactions (`elle.txn/wr-txns`). Each
-//! key of the pool is twice as likely as the key before it, so clients compete for some keys and
-//! hardly use others. After a maximum number of writes, a new key replaces the key.
+//! Maelstrom draws keys the same way for `kafka` and for transactions (`elle.txn/wr-txns`). Each
+//! active key is twice as likely as the previous one, so some are heavily contended and others are
+//! rarely used. A key is retired after a maximum number of writes.
 
 use crate::world::rng::Rng;
 
-/// The limits of the random keys in `kafka`, and of the random transactions.
+/// Parameters for the random keys of `kafka`, and for random transactions.
 #[derive(Clone, Copy, Debug)]
-pub struct Draws {
-    /// The number of keys that are in use at a time, from 1 to [`MAX_KEYS`](Draws::MAX_KEYS).
+pub struct KeyDistribution {
+    /// How many keys are active at a time, from 1 to [`MAX_KEYS`](Self::MAX_KEYS).
     pub keys: usize,
-    /// The number of writes to a key before a new key replaces it, at least 1.
+    /// How many writes a key gets before it is retired, at least 1.
     pub max_writes: u64,
     /// The maximum number of steps in a transaction, at least 1.
     pub max_steps: u64,
 }
 
-impl Draws {
-    /// The maximum number of keys. Each key is twice as likely as the key before it, so with more
-    /// keys the first one would never be drawn.
+impl KeyDistribution {
+    /// Each key is twice as likely as the previous one, so with more keys than this the first would
+    /// never be drawn.
     pub const MAX_KEYS: u64 = 30;
 }
 
-/// The defaults of Maelstrom. The number of keys is Elle's for this distribution.
-impl Default for Draws {
-    fn default() -> Draws {
-        Draws {
+/// Maelstrom's defaults. The key count is Elle's default for this distribution.
+impl Default for KeyDistribution {
+    fn default() -> KeyDistribution {
+        KeyDistribution {
             keys: 10,
             max_writes: 16,
             max_steps: 4,
@@ -34,48 +34,46 @@ impl Default for Draws {
     }
 }
 
-/// The keys in use. Keys are numbered from 0 in the order in which they were new.
+/// The active keys. Keys are numbered from 0 in order of creation.
 #[derive(Debug)]
 pub struct Pool {
-    /// The keys in use, each with the number of its writes.
+    /// Each active key with its write count.
     active: Vec<(i64, i64)>,
-    /// The next new key.
+    /// The next unused key.
     next: i64,
     max_writes: i64,
 }
 
 impl Default for Pool {
     fn default() -> Pool {
-        Pool::new(Draws::default())
+        Pool::new(KeyDistribution::default())
     }
 }
 
 impl Pool {
-    /// A pool of new keys within these limits.
-    pub fn new(draws: Draws) -> Pool {
-        let next = draws.keys as i64;
+    pub fn new(distribution: KeyDistribution) -> Pool {
+        let next = distribution.keys as i64;
         Pool {
             active: (0..next).map(|key| (key, 0)).collect(),
             next,
-            max_writes: draws.max_writes as i64,
+            max_writes: distribution.max_writes as i64,
         }
     }
 
-    /// The number of all keys so far. They are the numbers from 0 up to, not including, this one.
+    /// How many keys have been created. They are `0..count`.
     pub fn count(&self) -> i64 {
         self.next
     }
 
-    /// Draws an index of `active`.
+    /// Draws an index into `active`.
     fn draw_index(&self, rng: &mut Rng) -> usize {
-        // From 2 up to 2^(keys + 1): one number in two has the highest bit set, ...
+        // In `2..2^(keys + 1)`, each bit length is twice as common as the previous one.
         let drawn = 2 + rng.below((2 << self.active.len()) - 2);
         drawn.ilog2() as usize - 1
     }
 
-    /// Draws an operation: a read or a write, with the same probability. Returns its key, and for a
-    /// write its number among the writes to the key, from 1. If the key has no writes left, a new
-    /// key replaces it, and the operation is drawn again.
+    /// Draws a read or a write with equal probability. Returns the key and, for a write, its
+    /// 1-based sequence number on that key. An exhausted key is retired and the draw repeated.
     pub fn draw(&mut self, rng: &mut Rng) -> (i64, Option<i64>) {
         loop {
             let is_write = rng.chance(0.5);
@@ -93,8 +91,8 @@ impl Pool {
         }
     }
 
-    /// Draws the steps of a transaction, one to `max`. Half of them are writes on average. Each
-    /// step has its key, and a write has its number among the writes to the key, from 1.
+    /// Draws a transaction of 1 to `max` steps, each a read or a write with equal probability. The
+    /// steps have the same form as the result of [`draw`](Self::draw).
     pub fn draw_txn(&mut self, max: u64, rng: &mut Rng) -> Vec<(i64, Option<i64>)> {
         let steps = (0..=rng.below(max)).map(|_| {
             if rng.chance(0.5) {
@@ -106,13 +104,11 @@ impl Pool {
         steps.collect()
     }
 
-    /// Draws a key to read.
     fn draw_read(&self, rng: &mut Rng) -> i64 {
         self.active[self.draw_index(rng)].0
     }
 
-    /// Draws a key to write to. Returns it with the number of the write among the writes to the
-    /// key, from 1.
+    /// Returns a key and the write's 1-based sequence number on it.
     fn draw_write(&mut self, rng: &mut Rng) -> (i64, i64) {
         let index = self.draw_index(rng);
         let slot = &mut self.active[index];
@@ -132,7 +128,7 @@ mod tests {
     const KEYS: usize = 10;
 
     #[test]
-    fn each_key_is_twice_as_likely_as_the_one_before_and_new_keys_follow() {
+    fn keys_are_drawn_exponentially_and_retired() {
         let (mut pool, mut rng) = (Pool::default(), Rng::new(1, "pool"));
         let mut counts = [0; KEYS];
         for _ in 0..10_000 {
@@ -152,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn half_of_the_operations_are_writes_and_each_key_numbers_its_writes() {
+    fn half_of_the_draws_are_writes_numbered_per_key() {
         let (mut pool, mut rng) = (Pool::default(), Rng::new(1, "pool"));
         let mut writes = std::collections::BTreeMap::new();
         let mut reads = 0;
@@ -172,13 +168,13 @@ mod tests {
     }
 
     #[test]
-    fn the_pool_keeps_the_limits_for_keys_and_writes() {
-        let draws = Draws {
+    fn the_pool_respects_its_key_and_write_limits() {
+        let distribution = KeyDistribution {
             keys: 3,
             max_writes: 2,
-            ..Draws::default()
+            ..KeyDistribution::default()
         };
-        let (mut pool, mut rng) = (Pool::new(draws), Rng::new(1, "pool"));
+        let (mut pool, mut rng) = (Pool::new(distribution), Rng::new(1, "pool"));
         let writes: Vec<_> = (0..100).map(|_| pool.draw_write(&mut rng)).collect();
         assert!(writes.iter().all(|&(_, write)| write <= 2), "{writes:?}");
         assert!(pool.count() > 40, "{writes:?}");

@@ -1,15 +1,14 @@
-//! The load of a workload: the clients' operations, and what their answers mean.
+//! A workload's load: which operations clients send, and what the replies mean.
 //!
-//! A [`Load`] chooses the operations, and passes the answers to its checker. The engine does the
-//! rest: it knows the nodes, the network, the timeouts and the phases of a run. During the load,
-//! clients send random operations. A quiet time follows, and then the *final* operations, mostly
-//! reads, which show what the nodes have kept.
+//! A [`Load`] chooses operations and passes the replies to its checker. The engine handles the
+//! rest: nodes, network, timeouts and phases. Clients first send random operations. After a quiet
+//! period they send the *final* operations, mostly reads, which reveal what the nodes have kept.
 //!
 //! An operation has one of three outcomes, as in Maelstrom:
 //!
-//! - It has *succeeded* if the node answered with the type of the request and `_ok`.
-//! - It has *failed* if it did not succeed and certainly had no effect. Either the answer was a
-//!   *definite* error, or the operation is [idempotent](Operation::is_idempotent).
+//! - It *succeeded* if the reply's type is the request's type plus `_ok`.
+//! - It *failed* if it did not succeed and definitely had no effect: either it got a *definite*
+//!   error, or it is [idempotent](Operation::is_idempotent).
 //! - Otherwise its outcome is *unknown*. It may have happened, or may still happen.
 
 use std::fmt::Debug;
@@ -23,35 +22,34 @@ use crate::world::rng::Rng;
 /// The fields of a JSON object.
 pub type Fields = Vec<(&'static str, Json<'static>)>;
 
-/// An operation of a client.
+/// A client operation.
 ///
-/// The load chooses it, and sets the first fields. The others follow when a client carries it out.
+/// The load sets the first group of fields. The rest are filled in when a client executes it.
 #[derive(Clone, Debug, Default)]
 pub struct Operation {
-    /// The index of its kind in [`Load::kinds`].
+    /// An index into [`Load::kinds`].
     pub kind: usize,
-    /// Whether the operation has no effect on the nodes (Jepsen: *idempotent*). Then it has failed
-    /// if no answer arrives. Other operations have an unknown outcome in this case.
+    /// Whether the operation has no effect on the nodes (Jepsen's *idempotent*). If so, a missing
+    /// reply counts as a failure rather than an unknown outcome.
     pub is_idempotent: bool,
-    /// The load's own number for the operation, or for its value or key.
+    /// For the load's own use: identifies the operation, its value or its key.
     pub id: i64,
     /// The request's fields without `type` and `msg_id`.
     pub fields: Fields,
     /// The operation's fields in the history, if they differ from the request's.
     pub recorded: Option<Fields>,
-    /// The end of an operation that sends no request. It ends at once.
+    /// Set if the operation sends no request and ends immediately.
     pub local_end: Option<LocalEnd>,
 
-    /// The client's number. A client sends all its requests to the same node, one after the other.
+    /// A client sends all its requests to the same node, one at a time.
     pub client: usize,
     /// The name of that node.
     pub node: String,
     /// Whether this is a [final operation](Load::final_operation) or an
     /// [extra request](Load::extra_request).
     pub is_final: bool,
-    /// The beginning.
     pub begun: Mark,
-    /// The end for the client. It is set only after a success.
+    /// Only set on success.
     pub ended: Mark,
 }
 
@@ -62,16 +60,15 @@ impl Operation {
     }
 }
 
-/// The end of an operation that sends no request.
+/// How an operation that sends no request ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LocalEnd {
-    /// The operation has succeeded.
     Done,
-    /// The client has crashed, and a new one replaces it.
+    /// The client crashes and is replaced.
     Crash,
 }
 
-/// The role of a kind of operations in the report.
+/// How the report treats a kind of operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Role {
     /// At least one such operation must succeed. Otherwise the run is invalid.
@@ -79,43 +76,38 @@ pub enum Role {
     Required,
     /// The run can be valid even if no such operation succeeds.
     Optional,
-    /// These are no operations, but further requests of other operations.
+    /// A follow-up request within another operation, not counted separately.
     SubRequest,
 }
 
-/// The crashes of clients.
+/// How often clients crash.
 #[derive(Clone, Copy, Debug)]
 pub struct Crashes {
-    /// The mean time between two crashes of one client.
+    /// The mean time between crashes, per client.
     pub interval: Duration,
-    /// The index of the operation *crash* in [`Load::kinds`].
+    /// The index of `crash` in [`Load::kinds`].
     pub kind: usize,
 }
 
-/// The schedule of a client's final operations, if their outcomes do not decide when the next one
-/// begins.
+/// A schedule for final operations that repeat regardless of their outcomes.
 #[derive(Clone, Copy, Debug)]
 pub struct Repetition {
-    /// The mean time between the beginnings of two operations. An operation also waits for the end
-    /// of the one before it.
+    /// The mean time between starts. An operation also waits for the previous one to end.
     pub pause: Duration,
-    /// The time in which new operations begin. It starts with the first final operation of all
-    /// clients.
+    /// How long new operations may start, measured from any client's first final operation.
     pub limit: Duration,
 }
 
 /// The clients and the checker of one workload.
 pub trait Load: Debug {
-    /// The kinds of operations, in the order of the report. The name of a kind is the `type` of its
-    /// request. The answer has the same type with `_ok` at the end.
+    /// The operation kinds, in report order. Each is named after its request's `type`.
     fn kinds(&self) -> &'static [&'static str];
 
-    /// The role of a kind of operations in the report.
     fn role(&self, _kind: usize) -> Role {
         Role::Required
     }
 
-    /// The crashes of the clients. `None` if the clients do not crash.
+    /// `None` if clients never crash.
     fn crashes(&self) -> Option<Crashes> {
         None
     }
@@ -125,8 +117,8 @@ pub trait Load: Debug {
         false
     }
 
-    /// The number of the part to which a client belongs. Jepsen first chooses a part for an
-    /// operation. Within a part, the clients take turns.
+    /// The pool that a client belongs to. Jepsen first picks a pool for each operation, and the
+    /// clients within a pool take turns.
     fn part(&self, _client: usize) -> usize {
         0
     }
@@ -134,132 +126,126 @@ pub trait Load: Debug {
     /// Returns a client's next operation during the load.
     fn next_operation(&mut self, client: usize, rng: &mut Rng) -> Operation;
 
-    /// Returns an operation of a client that an earlier run has recorded, so that the checker can look
-    /// at it again. `request` has the operation's [fields in the history](Operation::recorded_fields).
-    /// `None` if they are incomplete.
+    /// Rebuilds a recorded operation so that it can be checked again. `request` holds its [recorded
+    /// fields](Operation::recorded_fields). Returns `None` if any are missing.
     fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation>;
 
-    /// Returns a client's next operation after the quiet time. The client has begun `count` final
-    /// operations before it. `None` if there are no more. A client whose final operation did not
-    /// succeed begins no further one, unless there is a [`repetition`](Load::repetition).
+    /// Returns a client's next final operation, given that it has already started `count`, or
+    /// `None` if it is done. A client stops after an unsuccessful one, unless there is a
+    /// [`repetition`](Load::repetition).
     fn final_operation(&mut self, _client: usize, _count: usize) -> Option<Operation> {
         None
     }
 
-    /// The schedule of the final operations. `None`: each one begins as soon as the one before it
-    /// has succeeded.
+    /// The schedule for final operations. By default, each starts as soon as the previous one
+    /// succeeds.
     fn repetition(&self) -> Option<Repetition> {
         None
     }
 
-    /// The request that the first client of each node sends at the very end, for rules that
-    /// Maelstrom does not have. This request and the messages that it causes are not counted.
+    /// A request that each node's first client sends at the very end, for the testbed's own rules.
+    /// Neither it nor the messages it causes are counted.
     fn extra_request(&self) -> Option<Operation> {
         None
     }
 
-    /// A new client has replaced this one after an operation with an unknown outcome. If the load
-    /// [reuses clients](Load::has_reusable_clients), the same client continues under a new number.
+    /// Called when a client is replaced after an unknown outcome. If the load [reuses
+    /// clients](Load::has_reusable_clients), the same client continues under a new number.
     fn handle_replacement(&mut self, _client: usize) {}
 
-    /// The time that a client waits for an answer during the load, in a network with this mean
-    /// latency. `None`: as long as Maelstrom's clients usually do. For final operations this is
-    /// always so.
+    /// The client timeout during the load, given the mean network latency. `None` means Maelstrom's
+    /// default, which final operations always use.
     fn timeout(&self, _latency: Duration) -> Option<Duration> {
         None
     }
 
-    /// Whether a client continues after an operation with an unknown outcome. Otherwise Maelstrom
-    /// closes the client and opens a new one. A node that still answers the closed client is
-    /// *silenced*: Maelstrom reads nothing more from it.
+    /// Whether a client continues after an unknown outcome. Otherwise Maelstrom closes it and opens
+    /// a new one. A node that replies to a closed client is *silenced*: Maelstrom stops reading
+    /// from it.
     fn has_reusable_clients(&self) -> bool {
         false
     }
 
-    /// Whether an operation with a definite error has failed. Otherwise its outcome is unknown, as
-    /// after any other error.
+    /// Whether a definite error counts as a failure. Otherwise it leaves the outcome unknown, like
+    /// any other error.
     fn has_definite_errors(&self) -> bool {
         true
     }
 
-    /// Whether a quiet time and final operations follow the load in Maelstrom, too. Otherwise the
-    /// testbed adds them only if its own rules apply.
+    /// Whether Maelstrom also runs a quiet period and final operations. If not, the testbed adds
+    /// them only when its own rules apply.
     fn has_final_phase(&self) -> bool {
         true
     }
 
-    /// A client sends the first request of an operation. This is called for operations without an
-    /// answer, too.
+    /// Called when a client sends an operation's first request, whether or not a reply follows.
     fn handle_begin(&mut self, _operation: &Operation) {}
 
-    /// Returns a further request of the same operation after one of its requests has succeeded with
-    /// the answer `body`. `None` if the operation ends here.
+    /// Returns the operation's follow-up request, if any, given the successful reply `body`.
     fn next_request(&mut self, _operation: &Operation, _body: &Json<'_>) -> Option<Operation> {
         None
     }
 
-    /// The fields that the answer to a kind of operation can have besides `type`, `in_reply_to` and
-    /// `msg_id`. Maelstrom refuses an answer with any other field.
-    fn answer_fields(&self, kind: usize) -> &'static [&'static str];
+    /// The fields allowed in a reply besides `type`, `in_reply_to` and `msg_id`. Maelstrom rejects
+    /// replies with any others.
+    fn reply_fields(&self, kind: usize) -> &'static [&'static str];
 
-    /// An operation has succeeded. The answer `body` has no other fields than
-    /// [these](Load::answer_fields).
+    /// Handles a successful reply, which has only the [allowed fields](Load::reply_fields).
     ///
     /// # Errors
     ///
-    /// The reason why Maelstrom refuses the answer, as a sentence without its subject, the node.
-    /// The checker ignores such an answer.
+    /// Why Maelstrom would reject the reply, phrased to follow the node's name. The checker ignores
+    /// such replies.
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String>;
 
-    /// The definite error `code` has answered an operation: it has not happened, and never will.
-    /// After any other end without success it may have happened, or may still happen.
-    fn handle_refusal(&mut self, _operation: &Operation, _code: i64) {}
+    /// Handles a definite error: the operation did not happen, and never will. After any other
+    /// unsuccessful end, it may have happened or may still happen.
+    fn handle_rejection(&mut self, _operation: &Operation, _code: i64) {}
 
-    /// Writes an answer's fields to its line of the history, except its type and the
-    /// [values](Load::shown_values) of a set.
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>);
+    /// Writes a reply's fields to its history line, except for its type and a set's
+    /// [values](Load::shown_values).
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>);
 
-    /// Returns a short form of a body that is too long for the record of messages.
+    /// Abbreviates a body that is too long for the message log.
     fn shorten(&self, _body: &Json<'_>) -> Option<Json<'static>> {
         None
     }
 
-    // The recovery from a fault. The observer reads from each node until the node shows everything
-    // that was accepted before the end of the fault. If no answer can show that, a load keeps these
-    // defaults, and the recovery is not measured.
+    // Fault recovery. The observer reads from each node until it returns everything that was
+    // accepted before the fault ended. If no reply can demonstrate that, the load keeps these
+    // defaults and recovery is not measured.
 
-    /// Stores everything that was accepted so far as *required*. Returns the number of required
-    /// things; the larger it is, the fewer reads the observer sends. `None` if no answer can show
-    /// them.
+    /// Marks everything accepted so far as *required*, and returns how many items that is. The more
+    /// there are, the less often the observer reads. `None` if no reply can return them.
     fn require_accepted(&mut self) -> Option<usize> {
         None
     }
 
-    /// The type and the fields of the request whose answer shows the required things.
+    /// The type and fields of a request that reads the required items.
     fn recovery_request(&self) -> (&'static str, Fields) {
         ("read", Vec::new())
     }
 
-    /// Whether this answer shows all required things. `None` if it is no answer to the
-    /// [recovery request](Load::recovery_request).
+    /// Whether `body` contains all required items, or `None` if it is not a reply to the [recovery
+    /// request](Load::recovery_request).
     fn has_required(&self, _body: &Json<'_>) -> Option<bool> {
         None
     }
 
-    // The single values that clients add. A load without single values keeps these defaults, and
-    // their spread during a fault is not measured.
+    // Individual values. A load that has none keeps these defaults, and propagation during faults
+    // is not measured.
 
-    /// Returns an operation that adds this value. It replaces the next operation of a client.
+    /// Returns an operation that adds `value`, to be sent instead of a client's next one.
     fn add_value(&mut self, _value: i64) -> Option<Operation> {
         None
     }
 
-    /// The value that a successful operation has added.
+    /// The value that a successful operation added.
     fn added_value(&self, _operation: &Operation) -> Option<i64> {
         None
     }
 
-    /// The values in an answer to the [recovery request](Load::recovery_request).
+    /// The values in a reply to the [recovery request](Load::recovery_request).
     fn shown_values(&self, _body: &Json<'_>) -> Option<Vec<i64>> {
         None
     }
@@ -268,8 +254,8 @@ pub trait Load: Debug {
     fn verdict(&self) -> Verdict;
 }
 
-/// The elements of a list. Null stands for an empty list, as in Maelstrom: Go encodes a nil slice
-/// as null.
+/// The elements of a list. As in Maelstrom, null counts as empty, because that is how Go encodes a
+/// nil slice.
 pub fn elements<'a>(json: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
     match json {
         Json::Null => Some(&[]),
@@ -277,7 +263,7 @@ pub fn elements<'a>(json: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
     }
 }
 
-/// The short form of a body with a long list: its type and the number of elements.
+/// An abbreviated body, with just a type and an element count.
 pub fn count(kind: &'static str, count: usize) -> Json<'static> {
     Json::Object(vec![
         ("type".into(), Json::String(kind.into())),

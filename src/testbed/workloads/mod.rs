@@ -1,26 +1,24 @@
-//! The workloads: what the clients of each one send, and what must hold.
+//! The workloads: what their clients send, and what must hold.
 //!
-//! | folder | workloads | property |
+//! | directory | workloads | property |
 //! |---|---|---|
 //! | [`broadcast`] | `broadcast`, `g-set` | no value is lost |
 //! | [`counter`] | `g-counter`, `pn-counter` | the sum contains each addition once |
-//! | [`echo`] | `echo` | each text comes back |
-//! | [`unique_ids`] | `unique-ids` | no id is given twice |
+//! | [`echo`] | `echo` | each string comes back |
+//! | [`unique_ids`] | `unique-ids` | no id is returned twice |
 //! | [`kafka`] | `kafka` | each key is a log: no message is lost, and all clients see one order |
 //! | [`lin_kv`] | `lin-kv` | each key is a linearizable register |
 //! | [`txn_rw_register`] | `txn-rw-register` | the chosen consistency models |
 //! | [`txn_list_append`] | `txn-list-append` | the same |
 //!
-//! Each workload has two parts. The *load* ([`Load`]) chooses the clients' operations, and passes
-//! the answers to the *checker*. The checker decides whether the nodes kept the promises of the
-//! workload. It gives a [`Verdict`]. The folder's `mod.rs` has an [`Entry`] for each workload: what
-//! a run must know of it. A new workload needs a folder, and a line in [`fn@entry`]. Its runs then
-//! have a verdict. To trace its items, it also needs a file in `causes/`.
+//! Each workload has two parts. The *load* ([`Load`]) chooses operations and passes the replies to
+//! the *checker*, which produces a [`Verdict`]. The directory's `mod.rs` describes the workload in
+//! an [`Entry`]. A new workload needs a directory and a line in [`fn@entry`]. To trace its items,
+//! it also needs a file in `causes/`.
 //!
-//! Beside the folders lies what several workloads share: the [keys] that clients draw, and the
-//! checkers' [`Problems`] with the [`Contradiction`]s behind them. So do the searches for an order of
-//! [transactions] and of [operations on a register](linearizable). A [story](crate::story) has the steps of a person
-//! in place of a random load.
+//! The other modules are shared: the [keys] that clients draw, the checkers' [`Problems`] and
+//! [`Contradiction`]s, and the searches that order [transactions] and [register
+//! operations](linearizable). A [story](crate::story) replaces the random load with scripted steps.
 
 mod anomaly_kind;
 pub mod broadcast;
@@ -48,7 +46,7 @@ use hubcast::workload::Name;
 pub use anomaly_kind::{AnomalyKind, Pair};
 pub use contradiction::{Contradiction, OperationId};
 pub use entry::{Entry, Group};
-pub use keys::Draws;
+pub use keys::KeyDistribution;
 pub use load::{Crashes, Fields, Load, LocalEnd, Operation, Repetition, Role, count, elements};
 pub use moments::{Mark, Peak};
 pub use problems::{CheckId, Problems, Rule};
@@ -56,17 +54,15 @@ use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};
 pub use words::{MAX_NAMED, join_with_or, name_some, plural, was_or_were};
 
-/// Creates the load of a workload against `nodes` nodes. Transactions must follow these models.
 pub fn create(
     workload: Name,
     consistency: Consistency,
-    draws: Draws,
+    distribution: KeyDistribution,
     nodes: usize,
 ) -> Box<dyn Load> {
-    (entry(workload).create_load)(consistency, draws, nodes)
+    (entry(workload).create_load)(consistency, distribution, nodes)
 }
 
-/// The entries of all workloads.
 pub fn entry(workload: Name) -> Entry {
     match workload {
         Name::Broadcast => broadcast::BROADCAST,

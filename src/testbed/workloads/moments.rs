@@ -1,29 +1,28 @@
-//! The moments of a history, and what must not decrease from one to the next.
+//! Moments in a history, and a check for values that must never decrease.
 
 use hubcast::time::Instant;
 
 /// The moment at which an operation began or ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
-    /// The number of beginnings and ends before this one in the run. It decides which of two
-    /// operations was earlier, because several can have the same time.
+    /// The position among all of the run's starts and ends. Used for ordering, since timestamps can
+    /// tie.
     pub index: u64,
-    /// The time, from which latencies are measured.
+    /// Used to measure latencies.
     pub time: Instant,
 }
 
-/// The highest value that a node has shown, for values that must never decrease.
+/// The highest value that a node has returned.
 #[derive(Clone, Copy, Debug)]
 pub struct Peak {
     value: i64,
-    /// The end of the first request whose answer showed the value.
+    /// When the value was first returned.
     since: Mark,
 }
 
 impl Peak {
-    /// Adds the answer `value` to a request that began and ended at these moments. If a higher
-    /// value had been shown before the request began, the value has decreased, and the function
-    /// returns the higher value.
+    /// Records that a request returned `value`. Returns the peak if it is higher and was set before
+    /// the request began, which proves a decrease.
     pub fn update(peak: &mut Option<Peak>, [begun, ended]: [Mark; 2], value: i64) -> Option<i64> {
         match peak {
             Some(high) if value < high.value => (begun > high.since).then_some(high.value),

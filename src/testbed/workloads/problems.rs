@@ -1,4 +1,4 @@
-//! The problems of a run: a sentence for each, grouped by the check that found them.
+//! A run's problems, one sentence each, grouped by the check that found them.
 //!
 //! A check enforces one of Maelstrom's rules or a stricter one of the testbed. The report decides
 //! which make a run invalid: all of them for hubcast, and only Maelstrom's for any other node.
@@ -17,11 +17,11 @@ const MAX_LENGTH: usize = 1000;
 /// The rule that a problem breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
-    /// A rule of Maelstrom: Maelstrom calls the run invalid.
+    /// One of Maelstrom's rules: it would call the run invalid.
     Maelstrom,
-    /// A rule of the testbed alone: Maelstrom accepts the run.
+    /// One of the testbed's own rules: Maelstrom would accept the run.
     Stricter,
-    /// Maelstrom's clients refuse the reply, or cannot use it. The run may be valid nevertheless.
+    /// Maelstrom's clients reject the reply or cannot use it. The run may still be valid.
     UselessReply,
 }
 
@@ -39,8 +39,8 @@ impl Rule {
     }
 }
 
-/// What found a problem. A node that makes a mistake usually repeats it, so reports show each
-/// check's first problem and count the rest.
+/// Identifies the check that found a problem. Bugs tend to repeat, so reports show each check's
+/// first problem and count the rest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CheckId {
     rule: Rule,
@@ -76,11 +76,10 @@ struct Group {
     is_about_items: bool,
     /// The first problems.
     stored: Vec<Problem>,
-    /// The number of further ones.
+    /// How many more there were.
     more: u64,
 }
 
-/// The problems of a run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Problems {
     groups: Vec<Group>,
@@ -159,7 +158,7 @@ impl Problems {
             self.groups.len() - 1
         });
         let group = &mut self.groups[index];
-        // A transaction may make the same mistake twice.
+        // A transaction may have the same anomaly twice.
         if group.stored.iter().all(|each| each.text != text) {
             if group.stored.len() < MAX_PROBLEMS {
                 group.stored.push(Problem { text, client });
@@ -184,8 +183,10 @@ impl Problems {
 
     /// Whether one of these clients got a wrong reply.
     pub fn concerns(&self, is_client: impl Fn(usize) -> bool) -> bool {
-        let mut problems = self.groups.iter().flat_map(|group| &group.stored);
-        problems.any(|problem| problem.client.is_some_and(&is_client))
+        self.groups
+            .iter()
+            .flat_map(|group| &group.stored)
+            .any(|problem| problem.client.is_some_and(&is_client))
     }
 
     /// Makes the stricter rules against these anomalies decide the verdict.
@@ -207,7 +208,7 @@ impl Problems {
         })
     }
 
-    /// Removes the problems that mean only that too little happened for a check.
+    /// Removes problems that only mean too little happened to check anything.
     pub fn ignore_lack_of_data(&mut self) {
         self.groups.retain(|group| {
             !group
@@ -217,19 +218,20 @@ impl Problems {
         });
     }
 
-    /// The contradictions behind the problems.
+    /// The contradictions that caused the problems.
     pub fn contradictions(&self) -> &[Contradiction] {
         &self.contradictions
     }
 
-    /// The items that have a problem, each one once.
+    /// The distinct items that have a problem.
     pub fn items(&self) -> Vec<String> {
         let mut seen = BTreeSet::new();
-        let items = self
-            .contradictions
+        self.contradictions
             .iter()
-            .filter_map(|each| each.item.as_ref());
-        items.filter(|item| seen.insert(*item)).cloned().collect()
+            .filter_map(|each| each.item.as_ref())
+            .filter(|item| seen.insert(*item))
+            .cloned()
+            .collect()
     }
 
     /// The problems that are not about items.
@@ -239,7 +241,7 @@ impl Problems {
         others
     }
 
-    /// The problems that break these rules: each check's first, with the number of the others.
+    /// Summarises each check that enforces one of `rules`.
     pub fn select(&self, rules: &[Rule]) -> Vec<String> {
         self.select_except(rules, &[])
     }
@@ -293,7 +295,7 @@ impl Problems {
 }
 
 impl Group {
-    /// The first problem, with the number of the others.
+    /// The first problem, plus a count of the rest.
     fn summary(&self) -> String {
         let first = &self.stored[0].text;
         match self.stored.len() as u64 - 1 + self.more {
@@ -310,22 +312,25 @@ mod tests {
     use crate::workloads::transactions::models::{Cycle, Order};
 
     impl Problems {
-        /// All stored problems, one by one.
+        /// All stored problems, ungrouped.
         pub fn all(&self) -> Vec<String> {
-            let stored = self.groups.iter().flat_map(|group| &group.stored);
-            stored.map(|problem| problem.text.clone()).collect()
+            self.groups
+                .iter()
+                .flat_map(|group| &group.stored)
+                .map(|problem| problem.text.clone())
+                .collect()
         }
     }
 
     #[test]
-    fn a_problem_that_is_added_twice_is_listed_once() {
+    fn duplicate_problems_are_listed_once() {
         let mut problems = Problems::default();
         (0..2).for_each(|_| problems.add_stricter("T87 reads nothing".into()));
         assert_eq!(problems.all(), ["T87 reads nothing"]);
     }
 
     #[test]
-    fn each_check_lists_its_first_problem_and_counts_the_rest_whatever_the_wording() {
+    fn each_check_lists_its_first_problem_and_counts_the_rest() {
         let mut problems = Problems::default();
         for text in [
             "1 value was lost",
@@ -349,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn anomalies_of_different_kinds_stay_apart_even_if_they_read_alike() {
+    fn similar_anomalies_of_different_kinds_are_not_merged() {
         let kinds = [Order::Any, Order::RealTime]
             .map(|order| AnomalyKind::Cycle(Cycle::CircularFlow, order));
         let mut problems = Problems::default();
@@ -361,7 +366,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_that_maelstrom_refuses_have_a_list_of_their_own() {
+    fn useless_replies_are_listed_separately() {
         let mut problems = Problems::default();
         (1..=5).for_each(|reply| problems.add_useless_reply(format!("reply {reply}")));
         assert_eq!(problems.select(Rule::STRICT), [""; 0]);

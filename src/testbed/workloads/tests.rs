@@ -1,4 +1,4 @@
-//! A run of a load without the engine, for the tests of all loads.
+//! Test helpers that run a load without the engine.
 
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
@@ -10,7 +10,7 @@ use crate::world::rng::Rng;
 const OPERATIONS: usize = 1000;
 
 impl Mark {
-    /// The moment at this time, for histories in which no two moments have the same time.
+    /// A mark for histories whose timestamps are all distinct.
     pub fn at(millis: u64) -> Mark {
         Mark {
             index: millis,
@@ -29,7 +29,7 @@ pub fn encode_body(kind: &'static str, fields: impl FnOnce(&mut Object<'_>)) -> 
     out
 }
 
-/// The operation when client 0 has sent it to n0 and got an answer, from 1 to 2 ms.
+/// Marks an operation as executed by client 0 at n0, from 1 to 2 ms.
 pub fn executed(operation: Operation) -> Operation {
     Operation {
         node: "n0".into(),
@@ -39,11 +39,11 @@ pub fn executed(operation: Operation) -> Operation {
     }
 }
 
-/// Returns the problems of a run against three nodes that answer at once. `answer` returns the
-/// answer of a node, from the node's number and the request's body.
+/// Runs `load` against three nodes that reply instantly, and returns the problems. `reply` maps a
+/// node's index and a request body to the response.
 pub fn problems(
     load: &mut dyn Load,
-    mut answer: impl FnMut(usize, &Json<'_>) -> Vec<u8>,
+    mut reply: impl FnMut(usize, &Json<'_>) -> Vec<u8>,
 ) -> Vec<String> {
     const CLIENTS: usize = 3;
     let mut rng = Rng::new(1, "clients");
@@ -71,16 +71,18 @@ pub fn problems(
         load.handle_begin(&operation);
         let mut send = |kind: &'static str, sent: &Operation| {
             let request = encode_body(kind, |body| {
-                (sent.fields.iter()).for_each(|(name, value)| body.value(name, value));
+                sent.fields
+                    .iter()
+                    .for_each(|(name, value)| body.value(name, value));
             });
-            answer(client, &Json::parse(&request).expect("a request"))
+            reply(client, &Json::parse(&request).expect("a request"))
         };
-        let answer = send(load.kinds()[operation.kind], &operation);
-        let answer = Json::parse(&answer).expect("an answer");
-        if let Some(further) = load.next_request(&operation, &answer) {
-            send(load.kinds()[further.kind], &further);
+        let reply = send(load.kinds()[operation.kind], &operation);
+        let reply = Json::parse(&reply).expect("an answer");
+        if let Some(follow_up) = load.next_request(&operation, &reply) {
+            send(load.kinds()[follow_up.kind], &follow_up);
         }
-        load.handle_ok(&operation, &answer).expect("an answer");
+        load.handle_ok(&operation, &reply).expect("an answer");
     };
     for index in 0..OPERATIONS {
         let client = index % CLIENTS;

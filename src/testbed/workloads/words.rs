@@ -1,26 +1,27 @@
-//! Times, numbers and lists in sentences.
+//! Formats times, numbers and lists for use in sentences.
 
 use std::time::Duration;
 
 use hubcast::time::Instant;
 
-/// The maximum number of values that a problem lists. It has only the number of the others.
+/// How many values a problem lists. The rest are only counted.
 pub const MAX_NAMED: usize = 5;
 
-/// The first [`MAX_NAMED`] of these values, and the number of the others: "1, 2, 3, 4, 5 and 7
-/// more".
+/// Lists up to [`MAX_NAMED`] values and counts the rest: "1, 2, 3, 4, 5 and 7 more".
 pub fn name_some(values: &[impl ToString]) -> String {
-    let named: Vec<String> = (values.iter().take(MAX_NAMED))
+    let named = values
+        .iter()
+        .take(MAX_NAMED)
         .map(ToString::to_string)
-        .collect();
-    let named = named.join(", ");
+        .collect::<Vec<_>>()
+        .join(", ");
     match values.len().saturating_sub(MAX_NAMED) {
         0 => named,
         more => format!("{named} and {more} more"),
     }
 }
 
-/// These texts as alternatives: "1", "1 or 2", "1, 2 or 3".
+/// Joins alternatives: "1", "1 or 2", "1, 2 or 3".
 pub fn join_with_or(texts: &[String]) -> String {
     match texts {
         [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
@@ -34,7 +35,6 @@ pub fn plural(count: usize, noun: &str) -> String {
     format!("{count} {noun}{s}")
 }
 
-/// The verb for this many things: "was" or "were".
 pub fn was_or_were(count: usize) -> &'static str {
     if count == 1 { "was" } else { "were" }
 }
@@ -63,7 +63,7 @@ pub fn times(count: usize) -> String {
     }
 }
 
-/// These names as a list: "n0", "n0 and n1", "n0, n1, n2, n3, n4 and 7 more".
+/// Joins names: "n0", "n0 and n1", "n0, n1, n2, n3, n4 and 7 more".
 pub fn list<T: ToString>(names: impl IntoIterator<Item = T>) -> String {
     let names: Vec<String> = names.into_iter().map(|name| name.to_string()).collect();
     let (named, last) = match &names[..] {
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_list_has_the_number_of_the_names_that_it_leaves_out() {
+    fn a_long_list_counts_the_omitted_names() {
         assert_eq!(list(["n0"]), "n0");
         assert_eq!(list(1..=6), "1, 2, 3, 4, 5 and 6");
         assert_eq!(list(1..=7), "1, 2, 3, 4, 5 and 2 more");

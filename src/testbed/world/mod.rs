@@ -1,5 +1,5 @@
-//! The environment of the nodes: the network, the faults, Maelstrom's services, the stalls of the
-//! machine, and the random numbers for all of them.
+//! The nodes' environment: the network, faults, Maelstrom's services, CPU stalls, and the
+//! randomness that drives them.
 
 pub mod nemesis;
 pub mod network;

@@ -1,8 +1,8 @@
-//! The simulated network between nodes: latency, loss, duplication, partitions, and inboxes that
-//! need time for each message.
+//! The simulated network: latency, loss, duplication, partitions, and inboxes with a per-message
+//! service time.
 //!
-//! As in Maelstrom, only messages between servers have a latency. A message is lost when it is
-//! sent. A partition drops it when it would be delivered, and each direction is cut separately.
+//! As in Maelstrom, only messages between servers have latency. Random loss is decided on sending,
+//! and partitions on delivery. Each direction is cut separately.
 
 use std::time::Duration;
 
@@ -12,16 +12,16 @@ use hubcast::time::Instant;
 /// Why a message was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DropReason {
-    /// The network lost it.
+    /// Random packet loss.
     Loss,
     /// A partition separated its sender from its receiver.
     Partition,
-    /// Its receiver was down or paused, and had a full queue.
+    /// The receiver was down or paused, and its queue was full.
     Down,
 }
 
 impl DropReason {
-    /// Its name in a recording.
+    /// The name used in recordings.
     pub fn name(self) -> &'static str {
         match self {
             DropReason::Loss => "loss",
@@ -30,7 +30,6 @@ impl DropReason {
         }
     }
 
-    /// The reason with this name.
     pub fn from_name(name: &str) -> Option<DropReason> {
         [DropReason::Loss, DropReason::Partition, DropReason::Down]
             .into_iter()
@@ -44,32 +43,31 @@ pub enum Distribution {
     /// Always the mean.
     #[default]
     Constant,
-    /// Evenly from 0 to twice the mean.
+    /// Uniform from 0 to twice the mean.
     Uniform,
     /// Exponential: many short latencies, a few very long ones.
     Exponential,
-    /// The configured latency is the minimum. A busy JVM delays each message further, as on the
-    /// real Maelstrom: mostly by 0 to 2 ms, sometimes by much more.
+    /// The configured latency plus the delay of a busy JVM, as in the real Maelstrom: usually 0 to
+    /// 2 ms, occasionally much more.
     Jvm,
 }
 
-/// The share of the messages that a [JVM](Distribution::Jvm) delays for long.
+/// The fraction of messages that the [JVM](Distribution::Jvm) gives a long delay.
 ///
-/// With the mean below, the 99th percentile is about 13 ms above the latency, and the maximum of
-/// thousands of delays 40 to 90 ms. On the real Maelstrom 3 to 57 ms and 11 to 87 ms were measured.
+/// With the mean below, the 99th percentile is about 13 ms, and the maximum over thousands of
+/// messages is 40 to 90 ms. The real Maelstrom measured 3 to 57 ms and 11 to 87 ms.
 const JVM_LONG_SHARE: f64 = 0.03;
 
-/// The longest delay of all other messages by a JVM.
+/// The maximum delay for all other messages.
 const JVM_MAX_SHORT_DELAY: Duration = Duration::from_millis(2);
 
-/// The mean delay of the messages that a JVM delays for long, beyond the longest short delay.
+/// How far a long delay exceeds [`JVM_MAX_SHORT_DELAY`], on average.
 const JVM_MEAN_LONG_DELAY: Duration = Duration::from_millis(10);
 
-/// The longest delay of any message by a JVM.
+/// The cap on any JVM delay.
 pub const JVM_MAX: Duration = Duration::from_millis(90);
 
 impl Distribution {
-    /// All distributions.
     pub const ALL: [Distribution; 4] = [
         Distribution::Constant,
         Distribution::Uniform,
@@ -88,35 +86,32 @@ impl Distribution {
     }
 }
 
-/// The settings of a network. By default it delivers each message once, without delay.
+/// By default, each message is delivered once, without delay.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct NetworkConfig {
     /// The mean latency between two nodes.
     pub latency: Duration,
-    /// The distribution of the latencies.
     pub latency_dist: Distribution,
-    /// The chance that a message is lost, from 0 to 1.
+    /// The probability that a message is dropped.
     pub loss: f64,
-    /// The chance that a message arrives twice, from 0 to 1.
+    /// The probability that a message arrives twice.
     pub duplicate: f64,
-    /// The time that a node's inbox needs for each message. It handles one after another.
+    /// How long an inbox takes per message. It handles one at a time.
     pub service: Duration,
 }
 
-/// The state of the network: the delays of the messages, the cuts and the inboxes.
+/// Decides whether and when each message is delivered.
 #[derive(Debug)]
 pub struct Network {
     nodes: usize,
     config: NetworkConfig,
     rng: Rng,
-    /// For each (destination, source), the number of present cuts. Cuts may overlap.
+    /// The number of active cuts per (destination, source). Partitions may overlap.
     cuts: Vec<u8>,
-    /// For each node, the time at which its inbox is free.
     inbox_free_at: Vec<Instant>,
 }
 
 impl Network {
-    /// Creates a network of this many nodes, without any cut.
     pub fn new(nodes: usize, config: NetworkConfig, seed: u64) -> Network {
         Network {
             nodes,
@@ -127,8 +122,7 @@ impl Network {
         }
     }
 
-    /// Draws the delay of each copy of a message that is sent now. There is no copy if the message
-    /// is lost, and there are two if it is duplicated.
+    /// Draws a delay for each copy of a message: none if it is dropped, two if it is duplicated.
     pub fn send(&mut self) -> [Option<Duration>; 2] {
         if self.rng.chance(self.config.loss) {
             return [None, None];
@@ -141,9 +135,8 @@ impl Network {
         [Some(first), second]
     }
 
-    /// Returns when the inbox of `dest` delivers a message that arrives at `now`, and reserves this
-    /// time. The inbox needs time for each message, and handles them in the order of their arrival.
-    /// Returns `None` if inboxes need no time.
+    /// Queues a message that reaches `dest` at `now`, and returns when it will be delivered.
+    /// Returns `None` if there is no service time.
     pub fn take_inbox_turn(&mut self, now: Instant, dest: usize) -> Option<Instant> {
         if self.config.service.is_zero() {
             return None;
@@ -158,7 +151,7 @@ impl Network {
         match self.config.latency_dist {
             Distribution::Constant => self.config.latency,
             Distribution::Uniform => self.config.latency.mul_f64(2.0 * fraction),
-            // The inverse of the distribution function; 1 - fraction is never 0.
+            // Inverse transform sampling; 1 - fraction is never 0.
             Distribution::Exponential => self.config.latency.mul_f64(-(1.0 - fraction).ln()),
             Distribution::Jvm => {
                 let rest = 1.0 - fraction;
@@ -177,14 +170,14 @@ impl Network {
         self.cuts[dest * self.nodes + src] > 0
     }
 
-    /// From now on, messages in these directions (source, destination) are dropped.
+    /// Starts dropping messages in these (source, destination) directions.
     pub fn cut(&mut self, directions: &[(usize, usize)]) {
         for &(src, dest) in directions {
             self.cuts[dest * self.nodes + src] += 1;
         }
     }
 
-    /// Ends one [`cut`](Network::cut) of the same directions.
+    /// Undoes one [`cut`](Network::cut) of the same directions.
     pub fn heal(&mut self, directions: &[(usize, usize)]) {
         for &(src, dest) in directions {
             self.cuts[dest * self.nodes + src] -= 1;
@@ -196,7 +189,7 @@ impl Network {
 mod tests {
     use super::*;
 
-    /// A network with a latency of 100 ms, and with the settings that `change` makes.
+    /// A network with 100 ms of latency, adjusted by `change`.
     fn network(change: impl FnOnce(&mut NetworkConfig)) -> Network {
         let mut config = NetworkConfig {
             latency: Duration::from_millis(100),
@@ -227,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_jvm_delays_most_messages_by_2_ms_at_most_and_one_in_a_hundred_by_much_more() {
+    fn jvm_delays_are_mostly_under_2_ms_with_a_long_tail() {
         let mut network = network(|o| o.latency_dist = Distribution::Jvm);
         let mut delays: Vec<f64> = (0..100_000)
             .map(|_| network.send()[0].expect("no loss").as_secs_f64() * 1000.0)
@@ -243,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_lost_and_duplicated_with_the_configured_chances() {
+    fn loss_and_duplication_match_the_configured_rates() {
         let mut network = network(|o| (o.loss, o.duplicate) = (0.1, 0.2));
         let copies: Vec<usize> = (0..20_000)
             .map(|_| network.send().iter().flatten().count())
@@ -254,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inbox_delivers_one_message_after_another_and_each_node_has_its_own() {
+    fn each_inbox_delivers_one_message_at_a_time() {
         let mut network = network(|o| o.service = Duration::from_micros(500));
         let mut turn = |micros, dest| {
             let turn = network.take_inbox_turn(Instant::from_micros(micros), dest);
@@ -273,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn cuts_have_a_direction_and_may_overlap() {
+    fn cuts_are_directional_and_may_overlap() {
         let mut network = network(|_| ());
         network.cut(&[(1, 2)]);
         network.cut(&[(1, 2), (2, 3)]);

@@ -1,14 +1,13 @@
-//! Random numbers that can be reproduced: the same seed leads to the same sequence.
+//! Reproducible random numbers.
 
-/// A generator of pseudo-random numbers: SplitMix64 (Steele, Lea and Flood, "Fast splittable
-/// pseudorandom number generators", 2014). Its state is eight bytes, every seed is a good one, and
-/// the quality is enough to test a protocol. It must not be used for secrets.
+/// SplitMix64 (Steele, Lea and Flood, "Fast splittable pseudorandom number generators", 2014). It
+/// has eight bytes of state and no bad seeds, and is good enough for testing a protocol. Never use
+/// it for secrets.
 #[derive(Clone, Debug)]
 pub struct Rng(u64);
 
 impl Rng {
-    /// Creates the sequence for `purpose` in the run with this seed. Each purpose has a sequence of
-    /// its own. So more numbers for one purpose do not change those for another.
+    /// Each `purpose` gets its own sequence, so extra draws for one do not affect the others.
     pub fn new(seed: u64, purpose: &str) -> Rng {
         let mut rng = Rng(seed);
         for byte in purpose.bytes() {
@@ -30,7 +29,7 @@ impl Rng {
         z ^ (z >> 31)
     }
 
-    /// A number from 0 to `bound`, `bound` excluded.
+    /// A number in `0..bound`.
     ///
     /// # Panics
     ///
@@ -41,17 +40,17 @@ impl Rng {
         ((u128::from(self.next()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// A number from 0 to 1, 1 excluded.
+    /// A number in `0.0..1.0`.
     pub fn fraction(&mut self) -> f64 {
         (self.next() >> 11) as f64 / (1u64 << 53) as f64
     }
 
-    /// True with this probability.
+    /// Returns true with the given probability.
     pub fn chance(&mut self, probability: f64) -> bool {
         self.fraction() < probability
     }
 
-    /// Puts `items` into a random order (Fisher and Yates).
+    /// Fisher-Yates shuffle.
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for i in (1..items.len()).rev() {
             items.swap(i, self.below(i as u64 + 1) as usize);
@@ -64,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sequence_depends_on_the_seed_and_on_the_purpose() {
+    fn the_sequence_depends_on_seed_and_purpose() {
         let draw = |seed, purpose| {
             let mut rng = Rng::new(seed, purpose);
             [rng.next(), rng.next(), rng.next()]

@@ -1,20 +1,18 @@
 //! The neighbours that Maelstrom's `topology` message recommends to each node.
 
-/// A network of recommended neighbours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
     /// A square grid.
     Grid,
-    /// A line.
     Line,
-    /// A tree in which each node has this many children.
+    /// A tree with this fan-out.
     Tree(usize),
-    /// Every node is a neighbour of every other node.
+    /// Fully connected.
     Total,
 }
 
 impl Topology {
-    /// All topologies, with the names that Maelstrom uses. `tree` is another name of `tree2`.
+    /// Maelstrom's topology names. `tree` is an alias for `tree2`.
     pub const ALL: [(&'static str, Topology); 7] = [
         ("grid", Topology::Grid),
         ("line", Topology::Line),
@@ -27,16 +25,21 @@ impl Topology {
 
     /// The name on the command line, as in Maelstrom.
     pub fn name(self) -> String {
-        let mut all = Topology::ALL.into_iter();
-        let named = all.find(|(_, topology)| *topology == self);
-        named.map_or(String::new(), |(name, _)| name.into())
+        Topology::ALL
+            .into_iter()
+            .find(|(_, topology)| *topology == self)
+            .map_or(String::new(), |(name, _)| name.into())
     }
 
-    /// The indices of the neighbours of node `index`, in a cluster of `n` nodes.
+    /// The neighbours of node `index` in a cluster of `n` nodes.
     pub fn neighbours(self, n: usize, index: usize) -> Vec<usize> {
         let near = |candidates: &[Option<usize>]| {
-            let inside = candidates.iter().flatten().copied();
-            inside.filter(|&other| other < n).collect()
+            candidates
+                .iter()
+                .flatten()
+                .copied()
+                .filter(|&other| other < n)
+                .collect()
         };
         let below = index.checked_sub(1);
         match self {
@@ -54,8 +57,10 @@ impl Topology {
             Topology::Tree(fan) => {
                 let parent = below.map(|below| below / fan);
                 let children = index * fan + 1..=index * fan + fan;
-                let inside = children.filter(|&child| child < n);
-                parent.into_iter().chain(inside).collect()
+                parent
+                    .into_iter()
+                    .chain(children.filter(|&child| child < n))
+                    .collect()
             }
         }
     }
@@ -66,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbours_are_mutual_and_in_a_grid_there_are_four_at_most() {
+    fn neighbours_are_mutual_and_a_grid_has_at_most_four() {
         for nodes in 1..30 {
             for (_, topology) in Topology::ALL {
                 for index in 0..nodes {

@@ -1,48 +1,46 @@
-//! The checker of `broadcast` and `g-set`: a set grows, and must not lose a value.
+//! The checker for `broadcast` and `g-set`: a grow-only set must not lose values.
 //!
-//! The checker follows Jepsen's `set-full`, which Maelstrom uses. For each value it stores only the
-//! moments that decide its outcome. So the memory grows with the number of values, and a read costs
-//! one pass over all values.
+//! It follows Jepsen's `set-full`, which Maelstrom uses. Only the moments that decide each value's
+//! outcome are stored, so memory grows with the number of values, and a read costs one pass over
+//! them.
 //!
-//! - A value is *known* from the moment its `broadcast_ok` came, or a read that shows it was
-//!   answered, whichever is earlier.
-//! - A value is *stable* if the last read shows it: the one that began last. Its *stable latency*
-//!   is the time from the moment it is known to the beginning of the last read without it, at least
-//!   0. If this latency is above 0, the value was *stale*.
-//! - A value is *lost* if it is known, and the last read lacks it. This read must have begun after
-//!   the moment at which the value became known.
+//! - A value is *known* once its `broadcast_ok` arrives or a read returns it.
+//! - A value is *stable* if the last read to start returns it. Its *stable latency* runs from when
+//!   it became known to the start of the last read without it, and is at least 0. If it is above 0,
+//!   the value was *stale*.
+//! - A value is *lost* if the last read started after it became known, but did not return it.
 //! - Every other value was *never read*.
 //!
-//! An error as the answer to a `broadcast`, even a *definite* one, changes none of this. The value
-//! need not appear. Once a read shows it, it is known, and must not disappear.
+//! An error reply to a `broadcast`, even a *definite* one, changes none of this. The value need not
+//! appear, but once a read returns it, it is known and must not disappear.
 //!
-//! Some rules are stricter than Maelstrom's. If another node than hubcast breaks them, the report
-//! has only a note:
+//! Some rules are stricter than Maelstrom's. For nodes other than hubcast, breaking them only adds
+//! a note to the report:
 //!
-//! - No read shows a value twice.
-//! - No read shows an unknown value: one that no client sent.
-//! - No read shows a value whose broadcast was refused with a *definite* error, which means
-//!   "definitely not done". An *indefinite* error or a timeout promises nothing.
+//! - No read returns a value twice.
+//! - No read returns a value that no client sent.
+//! - No read returns a value whose broadcast failed with a *definite* error. An *indefinite* error
+//!   or a timeout promises nothing.
 //!
-//! One stricter rule decides for every node: each known value must be in *every* node's final read.
-//! In Jepsen only the last of all reads decides. There a node can drop a value and pass, if the
-//! read of another node begins later.
+//! One stricter rule is enforced for all implementations: each known value must be in *every*
+//! node's final read. Jepsen looks only at the very last read, so a node can lose a value and still
+//! pass if another node's read starts later.
 //!
 //! # What the metrics mean
 //!
-//! *Messages per operation* divides the messages between nodes by all operations. Half of the
-//! operations are reads, which need no message, so a value costs twice this metric. More reads
-//! lower the metric. A higher rate lowers it too, because more values share a batch.
+//! *Messages per operation* divides inter-node messages by all operations. Half of the operations
+//! are reads, which need no messages, so a value costs twice this figure. More reads lower it, and
+//! so does a higher rate, because more values share a batch.
 //!
-//! *Stable latency* begins when a client knows that its value was accepted. A node that delays its
-//! `broadcast_ok` until all others have the value would measure 0. Therefore the report also
-//! shows how long the clients waited; for hubcast this is a fraction of a millisecond. Stable
-//! latency ends at the last *read* without the value. With few reads it is too small by the
-//! pause between two reads (20 ms here). The median hides the slowest values, so look at the
-//! maximum too. During a partition, stable latency measures the partition.
+//! *Stable latency* starts when a client learns that its value was accepted, so a node that delays
+//! its `broadcast_ok` until everyone has the value would score 0. That is why the report also shows
+//! how long clients waited, which for hubcast is a fraction of a millisecond. It ends at the last
+//! *read* without the value, so sparse reads understate it by the gap between reads (20 ms here).
+//! The median hides the slowest values, so check the maximum too. During a partition, stable
+//! latency just measures the partition.
 //!
-//! A read counts from its beginning, because the node was asked at that moment. Two operations
-//! that overlap prove nothing against each other.
+//! A read counts from its start, because that is when the node was asked. Overlapping operations
+//! cannot contradict each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -57,72 +55,72 @@ use crate::workloads::{
     plural, was_or_were,
 };
 
-/// The checker's state. Its methods take the operations in the order in which they happen.
+/// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Set {
     elements: BTreeMap<i64, Element>,
-    /// The final reads in their order, each with the name of the node and the values.
+    /// Each final read with its node and values.
     final_reads: Vec<(OperationId, String, IntervalSet)>,
-    /// The nodes that show the values in another form, with that form.
-    with_other_form: BTreeSet<(String, &'static str)>,
+    /// The (node, format) pairs already reported for returning values in the wrong format.
+    wrong_formats: BTreeSet<(String, &'static str)>,
     problems: Problems,
 }
 
 impl Set {
-    /// A client begins to broadcast `value`.
     pub fn begin_broadcast(&mut self, operation: OperationId, value: i64) {
         self.elements.entry(value).or_default().sent = operation;
     }
 
-    /// The `broadcast_ok` for `value` has arrived.
     pub fn handle_broadcast_ok(&mut self, now: Mark, value: i64) {
         let element = self.elements.entry(value).or_default();
         element.known.get_or_insert((now, element.sent));
         element.is_acknowledged = true;
     }
 
-    /// The definite error `code` has answered the broadcast of `value`.
-    pub fn handle_refusal(&mut self, value: i64, code: i64) {
-        self.elements.entry(value).or_default().refused = Some(code);
+    /// Records that a broadcast failed with a definite error.
+    pub fn handle_rejection(&mut self, value: i64, code: i64) {
+        self.elements.entry(value).or_default().rejected = Some(code);
     }
 
-    /// `node` has answered its final read, which comes after all other operations. The caller
-    /// also passes this read to [`Set::handle_read`].
+    /// Records a final read. The caller must also pass it to [`Set::handle_read`].
     pub fn handle_final_read(&mut self, read: OperationId, node: &str, values: &[i64]) {
         let shown = values.iter().copied().collect();
         self.final_reads.push((read, node.to_owned(), shown));
     }
 
-    /// A read at `node` returns this element, which is not an integer. It may be a value in
-    /// another form, such as "0" or a whole message.
+    /// Reports a non-integer element in a read. It may be a value in the wrong format, such as "0"
+    /// or a whole message.
     pub fn handle_other_element(&mut self, node: &str, element: &Json<'_>) {
         match element {
             Json::String(text) if text.parse::<i64>().is_ok() => {
-                self.add_form(node, element, "strings where clients sent numbers");
+                self.report_format(node, element, "strings where clients sent numbers");
             }
-            Json::Number(_) => self.add_form(node, element, "decimals where clients sent integers"),
+            Json::Number(_) => {
+                self.report_format(node, element, "decimals where clients sent integers")
+            }
             Json::Array(list) if !list.is_empty() => {
-                self.add_form(node, element, "lists where clients sent numbers");
+                self.report_format(node, element, "lists where clients sent numbers");
             }
-            Json::Object(_) => self.add_form(node, element, "objects where clients sent numbers"),
+            Json::Object(_) => {
+                self.report_format(node, element, "objects where clients sent numbers")
+            }
             _ => add_unknown(&mut self.problems, node, element),
         }
     }
 
-    /// Reports a node's first element in this form. The rest are probably the same mistake.
+    /// Reports only a node's first element in this format. The rest are probably the same bug.
     #[track_caller]
-    fn add_form(&mut self, node: &str, element: &Json<'_>, form: &'static str) {
-        if self.with_other_form.insert((node.to_owned(), form)) {
+    fn report_format(&mut self, node: &str, element: &Json<'_>, form: &'static str) {
+        if self.wrong_formats.insert((node.to_owned(), form)) {
             let element = clip(&element.to_string());
             self.problems
                 .add_useless_reply(format!("{node} returned {form}, such as {element}"));
         }
     }
 
-    /// `node` has answered a read with these values.
     pub fn handle_read(
         &mut self,
-        [begun, answered]: [Mark; 2],
+        [begun, replied]: [Mark; 2],
         (client, node): (usize, &str),
         mut values: Vec<i64>,
     ) {
@@ -139,14 +137,14 @@ impl Set {
             self.problems.add_stricter(text);
         }
         values.dedup();
-        // Both sides ascend, so one pass over the elements finds every value.
+        // Both sides are sorted, so one pass finds every value.
         let mut values = values.into_iter().peekable();
         for (&value, element) in &mut self.elements {
             while let Some(other) = values.next_if(|&shown| shown < value) {
                 add_unknown(&mut self.problems, node, other);
             }
             if values.next_if_eq(&value).is_some() {
-                element.known.get_or_insert((answered, read));
+                element.known.get_or_insert((replied, read));
                 element.last_present = element.last_present.max(Some(begun));
             } else {
                 element.last_absent = element.last_absent.max(Some(read));
@@ -157,7 +155,6 @@ impl Set {
         }
     }
 
-    /// The verdict on all operations so far.
     pub fn verdict(&self) -> Verdict {
         let readers = self.final_reads.iter().map(|(_, node, _)| node.clone());
         let mut verdict = Verdict {
@@ -172,7 +169,7 @@ impl Set {
             lost.extend(self.check_final_read(read, &mut problems));
         }
         for (&value, element) in &self.elements {
-            if let (Some(code), Some(_)) = (element.refused, element.last_present) {
+            if let (Some(code), Some(_)) = (element.rejected, element.last_present) {
                 let text = format!(
                     "{value} was returned by a read, although its broadcast failed with definite \
                      error {code}"
@@ -189,17 +186,21 @@ impl Set {
                 _ => verdict.never_read += 1,
             }
         }
-        // A value that a node lacks in the end has never reached all nodes.
+        // A value missing from any final read never reached all nodes.
         verdict.stable.retain(|item| !lost.contains(&item.value));
-        let mut final_reads = self.final_reads.iter();
         verdict.may_pass_maelstrom = !lost.is_empty()
-            && final_reads.any(|(_, _, shown)| lost.iter().all(|&value| shown.contains(value)));
+            && self
+                .final_reads
+                .iter()
+                .any(|(_, _, shown)| lost.iter().all(|&value| shown.contains(value)));
         verdict.lost = lost.into_iter().collect();
         if !verdict.lost.is_empty() {
             verdict.problems.add(self.describe_loss(&verdict.lost));
         }
         // The lowest lost value comes first.
-        let lost = (verdict.lost.iter())
+        let lost = verdict
+            .lost
+            .iter()
             .map(|value| self.contradict(*value, None, format!("value {value} was lost")));
         verdict.problems.add_contradictions(lost);
         verdict.problems.append(&problems);
@@ -222,16 +223,18 @@ impl Set {
         format!("{values} {} lost: {}", was_or_were(count), name_some(lost))
     }
 
-    /// Reports the known values that a node's final read lacks, and returns them.
+    /// Reports and returns the known values that are missing from a final read.
     fn check_final_read(
         &self,
         (read, node, shown): &(OperationId, String, IntervalSet),
         problems: &mut Problems,
     ) -> Vec<i64> {
-        let known = self.elements.iter();
-        let known = known.filter(|(_, element)| element.known.is_some());
-        let missing = known.filter(|&(&value, _)| !shown.contains(value));
-        let missing: Vec<i64> = missing.map(|(&value, _)| value).collect();
+        let missing: Vec<i64> = self
+            .elements
+            .iter()
+            .filter(|&(&value, element)| element.known.is_some() && !shown.contains(value))
+            .map(|(&value, _)| value)
+            .collect();
         if let [first, ..] = missing[..] {
             let text = format!(
                 "{node} is missing {} that {} acknowledged or seen: {}",
@@ -244,8 +247,8 @@ impl Set {
         missing
     }
 
-    /// The contradiction between the broadcast of a lost value and a read without it: this one, or the
-    /// last one.
+    /// The contradiction between a lost value's broadcast and `read`, which defaults to the last
+    /// read without it.
     fn contradict(&self, value: i64, read: Option<OperationId>, text: String) -> Contradiction {
         let element = &self.elements[&value];
         let read = read.or(element.last_absent).unwrap_or(element.sent);
@@ -268,7 +271,7 @@ mod tests {
         Mark::at(millis)
     }
 
-    /// A checker of a history in which the broadcast of value 7 was acknowledged at 100 ms.
+    /// A history in which the broadcast of 7 was acknowledged at 100 ms.
     fn known_at_100() -> Set {
         let mut checker = Set::default();
         checker.begin_broadcast(OperationId::default(), 7);
@@ -276,13 +279,13 @@ mod tests {
         checker
     }
 
-    /// A read that begins and is answered at once.
+    /// An instantaneous read.
     fn read(checker: &mut Set, at: u64, values: &[i64]) {
         checker.handle_read([ms(at), ms(at)], (1, "n1"), values.to_vec());
     }
 
     #[test]
-    fn a_value_that_every_later_read_shows_is_stable_at_once() {
+    fn a_value_in_every_later_read_is_stable_immediately() {
         let mut checker = known_at_100();
         read(&mut checker, 150, &[7]);
         let verdict = checker.verdict();
@@ -290,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn stable_latency_ends_where_the_last_read_without_the_value_began() {
+    fn stable_latency_ends_when_the_last_read_without_it_starts() {
         let mut checker = known_at_100();
         read(&mut checker, 150, &[7]);
         checker.handle_read([ms(340), ms(900)], (2, "n2"), vec![]);
@@ -304,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_missing_after_the_last_read_that_showed_it_is_lost() {
+    fn a_value_that_disappears_is_lost() {
         let mut checker = known_at_100();
         read(&mut checker, 150, &[7]);
         read(&mut checker, 200, &[]);
@@ -312,14 +315,14 @@ mod tests {
     }
 
     #[test]
-    fn a_known_value_that_no_read_shows_is_lost() {
+    fn a_known_value_that_no_read_returns_is_lost() {
         let mut checker = known_at_100();
         read(&mut checker, 200, &[]);
         assert_eq!(checker.verdict().lost, [7]);
     }
 
     #[test]
-    fn a_value_missing_from_one_final_read_is_lost_even_if_the_last_read_shows_it() {
+    fn a_value_missing_from_any_final_read_is_lost() {
         let mut checker = Set::default();
         for value in 0..9 {
             checker.begin_broadcast(OperationId::default(), value);
@@ -346,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn maelstrom_refuses_a_run_if_each_final_read_lacks_a_value() {
+    fn maelstrom_fails_the_run_if_every_final_read_is_incomplete() {
         let mut checker = known_at_100();
         checker.begin_broadcast(OperationId::default(), 8);
         checker.handle_broadcast_ok(ms(100), 8);
@@ -357,17 +360,17 @@ mod tests {
         assert!(!verdict.may_pass_maelstrom);
     }
 
-    /// The same history, in which the definite error 11 also answered the broadcast of value 8.
-    fn refused_8() -> Set {
+    /// [`known_at_100`], plus a broadcast of 8 that failed with definite error 11.
+    fn rejected_8() -> Set {
         let mut checker = known_at_100();
         checker.begin_broadcast(OperationId::default(), 8);
-        checker.handle_refusal(8, 11);
+        checker.handle_rejection(8, 11);
         checker
     }
 
     #[test]
-    fn a_refused_value_need_not_appear_and_counts_as_never_read() {
-        let mut checker = refused_8();
+    fn a_rejected_value_need_not_appear_and_counts_as_never_read() {
+        let mut checker = rejected_8();
         read(&mut checker, 200, &[7]);
         checker.handle_final_read(OperationId::default(), "n1", &[7]);
         let verdict = checker.verdict();
@@ -376,8 +379,8 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_value_that_a_read_shows_is_known_and_breaks_only_our_own_rule() {
-        let mut checker = refused_8();
+    fn reading_a_rejected_value_breaks_only_our_own_rule() {
+        let mut checker = rejected_8();
         read(&mut checker, 300, &[7, 8]);
         let verdict = checker.verdict();
         assert_eq!(verdict.problems.select(&[Rule::Maelstrom]), [""; 0]);
@@ -389,8 +392,8 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_value_that_disappears_after_a_read_showed_it_is_lost() {
-        let mut checker = refused_8();
+    fn a_rejected_value_that_appears_and_disappears_is_lost() {
+        let mut checker = rejected_8();
         read(&mut checker, 300, &[7, 8]);
         read(&mut checker, 400, &[7]);
         assert_eq!(checker.verdict().lost, [8]);
@@ -405,7 +408,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_that_began_before_the_value_was_known_does_not_make_it_lost() {
+    fn a_read_started_before_a_value_was_known_may_omit_it() {
         let mut checker = Set::default();
         checker.begin_broadcast(OperationId::default(), 7);
         checker.handle_broadcast_ok(ms(100), 7);
@@ -415,7 +418,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_reads_at_once_the_one_that_began_later_decides() {
+    fn the_later_of_two_overlapping_reads_decides() {
         let mut checker = known_at_100();
         checker.handle_read([ms(210), ms(220)], (2, "n2"), vec![7]);
         checker.handle_read([ms(200), ms(230)], (1, "n1"), vec![]);
@@ -425,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_without_an_answer_is_known_once_a_read_shows_it() {
+    fn an_unacknowledged_value_is_known_once_it_is_read() {
         let mut checker = Set::default();
         checker.begin_broadcast(OperationId::default(), 7);
         read(&mut checker, 100, &[]);
@@ -455,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn quantiles_are_jepsens() {
+    fn quantiles_match_jepsen() {
         assert_eq!(quantile::<u64>(&[], 0.5), None);
         assert_eq!(quantile(&[5], 0.99), Some(5));
         assert_eq!(quantile(&[1, 2, 3, 4], 0.5), Some(3));

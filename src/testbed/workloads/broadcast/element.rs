@@ -16,13 +16,13 @@ pub struct Element {
     pub is_acknowledged: bool,
     /// When the last read that returned the value began.
     pub last_present: Option<Mark>,
-    /// The last read without the value: the one that began last.
+    /// The last read to start that did not return the value.
     pub last_absent: Option<OperationId>,
-    /// The code of the definite error with which its broadcast failed.
-    pub refused: Option<i64>,
+    /// The definite error with which its broadcast failed, if any.
+    pub rejected: Option<i64>,
 }
 
-/// What became of a value, by the last of all reads.
+/// What became of a value, according to the last read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     /// The last read returned it.
@@ -34,7 +34,6 @@ pub enum Fate {
 }
 
 impl Element {
-    /// What became of the value.
     pub fn fate(&self) -> Fate {
         let last_absent = self.last_absent.map(|read| read.begun);
         if self.last_present > last_absent {

@@ -1,5 +1,5 @@
-//! `broadcast`, and `g-set`, which differs only in its names. Half of the operations send a node a
-//! new value. The other half read all values that a node has.
+//! The load for `broadcast` and for `g-set`, which differs mainly in its names. Half of the
+//! operations add a new value, and the rest read all of a node's values.
 
 use hubcast::json::{Json, Object};
 
@@ -16,14 +16,12 @@ pub struct Protocol {
     value: &'static str,
     /// The field with all values in the reply to a read.
     values: &'static str,
-    /// The result of [`Load::has_topology`].
     has_topology: bool,
-    /// Whether Maelstrom's client handles errors and timeouts (`with-errors`). Otherwise each of
-    /// them leaves an unknown outcome, even for a read.
+    /// Whether Maelstrom's client handles errors and timeouts (`with-errors`). If not, they leave
+    /// the outcome unknown, even for a read.
     handles_errors: bool,
 }
 
-/// The protocol of `broadcast`.
 pub const BROADCAST: Protocol = Protocol {
     kinds: ["broadcast", "read"],
     value: "message",
@@ -32,7 +30,6 @@ pub const BROADCAST: Protocol = Protocol {
     handles_errors: true,
 };
 
-/// The protocol of `g-set`.
 pub const G_SET: Protocol = Protocol {
     kinds: ["add", "read"],
     value: "element",
@@ -44,20 +41,19 @@ pub const G_SET: Protocol = Protocol {
 const ADD: usize = 0;
 const READ: usize = 1;
 
-/// The clients that send the values 0, 1, 2, ..., and their checker.
+/// The load, which adds the values 0, 1, 2 and so on.
 #[derive(Debug)]
 pub struct Growing {
     protocol: &'static Protocol,
     next: i64,
-    /// The values whose request was answered with `ok`.
+    /// The acknowledged values.
     accepted: Vec<i64>,
-    /// The values that a node must show to have recovered from a fault, ascending.
+    /// The values that a node must return to count as recovered from a fault, sorted.
     required: Vec<i64>,
     checker: Set,
 }
 
 impl Growing {
-    /// Clients that speak this protocol.
     pub fn new(protocol: &'static Protocol) -> Growing {
         Growing {
             protocol,
@@ -68,7 +64,6 @@ impl Growing {
         }
     }
 
-    /// An operation that adds this value.
     fn add(&self, value: i64) -> Operation {
         Operation {
             kind: ADD,
@@ -79,7 +74,6 @@ impl Growing {
         }
     }
 
-    /// A read of all values.
     fn read(&self) -> Operation {
         Operation {
             kind: READ,
@@ -88,7 +82,7 @@ impl Growing {
         }
     }
 
-    /// The elements in a reply, which may be any JSON, as in Maelstrom. `None` if it has no list.
+    /// The list in a read's reply. As in Maelstrom, its elements may be any JSON.
     fn elements<'a>(&self, body: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
         elements(body.get(self.protocol.values)?)
     }
@@ -133,11 +127,12 @@ impl Load for Growing {
 
     fn handle_begin(&mut self, operation: &Operation) {
         if operation.kind == ADD {
-            (self.checker).begin_broadcast(operation.operation_id(), operation.id);
+            self.checker
+                .begin_broadcast(operation.operation_id(), operation.id);
         }
     }
 
-    fn answer_fields(&self, kind: usize) -> &'static [&'static str] {
+    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
         match kind {
             ADD => &[],
             _ => std::slice::from_ref(&self.protocol.values),
@@ -160,7 +155,8 @@ impl Load for Growing {
         }
         if operation.is_final {
             let read = operation.operation_id();
-            (self.checker).handle_final_read(read, &operation.node, &values);
+            self.checker
+                .handle_final_read(read, &operation.node, &values);
         }
         let when = [operation.begun, operation.ended];
         let reader = (operation.client, operation.node.as_str());
@@ -168,14 +164,14 @@ impl Load for Growing {
         Ok(())
     }
 
-    fn handle_refusal(&mut self, operation: &Operation, code: i64) {
+    fn handle_rejection(&mut self, operation: &Operation, code: i64) {
         if operation.kind == ADD {
-            self.checker.handle_refusal(operation.id, code);
+            self.checker.handle_rejection(operation.id, code);
         }
     }
 
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
-        // The recording has the integers. Without one of the others, the read might look empty.
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
+        // The integers are recorded elsewhere. Keep one non-integer, or the read might look empty.
         let mut elements = self.elements(body).unwrap_or_default().iter();
         if let Some(other) = elements.find(|element| element.as_int().is_none()) {
             line.value("other", other);
@@ -183,7 +179,7 @@ impl Load for Growing {
     }
 
     fn shorten(&self, body: &Json<'_>) -> Option<Json<'static>> {
-        // Each read shows all values. The history has them as ranges.
+        // Every read returns all values, and the history already has them as ranges.
         Some(count("read_ok", self.elements(body)?.len()))
     }
 
@@ -196,9 +192,13 @@ impl Load for Growing {
     fn has_required(&self, body: &Json<'_>) -> Option<bool> {
         let mut values = self.shown_values(body)?;
         values.sort_unstable();
-        // Both sides ascend, so one pass finds every required value.
+        // Both sides are sorted, so one pass finds every required value.
         let mut shown = values.into_iter();
-        Some((self.required.iter()).all(|value| shown.by_ref().any(|seen| seen == *value)))
+        Some(
+            self.required
+                .iter()
+                .all(|value| shown.by_ref().any(|seen| seen == *value)),
+        )
     }
 
     fn added_value(&self, operation: &Operation) -> Option<i64> {
@@ -206,8 +206,12 @@ impl Load for Growing {
     }
 
     fn shown_values(&self, body: &Json<'_>) -> Option<Vec<i64>> {
-        let elements = self.elements(body)?.iter();
-        Some(elements.filter_map(Json::as_int).collect())
+        Some(
+            self.elements(body)?
+                .iter()
+                .filter_map(Json::as_int)
+                .collect(),
+        )
     }
 
     fn verdict(&self) -> Verdict {
@@ -228,7 +232,7 @@ mod tests {
     use crate::workloads::tests::{encode_body, executed, problems};
 
     #[test]
-    fn a_node_has_recovered_when_it_shows_all_accepted_values_in_any_order() {
+    fn recovery_needs_all_accepted_values_in_any_order() {
         let load = Growing {
             required: vec![3, 7],
             ..Growing::new(&G_SET)
@@ -246,8 +250,8 @@ mod tests {
         );
     }
 
-    /// The problems of a run in which each read at node 1 also shows this element: those by
-    /// Maelstrom's rules, and those by the testbed's own.
+    /// Runs with node 1 adding `element` to every read. Returns the problems under Maelstrom's
+    /// rules and under ours.
     fn problems_with(protocol: &'static Protocol, element: &Json<'static>) -> [Vec<String>; 2] {
         let (mut load, mut values) = (Growing::new(protocol), Vec::new());
         problems(&mut load, |node, request| {
@@ -269,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_may_show_any_json_and_other_elements_break_only_our_own_rule() {
+    fn unknown_elements_break_only_our_own_rule() {
         let text = Json::String("zero".into());
         for element in [Json::Null, text, Json::Array(Vec::new()), Json::Int(-1)] {
             let unknown = format!("a read at n1 returned {element}, which no client sent");
@@ -285,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn values_in_another_form_are_one_mistake_which_no_client_can_use() {
+    fn each_wrong_format_is_reported_once_as_a_useless_reply() {
         let mut load = Growing::new(&BROADCAST);
         let mut read = |elements: &str| {
             let body = format!(r#"{{"messages":{elements}}}"#);
@@ -304,18 +308,18 @@ mod tests {
     }
 
     #[test]
-    fn a_read_without_a_list_is_refused() {
+    fn a_read_without_a_list_is_rejected() {
         let mut load = Growing::new(&BROADCAST);
         for body in [r#"{"messages":{}}"#, r#"{"messages":"x"}"#, "{}"] {
             let body = Json::parse(body.as_bytes()).expect("JSON");
-            let refusal = load.handle_ok(&executed(load.read()), &body);
+            let rejection = load.handle_ok(&executed(load.read()), &body);
             let why = "replied to a read without a messages list";
-            assert_eq!(refusal, Err(why.into()));
+            assert_eq!(rejection, Err(why.into()));
         }
     }
 
     #[test]
-    fn only_in_broadcast_an_error_or_a_timeout_can_mean_that_an_operation_has_failed() {
+    fn only_broadcast_can_treat_errors_and_timeouts_as_failures() {
         let (broadcast, set) = (Growing::new(&BROADCAST), Growing::new(&G_SET));
         assert!(broadcast.has_definite_errors() && broadcast.read().is_idempotent);
         assert!(!set.has_definite_errors() && !set.read().is_idempotent);

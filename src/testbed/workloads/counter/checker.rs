@@ -1,30 +1,24 @@
-//! The checker of `g-counter` and `pn-counter`: the sum must contain each acknowledged addition
-//! once.
+//! The checker for `g-counter` and `pn-counter`: the sum must include each acknowledged addition
+//! exactly once.
 //!
-//! The checker follows Maelstrom's `pn-counter` checker. An acknowledged addition counts. Every
-//! other addition has an unknown outcome, because Maelstrom's client does not look at the code of
-//! an error. So a *final* read may show any of several sums: the acknowledged sum, plus any
-//! selection of the other additions. For example, an addition of 5 without an answer and an
-//! acknowledged sum of 20 allow 20 and 25, not 22.
+//! It follows Maelstrom's `pn-counter` checker. Maelstrom's client ignores error codes, so every
+//! unacknowledged addition has an unknown outcome. A *final* read may therefore return the
+//! acknowledged sum plus any subset of the other additions. For example, an acknowledged sum of 20
+//! and a timed-out addition of 5 allow 20 and 25, but not 22.
 //!
-//! Maelstrom looks at each final read by itself, and at nothing else. The following rules are
-//! stricter:
+//! Maelstrom checks only the final reads, each in isolation. Our own rules are stricter:
 //!
-//! - An addition that was refused with a definite error does not count. This is the meaning of such
-//!   an error.
-//! - All final reads are equal: after the quiet phase, nodes with the same additions show the
-//!   same sum.
-//! - A read during the run shows at least the sum of all negative additions that had begun by
-//!   its answer, and at most the sum of all positive ones.
-//! - If nothing is ever subtracted (`g-counter`), the reads of one node never decrease. This rule
-//!   compares only reads that do not overlap. It also holds after a restart: a sum that a node
-//!   has shown is a promise, and a journal keeps it.
+//! - An addition that failed with a definite error must not count.
+//! - All final reads must agree, since the nodes have had the quiet period to converge.
+//! - Any read must lie between the sum of the negative additions and the sum of the positive ones
+//!   that had started by the time of its reply.
+//! - If nothing is subtracted (`g-counter`), a node's non-overlapping reads never decrease. This
+//!   holds across restarts too: a returned sum is a promise, and the journal keeps it.
 //!
-//! The checker cannot detect an addition that is counted twice if another one of the same size is
-//! missing.
+//! A double-counted addition goes undetected if another of the same size is missing.
 //!
-//! A read takes constant time. The verdict computes the possible sums as ranges, one addition of
-//! unknown outcome after the other. Additions are small numbers, so there are few ranges.
+//! Checking a read takes constant time. The verdict builds the possible sums as ranges, one unknown
+//! addition at a time. Deltas are small, so there are few ranges.
 
 use std::collections::BTreeMap;
 
@@ -33,58 +27,54 @@ use crate::workloads::{
     join_with_or,
 };
 
-/// Additions: how many there are of each size.
+/// A count for each delta.
 type Additions = BTreeMap<i64, u64>;
 
-/// The checker's state. Its methods take the operations in the order in which they happen.
+/// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Counter {
-    /// The sum of all negative additions and the sum of all positive ones, refused ones excluded.
+    /// The sums of the negative and of the positive additions, excluding rejected ones.
     begun: (i64, i64),
     /// The sum of the acknowledged additions.
     sum: i64,
-    /// The additions that have begun and are neither acknowledged nor refused.
+    /// Additions that were neither acknowledged nor rejected.
     open: Additions,
-    /// The additions that were refused with a definite error.
-    refused: Additions,
-    /// The highest sum that each node has shown.
+    /// Additions that failed with a definite error.
+    rejected: Additions,
+    /// The highest sum that each node has returned.
     highest: BTreeMap<String, Option<Peak>>,
-    /// The final reads: each with its node and the sum.
+    /// Each final read with its node and sum.
     final_reads: Vec<(OperationId, String, i64)>,
     problems: Problems,
 }
 
 impl Counter {
-    /// A client begins to add `delta`.
     pub fn begin_add(&mut self, delta: i64) {
         self.begun.0 += delta.min(0);
         self.begun.1 += delta.max(0);
         *self.open.entry(delta).or_default() += 1;
     }
 
-    /// The `add_ok` for an addition of `delta` has arrived.
     pub fn handle_add_ok(&mut self, delta: i64) {
         self.sum += delta;
         self.close(delta);
     }
 
-    /// A definite error has answered an addition of `delta`.
-    pub fn handle_refusal(&mut self, delta: i64) {
+    /// Records that an addition failed with a definite error.
+    pub fn handle_rejection(&mut self, delta: i64) {
         self.begun.0 -= delta.min(0);
         self.begun.1 -= delta.max(0);
         self.close(delta);
-        *self.refused.entry(delta).or_default() += 1;
+        *self.rejected.entry(delta).or_default() += 1;
     }
 
-    /// Removes an addition from the open ones.
     fn close(&mut self, delta: i64) {
         if let Some(open) = self.open.get_mut(&delta) {
             *open = open.saturating_sub(1);
         }
     }
 
-    /// `node` has answered a read with `value`.
-    pub fn handle_read(&mut self, [begun, answered]: [Mark; 2], node: &str, value: i64) {
+    pub fn handle_read(&mut self, [begun, replied]: [Mark; 2], node: &str, value: i64) {
         let (min, max) = self.begun;
         if !(min..=max).contains(&value) {
             self.problems.add_stricter(format!(
@@ -93,7 +83,7 @@ impl Counter {
             ));
         }
         let peak = self.highest.entry(node.to_owned()).or_default();
-        if let Some(before) = Peak::update(peak, [begun, answered], value)
+        if let Some(before) = Peak::update(peak, [begun, replied], value)
             && min == 0
         {
             self.problems.add_stricter(format!(
@@ -102,14 +92,13 @@ impl Counter {
         }
     }
 
-    /// `node` has answered its final read, which comes after all other operations. The caller
-    /// also passes this read to [`Counter::handle_read`].
+    /// Records a final read. The caller must also pass it to [`Counter::handle_read`].
     pub fn handle_final_read(&mut self, read: OperationId, node: &str, value: i64) {
         self.final_reads.push((read, node.to_owned(), value));
     }
 
-    /// The sums that a final read may show if any selection of these additions happened. The
-    /// ranges include both ends, ascend, and do not touch each other.
+    /// The possible sums if any subset of `uncertain` happened, as sorted, inclusive, non-adjacent
+    /// ranges.
     fn acceptable(&self, uncertain: &[&Additions]) -> Vec<(i64, i64)> {
         let mut ranges = vec![(self.sum, self.sum)];
         for (&delta, &count) in uncertain.iter().copied().flatten() {
@@ -120,11 +109,10 @@ impl Counter {
         ranges
     }
 
-    /// The verdict on all operations so far. A sum does not show which additions it contains, so
-    /// the verdict names no lost values. It consists of problems only.
+    /// A sum does not reveal which additions it includes, so the verdict lists no lost values.
     pub fn verdict(&self) -> Verdict {
         let mut problems = Problems::default();
-        let maelstroms = self.acceptable(&[&self.open, &self.refused]);
+        let maelstroms = self.acceptable(&[&self.open, &self.rejected]);
         let ours = self.acceptable(&[&self.open]);
         // Listed by node, because the order of the replies differs between runs of the same seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
@@ -133,8 +121,8 @@ impl Counter {
             let has_value = |&(first, last): &(i64, i64)| (first..=last).contains(value);
             let shows = format!("{node}'s final read returned {value}, but");
             if !maelstroms.iter().any(has_value) {
-                let sums = spell(self.sum, &maelstroms);
-                // The sum does not show which addition is missing, or counted twice.
+                let sums = format_sums(self.sum, &maelstroms);
+                // The sum does not reveal which addition is missing or duplicated.
                 problems.add_about(Contradiction {
                     item: None,
                     kind: AnomalyKind::WrongSum,
@@ -142,7 +130,7 @@ impl Counter {
                     text: format!("{shows} the acknowledged increments add up to {sums}"),
                 });
             } else if !ours.iter().any(has_value) {
-                let sums = spell(self.sum, &ours);
+                let sums = format_sums(self.sum, &ours);
                 problems.add_stricter(format!(
                     "{shows} without the increments that failed with a definite error, the sum is \
                      {sums}"
@@ -175,7 +163,7 @@ impl Counter {
     }
 }
 
-/// The sums in `ranges`, with and without `delta` added to each of them.
+/// The union of `ranges` and `ranges` shifted by `delta`.
 fn add_optional(ranges: &[(i64, i64)], delta: i64) -> Vec<(i64, i64)> {
     let moved = ranges.iter().map(|(a, b)| (a + delta, b + delta));
     let mut all: Vec<_> = ranges.iter().copied().chain(moved).collect();
@@ -190,20 +178,24 @@ fn add_optional(ranges: &[(i64, i64)], delta: i64) -> Vec<(i64, i64)> {
     merged
 }
 
-/// The acknowledged sum and the acceptable ranges in words: "20", or "20 (with those of unknown
-/// outcome: 18 to 20 or 25)".
-fn spell(sum: i64, ranges: &[(i64, i64)]) -> String {
+/// Formats the acknowledged sum and the acceptable ranges: "20", or "20 (counting indeterminate
+/// ones: 18 to 20 or 25)".
+fn format_sums(sum: i64, ranges: &[(i64, i64)]) -> String {
     if ranges == [(sum, sum)] {
         return sum.to_string();
     }
-    let spelled: Vec<String> = (ranges.iter())
-        .map(|(first, last)| match first == last {
-            true => first.to_string(),
-            false => format!("{first} to {last}"),
+    let parts: Vec<String> = ranges
+        .iter()
+        .map(|(first, last)| {
+            if first == last {
+                first.to_string()
+            } else {
+                format!("{first} to {last}")
+            }
         })
         .collect();
-    let spelled = join_with_or(&spelled);
-    format!("{sum} (counting indeterminate ones: {spelled})")
+    let parts = join_with_or(&parts);
+    format!("{sum} (counting indeterminate ones: {parts})")
 }
 
 #[cfg(test)]
@@ -221,12 +213,12 @@ mod tests {
         counter
     }
 
-    /// A read that begins at this time and is answered before anything else happens.
+    /// A read that overlaps nothing else.
     fn read(counter: &mut Counter, at: u64, node: &str, value: i64) {
         counter.handle_read([at, at + 1].map(Mark::at), node, value);
     }
 
-    /// The problems of a history that ends with final reads of these values, each at another node.
+    /// Ends the history with one final read per node, and returns the problems.
     fn final_problems(mut counter: Counter, values: &[i64]) -> Vec<String> {
         for (index, &value) in values.iter().enumerate() {
             counter.handle_final_read(OperationId::default(), &format!("n{index}"), value);
@@ -240,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_final_read_that_lacks_an_addition_is_a_problem() {
+    fn a_final_read_missing_an_addition_is_a_problem() {
         let problems = final_problems(acknowledged(&[5, 2]), &[5, 5]);
         assert_eq!(
             problems[0],
@@ -269,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn an_addition_of_unknown_outcome_may_count_or_not_but_not_in_part() {
+    fn an_indeterminate_addition_counts_fully_or_not_at_all() {
         let history = || {
             let mut counter = acknowledged(&[20]);
             counter.begin_add(5);
@@ -289,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn an_addition_of_unknown_outcome_must_count_at_all_nodes_or_at_none() {
+    fn an_indeterminate_addition_must_count_at_all_nodes_or_none() {
         let mut counter = acknowledged(&[20]);
         counter.begin_add(5);
         assert_eq!(
@@ -299,11 +291,11 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_addition_that_counts_breaks_only_our_own_rule() {
+    fn counting_a_rejected_addition_breaks_only_our_own_rule() {
         let verdict = |value| {
             let mut counter = acknowledged(&[3]);
             counter.begin_add(4);
-            counter.handle_refusal(4);
+            counter.handle_rejection(4);
             counter.handle_final_read(OperationId::default(), "n0", value);
             let problems = counter.verdict().problems;
             [
@@ -321,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_outside_the_sums_that_the_begun_additions_allow_is_a_problem() {
+    fn reads_must_stay_within_the_additions_started_so_far() {
         let mut counter = acknowledged(&[3]);
         counter.begin_add(-2);
         read(&mut counter, 10, "n1", -2);
@@ -348,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn overlapping_reads_may_show_sums_in_any_order() {
+    fn overlapping_reads_may_return_sums_in_any_order() {
         let mut counter = acknowledged(&[3, 4]);
         read(&mut counter, 90, "n1", 7);
         counter.handle_read([80, 100].map(Mark::at), "n1", 3);

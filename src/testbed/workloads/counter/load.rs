@@ -1,4 +1,4 @@
-//! `g-counter` and `pn-counter`: some operations add a number to a sum, the others read the sum.
+//! `g-counter` and `pn-counter`: clients add to a sum and read it.
 
 use hubcast::json::{Json, Object};
 
@@ -9,30 +9,28 @@ use crate::world::rng::Rng;
 /// The numbers that clients add.
 #[derive(Debug)]
 pub struct Deltas {
-    /// The smallest one.
     min: i64,
-    /// The share of the operations that add a number.
+    /// The fraction of operations that are additions.
     share: f64,
 }
 
-/// The maximum of these numbers. Maelstrom draws them from -5 up to, not including, 5.
+/// The largest delta. Maelstrom draws from `-5..5`.
 const MAX: i64 = 4;
 
-/// The numbers of `g-counter`, which subtracts nothing. Maelstrom takes the operations of
-/// `pn-counter`, half of which are additions, and leaves out those of negative numbers. These are
-/// a quarter of all operations, so one third of the remaining ones are additions.
+/// The deltas for `g-counter`. Maelstrom takes `pn-counter`'s operations and filters out the
+/// negative additions. Those are a quarter of the total, so a third of the rest are additions.
 pub const GROWING: Deltas = Deltas {
     min: 0,
     share: 1.0 / 3.0,
 };
 
-/// The numbers of `pn-counter`, half of which are negative.
+/// The deltas for `pn-counter`, half of which are negative.
 pub const BOTH: Deltas = Deltas {
     min: -5,
     share: 0.5,
 };
 
-/// The clients that add small numbers, and their checker.
+/// The counter load.
 #[derive(Debug)]
 pub struct Sum {
     deltas: Deltas,
@@ -40,7 +38,6 @@ pub struct Sum {
 }
 
 impl Sum {
-    /// Clients that add these numbers.
     pub fn new(deltas: Deltas) -> Sum {
         let checker = Counter::default();
         Sum { deltas, checker }
@@ -50,8 +47,7 @@ impl Sum {
 const ADD: usize = 0;
 const READ: usize = 1;
 
-/// A read of the sum. Maelstrom's client does not handle errors and timeouts, so each of them
-/// leaves an unknown outcome, even for a read.
+/// Maelstrom's client does not handle errors or timeouts, so even a read is not idempotent.
 fn read() -> Operation {
     Operation {
         kind: READ,
@@ -59,7 +55,6 @@ fn read() -> Operation {
     }
 }
 
-/// An operation that adds this number.
 fn add(delta: i64) -> Operation {
     Operation {
         kind: ADD,
@@ -103,7 +98,7 @@ impl Load for Sum {
         }
     }
 
-    fn answer_fields(&self, kind: usize) -> &'static [&'static str] {
+    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
         match kind {
             ADD => &[],
             _ => &["value"],
@@ -124,19 +119,20 @@ impl Load for Sum {
         };
         if operation.is_final {
             let read = operation.operation_id();
-            (self.checker).handle_final_read(read, &operation.node, sum);
+            self.checker.handle_final_read(read, &operation.node, sum);
         }
-        (self.checker).handle_read([operation.begun, operation.ended], &operation.node, sum);
+        self.checker
+            .handle_read([operation.begun, operation.ended], &operation.node, sum);
         Ok(())
     }
 
-    fn handle_refusal(&mut self, operation: &Operation, _code: i64) {
+    fn handle_rejection(&mut self, operation: &Operation, _code: i64) {
         if operation.kind == ADD {
-            self.checker.handle_refusal(operation.id);
+            self.checker.handle_rejection(operation.id);
         }
     }
 
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
         if let Some(sum) = body.get("value") {
             line.value("value", sum);
         }
@@ -156,8 +152,8 @@ mod tests {
     use super::*;
     use crate::workloads::tests::{encode_body, problems};
 
-    /// The problems of a run against nodes with one sum. `counts` returns how often the nth
-    /// addition counts. `shows` returns the sum that node 1 shows instead of the real one.
+    /// Runs against nodes that share one sum. `counts` says how often the nth addition is applied,
+    /// and `shows` maps the real sum to the one that node 1 returns.
     fn run(deltas: Deltas, counts: impl Fn(u64) -> i64, shows: impl Fn(i64) -> i64) -> Vec<String> {
         let (mut sum, mut added) = (0, 0);
         problems(&mut Sum::new(deltas), |node, request| {
@@ -178,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_shows_an_old_sum_is_caught() {
+    fn a_node_that_returns_a_stale_sum_is_caught() {
         let problems = run(GROWING, |_| 1, |sum| sum.min(20));
         assert!(problems[0].starts_with("n1's final read returned 20, but the acknowledged"));
         assert!(problems[1].starts_with("final reads differ: n0 returned "));
@@ -194,7 +190,7 @@ mod tests {
         );
     }
 
-    /// The share of additions among many operations.
+    /// Measures the fraction of operations that are additions.
     fn share(deltas: Deltas) -> f64 {
         const OPERATIONS: usize = 30_000;
         let (mut load, mut rng) = (Sum::new(deltas), Rng::new(1, "clients"));
@@ -203,13 +199,13 @@ mod tests {
     }
 
     #[test]
-    fn one_third_of_the_operations_add_in_g_counter_and_half_of_them_in_pn_counter() {
+    fn additions_are_a_third_of_g_counter_and_half_of_pn_counter() {
         assert!((0.32..0.35).contains(&share(GROWING)));
         assert!((0.49..0.51).contains(&share(BOTH)));
     }
 
     #[test]
-    fn each_error_and_timeout_leaves_an_unknown_outcome() {
+    fn errors_and_timeouts_leave_the_outcome_unknown() {
         let mut load = Sum::new(GROWING);
         assert!(!load.has_definite_errors());
         assert!(

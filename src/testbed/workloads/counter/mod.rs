@@ -6,8 +6,6 @@ pub mod load;
 use super::Entry;
 use load::{BOTH, GROWING, Sum};
 
-/// The entry of `g-counter`.
 pub const G_COUNTER: Entry = Entry::new(|_, _, _| Box::new(Sum::new(GROWING)), "sum");
 
-/// The entry of `pn-counter`.
 pub const PN_COUNTER: Entry = Entry::new(|_, _, _| Box::new(Sum::new(BOTH)), "sum");

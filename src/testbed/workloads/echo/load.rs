@@ -1,17 +1,15 @@
-//! The load and the checker of `echo`: clients send sentences with a random number, as Maelstrom's
-//! do, and each reply must have the text of its request.
+//! The load and checker for `echo`. As in Maelstrom, clients send a sentence with a random number,
+//! and the reply must repeat it.
 //!
-//! Maelstrom's checker compares the answer with the request if the outcome is known. A definite
-//! error is such an answer and has no text, so it makes the run invalid. An operation with an
-//! unknown outcome is ignored: one without an answer, with an indefinite error, or with an answer
-//! that Maelstrom refuses.
+//! Maelstrom compares the reply with the request whenever the outcome is known. A definite error is
+//! a known outcome that echoes nothing, so it makes the run invalid. Unknown outcomes are ignored:
+//! timeouts, indefinite errors and malformed replies.
 
 use hubcast::json::{Json, Object};
 
 use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
 use crate::world::rng::Rng;
 
-/// The clients that send sentences, and the wrong replies that they got.
 #[derive(Debug, Default)]
 pub struct Echo {
     problems: Problems,
@@ -45,23 +43,23 @@ impl Load for Echo {
         Some(request(fields.get("value")?.as_str()?.into()))
     }
 
-    fn answer_fields(&self, _kind: usize) -> &'static [&'static str] {
+    fn reply_fields(&self, _kind: usize) -> &'static [&'static str] {
         &["echo"]
     }
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        let Some(answer) = body.get("echo") else {
+        let Some(reply) = body.get("echo") else {
             return Err("replied to an echo without an echo field".into());
         };
         let (node, sent) = (&operation.node, &operation.fields[0].1);
-        if answer != sent {
-            let text = format!("{node} replied to the echo of {sent} with {answer}");
+        if reply != sent {
+            let text = format!("{node} replied to the echo of {sent} with {reply}");
             self.report(AnomalyKind::WrongEcho, operation, text);
         }
         Ok(())
     }
 
-    fn handle_refusal(&mut self, operation: &Operation, code: i64) {
+    fn handle_rejection(&mut self, operation: &Operation, code: i64) {
         let sent = &operation.fields[0].1;
         let text = format!(
             "the echo of {sent} failed with definite error {code}, but every echo must succeed"
@@ -69,7 +67,7 @@ impl Load for Echo {
         self.report(AnomalyKind::RejectedEcho, operation, text);
     }
 
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
         if let Some(echo) = body.get("echo") {
             line.value("echo", echo);
         }
@@ -80,8 +78,8 @@ impl Load for Echo {
     }
 }
 
-/// A request to send this text back. Without an answer its outcome is unknown, although it has no
-/// effect: Maelstrom's client has no idempotent operation here.
+/// An echo has no effect, but Maelstrom's client does not mark it idempotent, so a timeout leaves
+/// the outcome unknown.
 fn request(text: String) -> Operation {
     let text = Json::String(text.into());
     Operation {
@@ -97,17 +95,17 @@ mod tests {
     use crate::workloads::Rule;
     use crate::workloads::tests::executed;
 
-    /// Passes this answer to a request to send "hello" back.
-    fn answer(load: &mut Echo, body: &str) -> Result<(), String> {
+    /// Replies with `body` to an echo of "hello".
+    fn reply(load: &mut Echo, body: &str) -> Result<(), String> {
         let body = Json::parse(body.as_bytes()).expect("JSON");
         load.handle_ok(&executed(request("hello".into())), &body)
     }
 
     #[test]
-    fn the_answer_must_have_the_text_of_the_request() {
+    fn the_reply_must_repeat_the_request() {
         let mut load = Echo::default();
         for body in [r#"{"echo":"hello"}"#, r#"{"echo":["hello"]}"#] {
-            answer(&mut load, body).expect("an answer");
+            reply(&mut load, body).expect("an answer");
         }
         let problems = load.verdict().problems.select(&[Rule::Maelstrom]);
         assert_eq!(
@@ -117,17 +115,17 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_without_a_text_is_refused_and_leaves_an_unknown_outcome() {
+    fn a_reply_without_an_echo_field_is_rejected_and_ignored() {
         let mut load = Echo::default();
-        let refusal = answer(&mut load, "{}").expect_err("no answer");
-        assert_eq!(refusal, "replied to an echo without an echo field");
+        let rejection = reply(&mut load, "{}").expect_err("no answer");
+        assert_eq!(rejection, "replied to an echo without an echo field");
         assert_eq!(load.verdict().problems.all(), [""; 0]);
     }
 
     #[test]
     fn a_definite_error_makes_the_run_invalid() {
         let mut load = Echo::default();
-        load.handle_refusal(&request("hello".into()), 11);
+        load.handle_rejection(&request("hello".into()), 11);
         assert_eq!(
             load.verdict().problems.select(&[Rule::Maelstrom]),
             ["the echo of \"hello\" failed with definite error 11, but every echo must succeed"]
@@ -135,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_without_an_answer_has_an_unknown_outcome() {
+    fn a_timeout_leaves_the_outcome_unknown() {
         assert!(!request("hello".into()).is_idempotent);
     }
 }

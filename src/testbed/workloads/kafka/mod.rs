@@ -5,5 +5,7 @@ pub mod load;
 
 use super::Entry;
 
-/// The entry of `kafka`.
-pub const KAFKA: Entry = Entry::new(|_, draws, _| Box::new(load::Kafka::new(draws)), "record");
+pub const KAFKA: Entry = Entry::new(
+    |_, distribution, _| Box::new(load::Kafka::new(distribution)),
+    "record",
+);

@@ -1,49 +1,48 @@
-//! The checker of `lin-kv`: each key must be a [linearizable](crate::workloads::linearizable)
+//! The `lin-kv` checker: each key must be a [linearizable](crate::workloads::linearizable)
 //! register.
 //!
-//! As in Maelstrom, an operation that was refused with a definite error has not happened. One with
-//! an unknown outcome may have happened at any time after its beginning, or never. A read without
-//! an answer is ignored.
+//! As in Maelstrom, an operation that failed with a definite error did not happen. One with an
+//! unknown outcome may have happened at any time after it began, or never. Reads without a reply
+//! are ignored.
 //!
-//! So a node can lose a key unnoticed: Maelstrom takes null for any value, and ignores a read with an
-//! error. By the testbed's own rule, which is stricter, a key exists once a write to it has succeeded.
+//! Maelstrom also treats null as matching any value and ignores failed reads, so a node can lose a
+//! key unnoticed. Our stricter rule is that a key must exist once a write to it has succeeded.
 //!
-//! The searches have limits. If one reaches a limit, the verdict is *undecided*. The searches of a
-//! run take less than a minute in any case.
+//! If a search reaches a limit, the verdict is *undecided*. A run's searches always finish within a
+//! minute.
 
 use std::collections::BTreeMap;
 
 use crate::workloads::linearizable::{Action, Record, SearchResult, Span, explain, search};
 use crate::workloads::{AnomalyKind, Contradiction, MAX_NAMED, Mark, Problems, Verdict, name_some};
 
-/// The maximum number of steps of all searches of a run. They take less than a minute.
+/// The step budget for all of a run's searches, which keeps them under a minute.
 const MAX_STEPS: u64 = 3_000_000_000;
 
-/// The same for the explanations of the keys without an order.
+/// The step budget for finding counterexamples.
 const MAX_EXPLANATION_STEPS: u64 = 500_000_000;
 
-/// Both limits if the checker looks at a recorded history again. The searches take some tenths of a
-/// second.
+/// Replaces both budgets when replaying a recorded history. It takes a few tenths of a second.
 const FEW_STEPS: u64 = 10_000_000;
 
-/// The checker's state: all operations of a run.
+/// Every operation so far.
 #[derive(Debug, Default)]
 pub struct Registers {
     records: Vec<Record>,
-    /// For each key, the end of the first write that succeeded.
+    /// When each key's first successful write ended.
     written: BTreeMap<i64, Mark>,
-    /// For each key, the last change that succeeded: its end and its value.
+    /// The end and value of each key's last successful change.
     newest: BTreeMap<i64, (Mark, i64)>,
-    /// How many reads have shown an integer, and how many null.
+    /// How many reads returned an integer, and how many returned null.
     shown: [usize; 2],
-    /// Whether the searches end after [`FEW_STEPS`].
+    /// Whether searches stop after [`FEW_STEPS`].
     is_limited: bool,
     problems: Problems,
 }
 
 impl Registers {
-    /// Adds an operation that is about to begin. A read has no `action` yet. Returns the
-    /// operation's number.
+    /// Adds an operation that is about to begin, and returns its number. A read has no `action`
+    /// yet.
     pub fn add(&mut self, key: i64, action: Option<Action>) -> i64 {
         self.records.push(Record {
             key,
@@ -53,13 +52,12 @@ impl Registers {
         self.records.len() as i64 - 1
     }
 
-    /// `client` sends the request of an operation to `node`.
     pub fn handle_begin(&mut self, number: i64, client: usize, node: &str, at: Mark) {
         let record = &mut self.records[number as usize];
         (record.client, record.node, record.begun) = (client, node.to_owned(), Some(at));
     }
 
-    /// An operation has succeeded. `shown` is the value that a read showed.
+    /// Records a success. `shown` is the value returned, if it was a read.
     pub fn handle_ok(&mut self, number: i64, at: Mark, shown: Option<i64>) {
         let record = &mut self.records[number as usize];
         match shown {
@@ -73,20 +71,20 @@ impl Registers {
         }
     }
 
-    /// A read has shown null.
+    /// Records that a read returned null.
     pub fn handle_null(&mut self, number: i64) {
         self.shown[1] += 1;
         self.check_existence(number, "returned null for");
     }
 
-    /// The answer to an operation says that its key does not exist.
+    /// Records a key-does-not-exist error.
     pub fn handle_missing_key(&mut self, number: i64) {
         self.check_existence(number, "replied with error 20 (key does not exist) for");
     }
 
-    /// Reports the answer to an operation that cannot be right if the key exists.
+    /// Reports a reply that treats the key as missing, if it must exist.
     #[track_caller]
-    fn check_existence(&mut self, number: i64, answer: &str) {
+    fn check_existence(&mut self, number: i64, reply: &str) {
         let Record {
             key, node, begun, ..
         } = &self.records[number as usize];
@@ -96,29 +94,28 @@ impl Registers {
             let newest = self.newest.get(key).filter(|(at, _)| *begun > Some(*at));
             let value = newest.map(|(_, value)| format!("; the last write set it to {value}"));
             self.problems.add_stricter(format!(
-                "{node} {answer} key {key} after a write to it had succeeded{}",
+                "{node} {reply} key {key} after a write to it had succeeded{}",
                 value.unwrap_or_default()
             ));
         }
     }
 
-    /// The searches need not be complete: the run has its verdict already.
+    /// Cuts the searches short, for a run whose verdict is already known.
     pub fn limit_searches(&mut self) {
         self.is_limited = true;
     }
 
-    /// A definite error has answered an operation: it has not happened, and never will.
-    pub fn handle_refusal(&mut self, number: i64) {
+    /// Records a definite error: the operation did not happen, and never will.
+    pub fn handle_rejection(&mut self, number: i64) {
         self.records[number as usize].action = None;
     }
 
-    /// The verdict on all operations so far.
     pub fn verdict(&self) -> Verdict {
         let mut keys: BTreeMap<i64, Vec<&Record>> = BTreeMap::new();
         for record in self.records.iter().filter(|record| record.span().is_some()) {
             keys.entry(record.key).or_default().push(record);
         }
-        // The short histories come first, because a long one may need all steps.
+        // Check short histories first, because a long one may use up the budget.
         let mut keys: Vec<(i64, Vec<&Record>)> = keys.into_iter().collect();
         keys.sort_by_key(|(_, records)| records.len());
         let mut verdict = self.problems.verdict();
@@ -130,9 +127,10 @@ impl Registers {
                  value"
             ));
         }
-        let (mut steps, mut explanation_steps) = match self.is_limited {
-            true => (FEW_STEPS, FEW_STEPS),
-            false => (MAX_STEPS, MAX_EXPLANATION_STEPS),
+        let (mut steps, mut explanation_steps) = if self.is_limited {
+            (FEW_STEPS, FEW_STEPS)
+        } else {
+            (MAX_STEPS, MAX_EXPLANATION_STEPS)
         };
         let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
         for (key, records) in &keys {
@@ -181,9 +179,8 @@ mod tests {
     use crate::workloads::Rule;
     use crate::workloads::linearizable::tests::MAX_FLAGS;
 
-    /// The verdict on a history of key 7. Each operation has a client, an action, a beginning and an
-    /// end, in ms. The end is 0 if there is no answer. Client c3 sends its requests to node n3, and so
-    /// on.
+    /// Checks a history of (client, action, start, end) on key 7. Times are in ms, and an end of 0
+    /// means no reply. Client c3 talks to n3, and so on.
     fn verdict(history: &[(usize, Action, u64, u64)]) -> Verdict {
         let mut registers = Registers::default();
         for &(client, action, begun, ended) in history {
@@ -199,7 +196,7 @@ mod tests {
     use Action::{Cas, Read, Write};
 
     #[test]
-    fn the_explanation_of_a_stale_read_has_the_write_that_it_missed() {
+    fn a_stale_read_is_explained_with_the_write_it_missed() {
         let found = verdict(&[
             (1, Write(1), 10, 20),
             (2, Write(4), 30, 40),
@@ -221,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_write_without_an_answer_can_explain_one_change_but_not_two() {
+    fn a_timed_out_write_can_explain_one_change_but_not_two() {
         let mut history = vec![
             (1, Write(1), 10, 20),
             (2, Write(4), 30, 0),
@@ -239,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_was_written_exists_by_the_testbeds_own_rule() {
+    fn a_written_key_must_exist_under_our_own_rule() {
         let mut registers = Registers::default();
         let mut begin = |action, at| {
             let number = registers.add(7, action);
@@ -273,8 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_cas_that_replace_the_same_value_the_explanation_does_not_say_that_it_was_another_one()
-    {
+    fn explains_two_cas_from_the_same_value() {
         let found = verdict(&[
             (1, Write(2), 10, 20),
             (2, Cas(2, 4), 30, 50),

@@ -11,7 +11,6 @@ const GROUP: Group = Group {
     reason: "two clients of each node share a key",
 };
 
-/// The entry of `lin-kv`.
 pub const LIN_KV: Entry = Entry {
     group: Some(GROUP),
     ..Entry::new(|_, _, nodes| Box::new(load::LinKv::new(nodes)), "command")

@@ -1,15 +1,15 @@
-//! The explanation for a key that is not linearizable: a short part of its history that has no
-//! order by itself.
+//! Explains why a key is not linearizable, by finding a short part of its history that has no valid
+//! order on its own.
 //!
-//! Three steps make the part short:
+//! The history is shrunk in three steps:
 //!
-//! 1. The history ends with the first operation that fits in no order.
-//! 2. It begins as late as possible. The register may have any value then.
-//! 3. Operations in between are left out as long as the rest still has no order. If such an
-//!    operation could have changed the value, it is not just left out: there must be no order
-//!    whether it happened or not, at any time.
+//! 1. End it at the first operation that cannot be ordered.
+//! 2. Start it as late as possible, allowing any initial value.
+//! 3. Remove operations in between, as long as the rest still has no order. One that could have
+//!    changed the value is made optional instead: there must be no order whether or when it
+//!    happened.
 //!
-//! Each step is a series of [searches](search), which share a limit.
+//! Each step is a series of [searches](search), which share a budget.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -20,41 +20,35 @@ use super::Record;
 use super::search::{Action, SearchResult, Span, Value, search};
 use crate::workloads::{OperationId, join_with_or};
 
-/// The maximum number of operations that an explanation shows. If there are more, it shows the
-/// newest.
+/// A longer explanation shows only this many of its newest operations.
 const MAX_SHOWN: usize = 20;
 
-/// The explanation: operations on one key that have no order.
+/// A counterexample: operations on one key that cannot be ordered.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Disorder {
-    /// The key.
     pub key: i64,
-    /// The operations in the order in which they began, and at the end the one that fits in no
-    /// order.
+    /// In start order, except that the impossible operation comes last.
     pub operations: Vec<Shown>,
-    /// The values that the key can have had during the last operation, ascending. If the list is
-    /// empty, the key had no value. `None` if the search for these values took too long.
+    /// The values that the key could have had during the last operation, sorted. Empty if it had no
+    /// value, and `None` if the search took too long.
     pub possible: Option<Vec<i64>>,
-    /// Further such values, which are possible only because of operations that are not shown.
+    /// Values that are possible only because of operations that are not shown.
     pub others: Vec<i64>,
 }
 
-/// An operation of an explanation.
+/// An operation in a counterexample.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Shown {
-    /// The operation in the run.
     pub id: OperationId,
-    /// The node that got the request.
     pub node: String,
-    /// The time of the answer. `None` if there was none.
+    /// When the reply arrived, if it did.
     pub ended: Option<Instant>,
     /// The effect that the operation had, or may have had.
     pub action: Action,
 }
 
-/// Finds a short part of a key's history that has no order. `last` is the first operation that fits
-/// in no order. The searches take their steps from `steps`. If there are none left, the part stays
-/// long.
+/// Finds a short counterexample in a key's history, given the first operation that cannot be
+/// ordered (`last`). If the `steps` budget runs out, the result is longer.
 pub fn explain(
     key: i64,
     records: &[&Record],
@@ -72,7 +66,8 @@ pub fn explain(
     let newest = shown.len().saturating_sub(MAX_SHOWN);
     Disorder {
         key,
-        operations: (shown[newest..].iter())
+        operations: shown[newest..]
+            .iter()
             .filter_map(|&index| Shown::new(records[index]))
             .collect(),
         possible: (*steps > 0).then_some(possible),
@@ -85,8 +80,8 @@ pub fn explain(
 struct Part {
     /// The operations, each with its index in the whole history.
     spans: Vec<(usize, Span)>,
-    /// Whether this is the beginning of the history, when the key has no value. Otherwise the key
-    /// may have any value at first.
+    /// Whether the part starts with the history, when the key has no value. Otherwise any initial
+    /// value is allowed.
     is_from_start: bool,
 }
 
@@ -100,12 +95,12 @@ impl Part {
         search(&spans, &start, steps)
     }
 
-    /// Whether there may be an order. This is also so if the search reaches a limit.
+    /// Also true if the search gives up.
     fn may_have_order(&self, steps: &mut u64) -> bool {
         !matches!(self.search(steps), SearchResult::NoOrder { .. })
     }
 
-    /// The values in its operations, ascending.
+    /// The values that its operations mention.
     fn values(&self) -> BTreeSet<i64> {
         self.spans
             .iter()
@@ -114,17 +109,19 @@ impl Part {
             .collect()
     }
 
-    /// Where the operation with this index in the whole history is in the part.
-    fn place_of(&self, operation: usize) -> usize {
-        let place = self.spans.iter().position(|(index, _)| *index == operation);
-        place.expect("the operation is in the part")
+    /// Maps an index in the whole history to a position in this part.
+    fn position_of(&self, operation: usize) -> usize {
+        self.spans
+            .iter()
+            .position(|(index, _)| *index == operation)
+            .expect("the operation is in the part")
     }
 
-    /// The values that a read could have shown at the time of the operation `last`.
+    /// The values that a read could have returned in place of `last`.
     fn possible_values(&self, last: usize, steps: &mut u64) -> Vec<i64> {
         let is_possible = |value: &i64| {
             let mut part = self.clone();
-            part.spans[self.place_of(last)].1.action = Action::Read(*value);
+            part.spans[self.position_of(last)].1.action = Action::Read(*value);
             part.search(steps) == SearchResult::Order
         };
         self.values().into_iter().filter(is_possible).collect()
@@ -132,14 +129,14 @@ impl Part {
 
     /// Removes the operations with an unknown outcome that no other operation depends on.
     fn without_unneeded(mut self, last: usize, steps: &mut u64) -> Part {
-        for place in (0..self.spans.len()).rev() {
-            if self.spans[place].1.ended.is_some() {
+        for position in (0..self.spans.len()).rev() {
+            if self.spans[position].1.ended.is_some() {
                 continue;
             }
             let mut rest = self.clone();
-            rest.spans.remove(place);
-            let last = rest.place_of(last);
-            // If another operation depends on the removed one, it fits in no order now.
+            rest.spans.remove(position);
+            let last = rest.position_of(last);
+            // If another operation depended on the removed one, the search now fails there instead.
             if rest.search(steps) == (SearchResult::NoOrder { last }) {
                 self = rest;
             }
@@ -147,40 +144,43 @@ impl Part {
         self
     }
 
-    /// Gives an operation an unknown outcome. It can still explain other answers, but need not be
-    /// in the order. A read explains nothing, so it is removed.
-    fn make_optional(&mut self, place: usize) {
-        self.spans[place].1.ended = None;
-        if let Action::Read(_) = self.spans[place].1.action {
-            self.spans.remove(place);
+    /// Makes an operation's outcome unknown, so that it can still explain other replies but need
+    /// not be ordered. A read explains nothing, so it is removed.
+    fn make_optional(&mut self, position: usize) {
+        self.spans[position].1.ended = None;
+        if let Action::Read(_) = self.spans[position].1.action {
+            self.spans.remove(position);
         }
     }
 }
 
-/// The part that begins as late as possible, with few operations that must be in the order.
+/// Finds the latest-starting part with no order, and makes as much of it optional as possible.
 fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     let end = spans[last].ended;
-    // The operations up to the end of `last`, in the order in which they begin.
+    // The operations that start before `last` ends, in start order.
     let whole: Vec<usize> = (0..spans.len())
         .filter(|&index| Some(spans[index].begun) < end)
         .collect();
-    // The part with the last `count` operations, and with those that were open when it begins.
+    // The last `count` operations, plus those still open when the first of them starts.
     let newest = |count: usize| {
         let is_from_start = count >= whole.len();
-        let start = match is_from_start {
-            true => 0,
-            false => spans[whole[whole.len() - count]].begun,
+        let start = if is_from_start {
+            0
+        } else {
+            spans[whole[whole.len() - count]].begun
         };
-        let open = whole.iter().map(|&index| (index, spans[index]));
-        let open = open.filter(|(_, span)| span.ended.is_none_or(|ended| ended >= start));
         let mut part = Part {
-            spans: open.collect(),
+            spans: whole
+                .iter()
+                .map(|&index| (index, spans[index]))
+                .filter(|(_, span)| span.ended.is_none_or(|ended| ended >= start))
+                .collect(),
             is_from_start,
         };
-        for place in (0..part.spans.len()).rev() {
-            let span = part.spans[place].1;
+        for position in (0..part.spans.len()).rev() {
+            let span = part.spans[position].1;
             if span.begun < start || span.ended > end {
-                part.make_optional(place);
+                part.make_optional(position);
             }
         }
         part
@@ -193,17 +193,18 @@ fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     let (mut few, mut many) = (count / 2, count.min(whole.len()));
     while few + 1 < many {
         let middle = (few + many) / 2;
-        match newest(middle).may_have_order(steps) {
-            true => few = middle,
-            false => many = middle,
+        if newest(middle).may_have_order(steps) {
+            few = middle;
+        } else {
+            many = middle;
         }
     }
     let mut part = newest(many);
-    for place in (0..part.spans.len()).rev() {
-        let (index, span) = part.spans[place];
+    for position in (0..part.spans.len()).rev() {
+        let (index, span) = part.spans[position];
         if index != last && span.ended.is_some() {
             let mut rest = part.clone();
-            rest.make_optional(place);
+            rest.make_optional(position);
             if !rest.may_have_order(steps) {
                 part = rest;
             }
@@ -225,7 +226,7 @@ impl Shown {
         })
     }
 
-    /// The operation in words, without its client.
+    /// Describes the operation, without its client.
     pub fn text(&self) -> String {
         match (self.action, self.ended) {
             (Action::Read(value), _) => format!("read {value}"),
@@ -236,7 +237,6 @@ impl Shown {
         }
     }
 
-    /// The times of the beginning and the end.
     fn times(&self) -> String {
         let begun = self.id.begun.time.as_secs_f64();
         match self.ended {
@@ -246,8 +246,8 @@ impl Shown {
     }
 }
 
-/// The values in words: "1, 2 or 3".
-fn spell(values: &[i64]) -> String {
+/// Formats values as "1, 2 or 3".
+fn format_values(values: &[i64]) -> String {
     let values: Vec<String> = values.iter().map(i64::to_string).collect();
     join_with_or(&values)
 }
@@ -261,15 +261,15 @@ impl Disorder {
         format!("key {key} is not linearizable: c{client} {did} at {node} ({times}), when {why}")
     }
 
-    /// The reason why the last operation fits in no order: the values that the key can have had
-    /// then.
+    /// Explains why the last operation is impossible, from the values that the key could have had.
     pub fn why(&self) -> String {
         let others = match &self.others[..] {
             [] => String::new(),
-            others => format!(", or {} through other operations", spell(others)),
+            others => format!(", or {} through other operations", format_values(others)),
         };
         let possible = self.possible.as_deref();
-        // These are the values that a read could have shown. A cas can be wrong nevertheless.
+        // These are the values that a read could have returned. A cas from one of them can still be
+        // wrong.
         if let Some(Action::Cas(from, to)) = self.operations.last().map(|last| last.action)
             && possible.is_some_and(|values| values.contains(&from))
         {
@@ -278,11 +278,14 @@ impl Disorder {
         match possible {
             None => "no ordering of the operations allows this".into(),
             Some([]) => format!("it had no value{others}"),
-            Some(values) => format!("its value can only have been {}{others}", spell(values)),
+            Some(values) => format!(
+                "its value can only have been {}{others}",
+                format_values(values)
+            ),
         }
     }
 
-    /// All operations, one on each line.
+    /// Lists the operations, one per line.
     pub fn text(&self) -> String {
         let mut text = format!(
             "these operations on key {} cannot be linearized:\n",

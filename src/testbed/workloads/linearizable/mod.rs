@@ -1,15 +1,14 @@
-//! The search for an order of the operations on a register.
+//! Linearizability checking for registers.
 //!
-//! A register is *linearizable* if its operations have an order that explains all answers and keeps
-//! real time (Herlihy and Wing, 1990). To keep real time means: if one operation ended before
-//! another one began, it is also the earlier one in the order.
+//! A register is *linearizable* if its operations have an order that explains all replies and
+//! respects real time (Herlihy and Wing, 1990): an operation that ended before another began must
+//! come first.
 //!
-//! Linearizability is local, so each key is looked at alone. [`search()`] looks for an order of the
-//! key's operations. If there is none, [`explain()`] finds a short part of the history that has none
-//! either.
+//! Linearizability is local, so each key is checked separately. [`search()`] looks for an order. If
+//! there is none, [`explain()`] finds a short counterexample.
 //!
-//! The time of the search grows linearly with the length of the history. In the worst case it grows
-//! exponentially with the number of operations at the same time. Therefore the search has limits.
+//! The search is linear in the length of the history, but can be exponential in the number of
+//! concurrent operations, so it has limits.
 
 mod explain;
 mod search;
@@ -18,21 +17,21 @@ use super::Mark;
 pub use explain::{Disorder, explain};
 pub use search::{Action, SearchResult, Span, search};
 
-/// An operation of a client.
+/// A client operation on a register.
 #[derive(Debug, Default)]
 pub struct Record {
     pub key: i64,
-    /// `None` for a read without an answer, and for an operation that has not happened.
+    /// `None` for a read without a reply, or an operation that did not happen.
     pub action: Option<Action>,
     pub client: usize,
     pub node: String,
     pub begun: Option<Mark>,
-    /// The moment at which the operation succeeded.
+    /// Only set on success.
     pub ended: Option<Mark>,
 }
 
 impl Record {
-    /// The operation for the search. `None` if it has not happened, or need not be in the order.
+    /// The operation as the search sees it, or `None` if the search can ignore it.
     pub fn span(&self) -> Option<Span> {
         Some(Span {
             action: self.action?,

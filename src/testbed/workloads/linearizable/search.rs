@@ -1,23 +1,22 @@
-//! The search for an order of one register's operations.
+//! Searches for a valid order of one register's operations.
 //!
-//! The order must explain all answers, and it must keep real time: if one operation ended before
-//! another one began, it is also the earlier one in the order.
+//! The order must explain all replies and respect real time: an operation that ended before another
+//! began must come first.
 //!
-//! The search goes through the history once. It keeps all *configurations* that explain the history
-//! so far. A configuration consists of the register's value and the state of the *open* operations,
-//! which have begun and not ended. When an operation ends, it must be in the order. If it is not,
-//! the search adds open operations to the order until it is. If that is possible from no
-//! configuration, there is no order. This algorithm is *just-in-time linearization* (Lowe, "Testing
-//! for linearizability", 2017).
+//! The search makes one pass over the history, tracking every *configuration* that explains it so
+//! far. A configuration is the register's value plus the state of the *open* operations, which have
+//! begun but not ended. When an operation ends, the search linearizes open operations until that
+//! one is included. If no configuration allows this, there is no order. This is *just-in-time
+//! linearization* (Lowe, "Testing for linearizability", 2017).
 //!
-//! The number of configurations decides the time. In the worst case it doubles with each open
+//! The running time depends on the number of configurations, which can double with each open
 //! operation. Four rules keep it small:
 //!
-//! - A read changes nothing, so it is in the order as soon as the register has its value.
-//! - A write can always stand right before another write, where no other operation notices it. So
-//!   once the register is written, all open writes are *settled*: they need no place any more, but
-//!   may still take effect.
-//! - Of several open operations with the same effect, the one that ends first is used first.
+//! - A read changes nothing, so it is linearized as soon as the register has its value.
+//! - A write can always go directly before another write, where nothing observes it. So once the
+//!   register is written, all open writes are *settled*: they no longer need a place, but may still
+//!   take effect.
+//! - Among open operations with the same effect, the one that ends first is used first.
 //! - A configuration has two *flags* for an open operation: it is *pending* if it still needs a
 //!   place in the order, and *used* if it has taken effect. A configuration is dropped if another
 //!   one has the same value and a subset of its flags.
@@ -27,19 +26,17 @@
 
 use std::collections::VecDeque;
 
-/// The effect of an operation on the register, as its answer shows it.
+/// An operation's effect on the register, according to its reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// A read that showed this value.
     Read(i64),
-    /// A write of this value.
     Write(i64),
-    /// A compare-and-set that replaced the first value by the second one.
+    /// A compare-and-set from the first value to the second.
     Cas(i64, i64),
 }
 
 impl Action {
-    /// The value that the register must have before the operation. `None` if it may have any.
+    /// The value that the register must hold beforehand, if it matters.
     pub fn required_value(self) -> Option<i64> {
         match self {
             Action::Read(value) | Action::Cas(value, _) => Some(value),
@@ -47,61 +44,56 @@ impl Action {
         }
     }
 
-    /// The value that the register has after the operation.
+    /// The register's value afterwards.
     pub fn new_value(self) -> i64 {
         match self {
             Action::Read(value) | Action::Write(value) | Action::Cas(_, value) => value,
         }
     }
 
-    /// Whether the operation keeps the value. This is so for reads, and if both values of a
-    /// compare-and-set are equal.
+    /// True for reads, and for a compare-and-set whose two values are equal.
     fn is_read_only(self) -> bool {
         self.required_value() == Some(self.new_value())
     }
 }
 
-/// An operation on the register. Its moments are indices in the history.
+/// An operation on the register. Its start and end are indices into the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
     /// The effect that the operation had, or may have had.
     pub action: Action,
-    /// The beginning.
     pub begun: u64,
-    /// The end. `None` if the outcome is unknown.
+    /// `None` if the outcome is unknown.
     pub ended: Option<u64>,
 }
 
-/// The value of a register. `None` if it has no value yet, or one that no operation names.
+/// `None` if the register has no value yet, or one that no operation mentions.
 pub type Value = Option<i64>;
 
-/// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SearchResult {
-    /// There is an order.
     Order,
-    /// There is no order. The operations that had begun by the end of `last` have none already.
+    /// There is no order, even for just the operations that started before `last` ended.
     NoOrder {
-        /// The index of this operation.
+        /// An index into the operations.
         last: usize,
     },
-    /// The search has reached this limit.
     GaveUp(Limit),
 }
 
-/// The limits of the search.
+/// Why a search gave up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// The limit [`MAX_CONFIGURATIONS`].
+    /// It exceeded [`MAX_CONFIGURATIONS`].
     Configurations,
-    /// The number of steps that the caller allows.
+    /// It used up the caller's step budget.
     Steps,
-    /// The limit [`MAX_FLAGS`].
+    /// It exceeded [`MAX_FLAGS`].
     Open,
 }
 
 impl Limit {
-    /// The resource that the search lacks, in words.
+    /// What the search would have needed.
     pub fn text(self) -> &'static str {
         match self {
             Limit::Configurations => "too much memory",
@@ -111,10 +103,10 @@ impl Limit {
     }
 }
 
-/// The maximum number of configurations at a time. One needs 48 bytes.
+/// The cap on live configurations, which take 48 bytes each.
 pub const MAX_CONFIGURATIONS: usize = 1 << 20;
 
-/// The maximum number of flags of all open operations. A read has one, any other operation two.
+/// The cap on flags across all open operations. A read uses one, and anything else two.
 pub const MAX_FLAGS: usize = 256;
 
 /// A set of flags.
@@ -168,9 +160,9 @@ struct OpenOperation {
     operation: usize,
     action: Action,
     ended: u64,
-    /// The flag for *pending*: the operation still needs a place in the order.
+    /// Set while the operation still needs a place in the order.
     pending: Flags,
-    /// The flag for *used*: the operation has taken effect.
+    /// Set once the operation has taken effect.
     used: Flags,
 }
 
@@ -182,26 +174,26 @@ struct Frontier {
 }
 
 impl Frontier {
-    /// Adds a configuration, unless a present one makes it redundant. Returns whether it was added.
-    /// Removes the configurations that it makes redundant.
+    /// Adds a configuration unless an existing one makes it redundant, and removes any that it
+    /// makes redundant in turn. Returns whether it was added.
     fn add(&mut self, new: Configuration, steps: &mut u64) -> bool {
-        let place = self
+        let position = self
             .by_value
             .iter()
-            .position(|(value, _)| *value == new.value);
-        let place = place.unwrap_or_else(|| {
-            self.by_value.push((new.value, Vec::new()));
-            self.by_value.len() - 1
-        });
-        let alike = &mut self.by_value[place].1;
-        *steps = steps.saturating_sub(1 + alike.len() as u64);
-        if alike.iter().any(|old| old.is_subset(new.flags)) {
+            .position(|(value, _)| *value == new.value)
+            .unwrap_or_else(|| {
+                self.by_value.push((new.value, Vec::new()));
+                self.by_value.len() - 1
+            });
+        let same_value = &mut self.by_value[position].1;
+        *steps = steps.saturating_sub(1 + same_value.len() as u64);
+        if same_value.iter().any(|old| old.is_subset(new.flags)) {
             return false;
         }
-        self.count -= alike.len();
-        alike.retain(|old| !new.flags.is_subset(*old));
-        alike.push(new.flags);
-        self.count += alike.len();
+        self.count -= same_value.len();
+        same_value.retain(|old| !new.flags.is_subset(*old));
+        same_value.push(new.flags);
+        self.count += same_value.len();
         true
     }
 
@@ -213,21 +205,19 @@ impl Frontier {
     }
 }
 
-/// The state of a search.
 #[derive(Debug)]
 struct Search<'a> {
     configurations: Frontier,
-    /// The open operations, in the order in which they end.
+    /// The open operations, sorted by end.
     open: Vec<OpenOperation>,
     free_flags: Vec<usize>,
-    /// The number of steps that are left. A step compares two configurations, or changes one for an
-    /// open operation.
+    /// The remaining budget. A step compares two configurations, or updates one for an open
+    /// operation.
     steps: &'a mut u64,
 }
 
-/// Searches for an order of these operations on a register. Before them, the register has any one
-/// of the values in `start`. The search takes its steps from `steps`. About a hundred million steps
-/// take a second.
+/// Searches for an order of `operations`, starting from any value in `start`. The work is charged
+/// to `steps`, at about a hundred million steps per second.
 pub fn search(operations: &[Span], start: &[Value], steps: &mut u64) -> SearchResult {
     let mut events: Vec<(u64, usize)> = Vec::with_capacity(operations.len() * 2);
     for (index, operation) in operations.iter().enumerate() {
@@ -243,13 +233,16 @@ pub fn search(operations: &[Span], start: &[Value], steps: &mut u64) -> SearchRe
     };
     for &value in start {
         let flags = Flags::default();
-        (search.configurations).add(Configuration { value, flags }, search.steps);
+        search
+            .configurations
+            .add(Configuration { value, flags }, search.steps);
     }
     for (time, index) in events {
         let operation = &operations[index];
-        let step = match operation.begun == time {
-            true => search.handle_begin(index, operation),
-            false => search.handle_end(index),
+        let step = if operation.begun == time {
+            search.handle_begin(index, operation)
+        } else {
+            search.handle_end(index)
         };
         if let Err(found) = step {
             return found;
@@ -259,32 +252,35 @@ pub fn search(operations: &[Span], start: &[Value], steps: &mut u64) -> SearchRe
 }
 
 impl Search<'_> {
-    /// An operation begins.
     fn handle_begin(&mut self, index: usize, operation: &Span) -> Result<(), SearchResult> {
         let action = operation.action;
-        let is_answered = operation.ended.is_some();
-        if action.is_read_only() && !is_answered {
+        let has_reply = operation.ended.is_some();
+        if action.is_read_only() && !has_reply {
             return Ok(());
         }
-        let mut flag = |is_needed| match is_needed {
-            true => {
-                (self.free_flags.pop().map(Flags::one)).ok_or(SearchResult::GaveUp(Limit::Open))
+        let mut flag = |is_needed| {
+            if is_needed {
+                self.free_flags
+                    .pop()
+                    .map(Flags::one)
+                    .ok_or(SearchResult::GaveUp(Limit::Open))
+            } else {
+                Ok(Flags::default())
             }
-            false => Ok(Flags::default()),
         };
         let open = OpenOperation {
             operation: index,
             action,
             ended: operation.ended.unwrap_or(u64::MAX),
-            pending: flag(is_answered)?,
+            pending: flag(has_reply)?,
             used: flag(!action.is_read_only())?,
         };
-        let place = self.open.partition_point(|other| other.ended <= open.ended);
-        self.open.insert(place, open);
+        let position = self.open.partition_point(|other| other.ended <= open.ended);
+        self.open.insert(position, open);
         // All configurations with the same value change in the same way, so none becomes redundant.
         for (value, all) in &mut self.configurations.by_value {
             let is_done = action.is_read_only() && *value == action.required_value();
-            if is_answered && !is_done {
+            if has_reply && !is_done {
                 all.iter_mut()
                     .for_each(|flags| *flags = flags.with(open.pending));
             }
@@ -292,18 +288,18 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// An operation ends, so it must be in the order.
+    /// Keeps only the configurations in which the operation can be linearized by now.
     fn handle_end(&mut self, index: usize) -> Result<(), SearchResult> {
         let is_same = |open: &OpenOperation| open.operation == index;
-        let place = self.open.iter().position(is_same).expect("it has begun");
-        let ended = self.open[place];
+        let position = self.open.iter().position(is_same).expect("it has begun");
+        let ended = self.open[position];
         let is_write = matches!(ended.action, Action::Write(_));
-        let others = self
+        let pending_others = self
             .open
             .iter()
-            .filter(|open| !matches!(open.action, Action::Write(_)));
-        let pending_others = others.fold(Flags::default(), |flags, open| flags.with(open.pending));
-        // Once the operation is in the order and has ended, its flags have no meaning.
+            .filter(|open| !matches!(open.action, Action::Write(_)))
+            .fold(Flags::default(), |flags, open| flags.with(open.pending));
+        // Once the operation is linearized and has ended, its flags no longer matter.
         let both = ended.pending.with(ended.used);
         let (mut done, mut seen) = (Frontier::default(), Frontier::default());
         let mut queue = VecDeque::new();
@@ -319,14 +315,17 @@ impl Search<'_> {
             }
         }
         while let Some(configuration) = queue.pop_front() {
-            // Other operations before this write only help if one of them is pending.
+            // Putting other operations before this write only helps if one of them is pending.
             let is_last = is_write && !configuration.flags.intersects(pending_others);
             let next = self.successors(&configuration);
-            *self.steps = (self.steps).saturating_sub((1 + next.len() * self.open.len()) as u64);
+            *self.steps = self
+                .steps
+                .saturating_sub((1 + next.len() * self.open.len()) as u64);
             for (operation, next) in next {
-                let is_in_order = match ended.action.is_read_only() {
-                    true => !next.flags.intersects(ended.pending),
-                    false => operation == index,
+                let is_in_order = if ended.action.is_read_only() {
+                    !next.flags.intersects(ended.pending)
+                } else {
+                    operation == index
                 };
                 if is_in_order {
                     done.add(next.without(both), self.steps);
@@ -345,14 +344,14 @@ impl Search<'_> {
             return Err(SearchResult::NoOrder { last: index });
         }
         self.configurations = done;
-        self.open.remove(place);
+        self.open.remove(position);
         self.free_flags
             .extend((0..MAX_FLAGS).filter(|&flag| both.intersects(Flags::one(flag))));
         Ok(())
     }
 
-    /// The configurations after one more open operation has taken effect, each with the index of
-    /// this operation.
+    /// The configurations reached by applying one more open operation, each with that operation's
+    /// index.
     fn successors(&self, from: &Configuration) -> Vec<(usize, Configuration)> {
         let mut tried: Vec<Action> = Vec::new();
         let mut all = Vec::new();

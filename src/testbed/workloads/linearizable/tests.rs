@@ -2,13 +2,16 @@ pub use super::search::MAX_FLAGS;
 use super::search::{Action, Limit, SearchResult, Span, Value, search};
 use crate::world::rng::Rng;
 
-/// Whether the operations in `left` have an order. Tries all orders.
+/// Whether the operations in `left` have a valid order, by brute force.
 fn has_order(left: &[Span], value: Value) -> bool {
     if left.iter().all(|operation| operation.ended.is_none()) {
         return true;
     }
-    let ends = left.iter().filter_map(|operation| operation.ended);
-    let first_end = ends.min().expect("an answered operation");
+    let first_end = left
+        .iter()
+        .filter_map(|operation| operation.ended)
+        .min()
+        .expect("a completed operation");
     (0..left.len()).any(|next| {
         let Span { action, begun, .. } = left[next];
         let fits = action
@@ -20,7 +23,7 @@ fn has_order(left: &[Span], value: Value) -> bool {
     })
 }
 
-/// A few operations of one to four clients. The answers are random, from up to three values.
+/// A few operations by one to four clients, with random replies from up to three values.
 fn random_history(rng: &mut Rng) -> Vec<Span> {
     let values = 1 + rng.below(3);
     let clients = 1 + rng.below(4) as usize;
@@ -32,7 +35,7 @@ fn random_history(rng: &mut Rng) -> Vec<Span> {
         time += 1;
         let client = rng.below(clients as u64) as usize;
         match open[client].take() {
-            // One operation in eight gets no answer.
+            // One operation in eight gets no reply.
             Some(operation) if rng.chance(0.875) => operations[operation].ended = Some(time),
             Some(_) => {}
             None if operations.len() < count => {
@@ -63,7 +66,7 @@ fn random_history(rng: &mut Rng) -> Vec<Span> {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_search_finds_an_order_exactly_if_there_is_one() {
+fn the_search_agrees_with_brute_force() {
     let mut rng = Rng::new(1, "histories");
     let mut with_order = 0;
     const HISTORIES: usize = 20_000;

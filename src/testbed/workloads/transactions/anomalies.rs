@@ -1,8 +1,8 @@
-//! The anomalies of a history by kind.
+//! A history's anomalies, grouped by kind.
 
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems};
 
-/// The maximum number of anomalies of one kind that are stored. All further ones are only counted.
+/// How many anomalies are stored per kind. The rest are only counted.
 const MAX_STORED: usize = 20;
 
 /// The anomalies of a history that its consistency models forbid.
@@ -15,24 +15,24 @@ pub struct Anomalies {
 #[derive(Clone, Debug)]
 struct Kind {
     name: AnomalyKind,
-    /// The first ones. A node that makes a mistake makes it again.
+    /// Only the first few, since bugs tend to repeat.
     stored: Vec<Anomaly>,
-    /// The number of all anomalies of this kind.
+    /// Includes those that were not stored.
     count: usize,
 }
 
 /// Transactions that contradict each other.
 #[derive(Clone, Debug)]
 pub struct Anomaly {
-    /// The numbers of the transactions. The first one stands for them all.
+    /// The transactions' numbers. The first one identifies the anomaly.
     pub txns: Vec<usize>,
-    /// The reason, as a sentence without its end.
+    /// The reason, without a final full stop.
     pub text: String,
-    /// The steps of the transactions, as further sentences.
+    /// Additional sentences that list the transactions' steps.
     pub steps: String,
 }
 
-/// Names transactions that contradict each other, and says why.
+/// Builds a contradiction between `txns`, explained by `text`.
 pub fn contradict(
     kind: AnomalyKind,
     txns: &[usize],
@@ -51,31 +51,34 @@ pub fn contradict(
 }
 
 impl Anomalies {
-    /// Adds an anomaly of this kind. `text` says why these transactions contradict each other.
+    /// Adds an anomaly. `text` says why the transactions contradict each other.
     pub fn add(&mut self, kind: AnomalyKind, txns: &[usize], text: String) {
         let (txns, steps) = (txns.to_vec(), String::new());
         self.add_anomaly(kind, Anomaly { txns, text, steps });
     }
 
-    /// Counts an anomaly of this kind, and stores it if it is among the first.
+    /// Counts an anomaly, and stores it if there is room.
     pub fn add_anomaly(&mut self, name: AnomalyKind, anomaly: Anomaly) {
-        let place = self.kinds.iter().position(|kind| kind.name == name);
-        let place = place.unwrap_or_else(|| {
-            self.kinds.push(Kind {
-                name,
-                stored: Vec::new(),
-                count: 0,
+        let index = self
+            .kinds
+            .iter()
+            .position(|kind| kind.name == name)
+            .unwrap_or_else(|| {
+                self.kinds.push(Kind {
+                    name,
+                    stored: Vec::new(),
+                    count: 0,
+                });
+                self.kinds.len() - 1
             });
-            self.kinds.len() - 1
-        });
-        let kind = &mut self.kinds[place];
+        let kind = &mut self.kinds[index];
         kind.count += 1;
         if kind.stored.len() < MAX_STORED {
             kind.stored.push(anomaly);
         }
     }
 
-    /// Adds the first anomaly of each kind to the problems, with the number of the others.
+    /// Reports the first anomaly of each kind, plus a count of the rest.
     pub fn report(&self, problems: &mut Problems, operation_of: impl Fn(usize) -> OperationId) {
         for kind in &self.kinds {
             let name = kind.name.label();

@@ -1,26 +1,23 @@
-//! Cycles in a directed graph, for the checkers of transactions.
+//! Finds cycles in a directed graph, for the transaction checkers.
 //!
-//! The nodes of the graph are numbers from 0. `edges[n]` has the nodes to which node n leads. Both
-//! functions take linear time.
+//! Nodes are numbered from 0, and `edges[n]` lists node n's successors. Both functions take linear
+//! time.
 
 use std::collections::VecDeque;
 
-/// The strongly connected components with at least two nodes: in a component, every node leads to
-/// every other one. The nodes of each component ascend, and the components are sorted by their
-/// first node.
+/// The strongly connected components with at least two nodes. Each is sorted, and they are ordered
+/// by their first node.
 ///
-/// This is Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972). It keeps
-/// its path on the heap, because a recursion would overflow the stack in a chain of a hundred
-/// thousand transactions.
+/// This is Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972). It uses an
+/// explicit stack, because recursion would overflow on a chain of a hundred thousand transactions.
 pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
     const UNSEEN: usize = usize::MAX;
-    // For each node, the step in which it was first seen, and the earliest such step of all nodes
-    // to which it leads back.
+    // Each node's discovery index, and the lowest index that it can reach back to.
     let (mut seen, mut low) = (vec![UNSEEN; edges.len()], vec![UNSEEN; edges.len()]);
     let mut open = vec![false; edges.len()];
     let (mut count, mut stack, mut found) = (0, Vec::new(), Vec::new());
     for root in 0..edges.len() {
-        // The path from the root: each node with the number of its edges that were followed.
+        // The path from the root, with how many of each node's edges have been followed.
         let mut path = match seen[root] {
             UNSEEN => vec![(root, 0)],
             _ => continue,
@@ -58,8 +55,7 @@ pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
     found
 }
 
-/// The shortest cycle through the first node of a component. The result has each node once, in the
-/// order of the cycle, and begins with this first node.
+/// The shortest cycle through a component's first node, starting there and listing each node once.
 pub fn cycle(edges: &[Vec<usize>], component: &[usize]) -> Vec<usize> {
     let Some(&start) = component.first() else {
         return Vec::new();
@@ -104,14 +100,14 @@ mod tests {
     }
 
     #[test]
-    fn two_cycles_without_a_common_node_are_two_components() {
+    fn disjoint_cycles_are_separate_components() {
         let pairs = [(5, 1), (1, 3), (3, 5), (3, 2), (2, 4), (4, 2), (0, 1)];
         let edges = graph(6, &pairs);
         assert_eq!(components(&edges), [vec![1, 3, 5], vec![2, 4]]);
     }
 
     #[test]
-    fn the_shortest_cycle_of_a_component_is_found() {
+    fn finds_the_shortest_cycle_in_a_component() {
         let edges = graph(5, &[(0, 1), (1, 2), (2, 3), (3, 0), (1, 4), (4, 0)]);
         let all = components(&edges);
         assert_eq!(all, [[0, 1, 2, 3, 4]]);
@@ -131,24 +127,24 @@ mod tests {
     }
 
     #[test]
-    fn nodes_are_in_one_component_exactly_if_they_lead_to_each_other() {
+    fn components_match_mutual_reachability() {
         let mut rng = crate::world::rng::Rng::new(1, "graphs");
         for _ in 0..200 {
             let nodes = 2 + rng.below(7) as usize;
             let mut draw = || rng.below(nodes as u64) as usize;
             let pairs: Vec<_> = (0..nodes + 2).map(|_| (draw(), draw())).collect();
-            let mut leads = vec![vec![false; nodes]; nodes];
+            let mut reaches = vec![vec![false; nodes]; nodes];
             for &(from, to) in &pairs {
-                leads[from][to] = true;
+                reaches[from][to] = true;
             }
             for by in 0..nodes {
                 for from in 0..nodes {
                     for to in 0..nodes {
-                        leads[from][to] |= leads[from][by] && leads[by][to];
+                        reaches[from][to] |= reaches[from][by] && reaches[by][to];
                     }
                 }
             }
-            let both = |a: usize, b: usize| a == b || leads[a][b] && leads[b][a];
+            let both = |a: usize, b: usize| a == b || reaches[a][b] && reaches[b][a];
             let mut expected: Vec<Vec<usize>> = (0..nodes)
                 .map(|node| (0..nodes).filter(|&other| both(node, other)).collect())
                 .filter(|component: &Vec<usize>| component.len() > 1)

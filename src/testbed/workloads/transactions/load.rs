@@ -1,5 +1,5 @@
-//! The clients of both workloads with transactions. Each step of a transaction reads or writes a
-//! key, and no value is written to the same key twice.
+//! The load for both transactional workloads. Each step reads or writes a key, and no value is
+//! written to the same key twice.
 
 use std::fmt::Debug;
 
@@ -9,48 +9,45 @@ use super::anomalies::contradict;
 use super::{Consistency, steps};
 use crate::workloads::keys::Pool;
 use crate::workloads::{
-    AnomalyKind, Draws, Load, Mark, Operation, Problems, Verdict, count, elements,
+    AnomalyKind, KeyDistribution, Load, Mark, Operation, Problems, Verdict, count, elements,
 };
 use crate::world::rng::Rng;
 
-/// The checker of one workload. Its methods take the operations in the order in which they happen.
-/// Transactions are numbered from 0.
+/// A workload's checker. Operations must be reported in the order they happen. Transactions are
+/// numbered from 0.
 pub trait Checker: Debug {
-    /// One step of a transaction.
     type Step;
-    /// The name of a step that writes.
+    /// The name of the write step.
     const WRITE: &'static str;
     /// The most keys in one final read.
     const MAX_FINAL_KEYS: usize;
     /// The most steps in a reply that `messages.jsonl` keeps. It only counts those of a longer one.
     const MAX_RECORDED: usize;
 
-    /// A checker for these models, with an empty history.
     fn new(models: Consistency) -> Self;
 
-    /// Reads a step; `None` if it is malformed. Maelstrom accepts any JSON as its value.
+    /// Decodes a step, or returns `None` if it is malformed. Maelstrom accepts any JSON as the
+    /// value.
     fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<Self::Step>;
 
     /// Adds a client's next transaction, and returns its number.
     fn begin_txn(&mut self, client: usize, steps: Vec<Self::Step>) -> usize;
 
-    /// A client sends transaction `number`.
+    /// Records that transaction `number` was sent.
     fn handle_begin(&mut self, number: usize, at: Mark);
 
-    /// The next reply has a key that is not an integer. The steps with such keys are left out.
+    /// Notes that the next reply has a non-integer key. Steps with such keys are omitted.
     fn handle_other_key(&mut self);
 
-    /// A node has acknowledged the transaction whose number is the operation's `id`.
+    /// Records an acknowledgement. The operation's `id` is the transaction's number.
     fn handle_ok(&mut self, operation: &Operation, steps: Vec<Self::Step>);
 
-    /// Transaction `number` has failed with a definite error.
-    fn handle_refusal(&mut self, number: usize, code: i64);
+    /// Records that transaction `number` failed with a definite error.
+    fn handle_rejection(&mut self, number: usize, code: i64);
 
-    /// The verdict on all transactions so far.
     fn verdict(&self) -> Verdict;
 }
 
-/// The clients, and their checker.
 #[derive(Debug)]
 pub struct Transactions<C> {
     pool: Pool,
@@ -60,20 +57,19 @@ pub struct Transactions<C> {
 }
 
 impl<C: Checker> Transactions<C> {
-    /// Clients whose transactions must follow these consistency models.
-    pub fn new(consistency: Consistency, draws: Draws) -> Self {
+    pub fn new(consistency: Consistency, distribution: KeyDistribution) -> Self {
         Transactions {
-            pool: Pool::new(draws),
-            max_steps: draws.max_steps,
+            pool: Pool::new(distribution),
+            max_steps: distribution.max_steps,
             checker: C::new(consistency),
             problems: Problems::default(),
         }
     }
 
-    /// Begins a transaction whose steps have these keys, each with the value to write, if any.
+    /// Begins a transaction. Each step is a key and, for a write, a value.
     ///
-    /// Maelstrom's client has no idempotent operation here, so without a reply the outcome is
-    /// unknown even if the transaction only reads.
+    /// Maelstrom's client marks nothing as idempotent here, so a timeout leaves the outcome unknown
+    /// even for a read-only transaction.
     pub fn begin(&mut self, client: usize, drawn: Vec<(i64, Option<i64>)>) -> Operation {
         let encoded = drawn.into_iter().map(|(key, value)| match value {
             Some(value) => (C::WRITE, key, Json::Int(value)),
@@ -117,7 +113,7 @@ impl<C: Checker> Load for Transactions<C> {
         Some(self.begin(client, drawn.ok()?.steps))
     }
 
-    /// Reads of all keys. Only the testbed's own rules need them.
+    /// Reads every key. Only our own rules need this.
     fn final_operation(&mut self, client: usize, count: usize) -> Option<Operation> {
         let reads: Vec<_> = (0..self.pool.count())
             .skip(count.saturating_mul(C::MAX_FINAL_KEYS))
@@ -132,7 +128,7 @@ impl<C: Checker> Load for Transactions<C> {
             .handle_begin(operation.id as usize, operation.begun);
     }
 
-    fn answer_fields(&self, _kind: usize) -> &'static [&'static str] {
+    fn reply_fields(&self, _kind: usize) -> &'static [&'static str] {
         &["txn"]
     }
 
@@ -153,11 +149,11 @@ impl<C: Checker> Load for Transactions<C> {
         Ok(())
     }
 
-    fn handle_refusal(&mut self, operation: &Operation, code: i64) {
-        self.checker.handle_refusal(operation.id as usize, code);
+    fn handle_rejection(&mut self, operation: &Operation, code: i64) {
+        self.checker.handle_rejection(operation.id as usize, code);
     }
 
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
         if let Some(steps) = body.get("txn") {
             line.value("shown", steps);
         }

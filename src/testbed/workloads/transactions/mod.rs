@@ -1,18 +1,18 @@
-//! What the workloads with transactions share: the consistency models that a run must follow, the
-//! search for cycles, and the steps of a transaction as JSON.
+//! Shared by the transactional workloads: consistency models, the cycle search, and the JSON
+//! encoding of steps.
 //!
 //! A consistency model ([`models`]) restricts how transactions may overlap. `serializable`, for
-//! example, requires one order of all transactions that explains all answers.
+//! example, requires one order of all transactions that explains all replies.
 //!
-//! No checker tries all orders. Instead, the checkers of [registers](super::txn_rw_register) and of
-//! [lists](super::txn_list_append) compare the answers with each other. From the steps of the
-//! transactions they derive *dependencies*: one transaction must have come before another one. A
-//! cycle of dependencies shows that there is no order. [`cycles`] finds the cycles that the models
-//! forbid. This is the method of Kingsbury and Alvaro ("Elle: inferring isolation anomalies from
-//! experimental observations", 2020). The anomalies have Adya's names ("Weak consistency", 1999).
+//! Rather than trying every order, the [register](super::txn_rw_register) and
+//! [list](super::txn_list_append) checkers compare replies to infer *dependencies*: one transaction
+//! must have come before another. A cycle of dependencies proves that no order exists, and
+//! [`cycles`] finds those that the models forbid. This is Kingsbury and Alvaro's method ("Elle:
+//! inferring isolation anomalies from experimental observations", 2020), with Adya's names for the
+//! anomalies ("Weak consistency", 1999).
 //!
-//! The time grows almost linearly with the number of steps and dependencies, as long as there are
-//! no cycles. The search for the shortest cycles has a limit ([`cycles`]).
+//! Without cycles, the time is nearly linear in the number of steps and dependencies. The search
+//! for shortest cycles is bounded ([`cycles`]).
 
 pub mod anomalies;
 pub mod cycles;
@@ -34,6 +34,6 @@ pub fn report_empty_graph(problems: &mut Problems) {
 /// The warning if the checker had no value to reason about.
 pub const NOTHING_READ: &str = "no read was checked: no transaction read a written value";
 
-/// The open question if the search for cycles has reached a limit.
+/// Why the verdict is undecided if the cycle search reaches a limit.
 pub const TOO_MANY: &str = "the transactions have too many dependencies for a complete cycle \
                             search";

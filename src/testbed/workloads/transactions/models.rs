@@ -1,21 +1,19 @@
 //! The consistency models that transactions can be checked for, and what each one forbids.
 //!
-//! The names and the rules are those of Elle 0.2.2, which Maelstrom uses. Elle also has names of
-//! models without any rule that it could check, for example `linearizable`. They are refused here,
-//! because a run would always be valid.
+//! The names and rules follow Elle 0.2.2, which Maelstrom uses. Elle also accepts models that it
+//! has no rules for, such as `linearizable`. We reject those, because every run would pass.
 
 use hubcast::config::UsageError;
 
-/// A kind of cycle. In a cycle, each transaction came before the next one, and the last one before
-/// the first one. So no order of the transactions explains their reads. The kinds differ in the
-/// dependencies that a cycle may have. Each kind includes all kinds before it.
+/// A kind of dependency cycle. A cycle means that no order of the transactions explains their
+/// reads. Each kind allows more dependencies than the one before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cycle {
     /// Only writes that overwrite other writes (G0).
     DirtyWrite,
     /// Also reads of written versions (G1c).
     CircularFlow,
-    /// Also one write that overwrites a version which another transaction has read (G-single-item).
+    /// Also one write that overwrites a version that another transaction read (G-single-item).
     ReadSkew,
     /// Also several such writes, but never two in a row (G-nonadjacent-item).
     LongFork,
@@ -24,7 +22,7 @@ pub enum Cycle {
 }
 
 impl Cycle {
-    /// All kinds. The first one is forbidden by most models, and the last one by fewest.
+    /// Sorted from forbidden by the most models to forbidden by the fewest.
     pub const ALL: [Cycle; 5] = [
         Cycle::DirtyWrite,
         Cycle::CircularFlow,
@@ -33,7 +31,7 @@ impl Cycle {
         Cycle::WriteSkew,
     ];
 
-    /// The kind in words, and its name in Elle.
+    /// The kind's common name, and its name in Elle.
     pub fn names(self) -> (&'static str, &'static str) {
         match self {
             Cycle::DirtyWrite => ("dirty write", "G0"),
@@ -45,15 +43,15 @@ impl Cycle {
     }
 }
 
-/// The order of transactions that a model requires besides their dependencies. Each one includes
-/// the orders before it.
+/// The time order that a model requires on top of the dependencies. Each implies the ones before
+/// it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
-    /// None.
+    /// No requirement.
     Any,
-    /// A client's transactions take effect in the order in which it sent them.
+    /// A client's transactions take effect in the order it sent them.
     Session,
-    /// A transaction that begins after the end of another one also takes effect after it.
+    /// A transaction that begins after another has ended also takes effect after it.
     RealTime,
 }
 
@@ -65,13 +63,12 @@ impl Order {
 /// A consistency model, and what it forbids.
 struct Model {
     name: &'static str,
-    /// The last kind of cycles that it forbids. It forbids the kinds before it, too.
+    /// The model forbids this kind of cycle and all earlier kinds.
     cycle: Cycle,
     order: Order,
-    /// Whether a transaction must read the values that it has written or read before.
+    /// Whether a transaction's reads must agree with its own earlier steps.
     is_internal: bool,
-    /// Whether the model forbids lost updates: two transactions read the same version and overwrite
-    /// it.
+    /// Whether two transactions are forbidden to read and overwrite the same version.
     has_no_lost_updates: bool,
 }
 
@@ -127,17 +124,17 @@ const MODELS: [Model; 26] = {
     ]
 };
 
-/// The models that a run must follow. Each of [`MODELS`] has a bit. The default is no model.
+/// The models that a run must satisfy, with one bit per entry in [`MODELS`]. Empty by default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Consistency(u32);
 
 impl Consistency {
-    /// Each read shows a committed value.
+    /// Reads return only committed values.
     pub const READ_COMMITTED: Consistency = Consistency(1 << 1);
-    /// There is one order of all transactions, and it keeps real time.
+    /// Transactions have a total order that respects real time.
     pub const STRICT_SERIALIZABLE: Consistency = Consistency(1 << (MODELS.len() - 1));
 
-    /// The models with these names. The names are separated by commas.
+    /// Parses a comma-separated list of model names.
     ///
     /// # Errors
     ///
@@ -145,26 +142,27 @@ impl Consistency {
     pub fn parse(names: &str) -> Result<Consistency, UsageError> {
         let mut bits = 0;
         for name in names.split(',').map(str::trim) {
-            let place = MODELS.iter().position(|model| model.name == name);
-            let place = place.ok_or_else(|| {
-                let all: Vec<&str> = MODELS.iter().map(|model| model.name).collect();
-                UsageError(format!(
-                    "--consistency-models takes a comma-separated list of {}; got '{name}'",
-                    all.join(", ")
-                ))
-            })?;
-            bits |= 1 << place;
+            let index = MODELS
+                .iter()
+                .position(|model| model.name == name)
+                .ok_or_else(|| {
+                    let all: Vec<&str> = MODELS.iter().map(|model| model.name).collect();
+                    UsageError(format!(
+                        "--consistency-models takes a comma-separated list of {}; got '{name}'",
+                        all.join(", ")
+                    ))
+                })?;
+            bits |= 1 << index;
         }
         Ok(Consistency(bits))
     }
 
-    /// The names of the models.
     pub fn names(self) -> Vec<&'static str> {
         self.models().map(|model| model.name).collect()
     }
 
     fn models(self) -> impl Iterator<Item = &'static Model> {
-        let is_chosen = move |(place, _): &(usize, &Model)| self.0 & 1 << place != 0;
+        let is_chosen = move |(index, _): &(usize, &Model)| self.0 & 1 << index != 0;
         MODELS
             .iter()
             .enumerate()
@@ -172,30 +170,31 @@ impl Consistency {
             .map(|(_, model)| model)
     }
 
-    /// Whether one of the models forbids cycles of this kind if they need this order in time.
+    /// Whether any model forbids this kind of cycle when it relies on this time order.
     pub fn forbids(self, cycle: Cycle, order: Order) -> bool {
         let forbids = |model: &Model| cycle <= model.cycle && order <= model.order;
         self.models().any(forbids)
     }
 
-    /// The strongest order in time that one of the models requires.
+    /// The strongest time order that any model requires.
     pub fn order(self) -> Order {
-        let orders = self.models().map(|model| model.order);
-        orders.max().unwrap_or(Order::Any)
+        self.models()
+            .map(|model| model.order)
+            .max()
+            .unwrap_or(Order::Any)
     }
 
-    /// Whether one of the models forbids reads of values that were never committed.
+    /// Whether any model forbids reading uncommitted values.
     pub fn forbids_dirty_reads(self) -> bool {
         self.forbids(Cycle::CircularFlow, Order::Any)
     }
 
-    /// Whether a transaction must read the values that it has written or read before.
+    /// Whether a transaction's reads must agree with its own earlier steps.
     pub fn forbids_internal_changes(self) -> bool {
         self.models().any(|model| model.is_internal)
     }
 
-    /// Whether one of the models forbids that two transactions read the same version and overwrite
-    /// it.
+    /// Whether any model forbids two transactions to read and overwrite the same version.
     pub fn forbids_lost_updates(self) -> bool {
         self.models().any(|model| model.has_no_lost_updates)
     }
@@ -206,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn several_models_forbid_everything_that_one_of_them_forbids() {
+    fn combined_models_forbid_whatever_either_forbids() {
         let both = Consistency::parse("strong-read-committed , serializable").expect("names");
         assert!(both.forbids(Cycle::WriteSkew, Order::Any));
         assert!(both.forbids(Cycle::CircularFlow, Order::RealTime));
@@ -215,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn the_error_for_an_unknown_model_has_its_name() {
+    fn the_error_names_the_unknown_model() {
         let UsageError(text) =
             Consistency::parse("serializable,linearizable").expect_err("unknown");
         assert!(
@@ -225,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_have_their_names() {
+    fn the_constants_select_the_right_models() {
         assert_eq!(Consistency::READ_COMMITTED.names(), ["read-committed"]);
         assert_eq!(
             Consistency::STRICT_SERIALIZABLE.names(),

@@ -1,11 +1,10 @@
-//! The steps of a transaction as JSON, for both workloads with transactions:
-//! `[["r",1,null],["w",2,5]]`. Each step has its kind, its key and its value.
+//! The JSON encoding of a transaction's steps, each a kind, a key and a value:
+//! `[["r",1,null],["w",2,5]]`.
 
 use hubcast::json::Json;
 
 use crate::workloads::elements;
 
-/// Returns the steps as JSON.
 pub fn encode<'a>(steps: impl Iterator<Item = (&'static str, i64, Json<'a>)>) -> Json<'a> {
     let steps = steps.map(|(kind, key, value)| {
         Json::Array(vec![Json::String(kind.into()), Json::Int(key), value])
@@ -13,21 +12,21 @@ pub fn encode<'a>(steps: impl Iterator<Item = (&'static str, i64, Json<'a>)>) ->
     Json::Array(steps.collect())
 }
 
-/// The steps of a request or of an answer.
+/// The steps in a request or reply.
 #[derive(Debug)]
 pub struct Decoded<Step> {
     /// The steps whose keys are integers.
     pub steps: Vec<Step>,
-    /// A key that is no integer, if there is one. Maelstrom accepts any JSON.
+    /// The first non-integer key, if any. Maelstrom accepts any JSON.
     pub other_key: Option<String>,
 }
 
-/// Returns the steps of a body. `decode` makes a step of its kind, key and value, and returns `None`
-/// if they have an unknown form.
+/// Decodes the steps in `body`. `decode` builds a step from its kind, key and value, or returns
+/// `None` if they are malformed.
 ///
 /// # Errors
 ///
-/// The body has no list of steps.
+/// If the list is missing or a step is malformed.
 pub fn decode<Step>(
     body: &Json<'_>,
     decode: impl Fn(&str, i64, &Json<'_>) -> Option<Step>,
@@ -46,7 +45,7 @@ pub fn decode<Step>(
     Ok(Decoded { steps, other_key })
 }
 
-/// Describes a step in a wrong form, as the end of a sentence.
+/// Describes a malformed step, phrased to follow the node's name.
 fn describe_wrong_step(step: &Json<'_>) -> String {
     let reason = match step.as_array() {
         Some([_, _]) => "has no value; use null for a missing key",
@@ -61,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_step_in_a_wrong_form_is_named() {
+    fn the_error_names_the_malformed_step() {
         for (step, reason) in [
             (r#"["r",7]"#, "has no value; use null for a missing key"),
             (r#"["x",7,1]"#, "is not of the form [kind, key, value]"),

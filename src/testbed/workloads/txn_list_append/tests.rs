@@ -1,4 +1,4 @@
-//! The clients and the checker together, against simulated nodes.
+//! Tests the load and checker together, against simulated nodes.
 
 use std::collections::BTreeMap;
 
@@ -8,15 +8,16 @@ use super::checker::{Lists, Step};
 use crate::workloads::tests::{encode_body, executed, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
-use crate::workloads::{Draws, Load, Rule};
+use crate::workloads::{KeyDistribution, Load, Rule};
 
 type State = BTreeMap<i64, Vec<i64>>;
 
-/// The problems of a run against nodes with one state. `sees` returns the state that a
-/// transaction at node 1 reads, from the real state and the one before the last transaction.
+/// Runs against nodes that share one state. `sees` chooses what node 1 reads, given the current
+/// state and the one before the last transaction.
 fn run(sees: impl Fn(&State, &State) -> State) -> Vec<String> {
     let (mut lists, mut before) = (State::new(), State::new());
-    let mut load = Transactions::<Lists>::new(Consistency::STRICT_SERIALIZABLE, Draws::default());
+    let mut load =
+        Transactions::<Lists>::new(Consistency::STRICT_SERIALIZABLE, KeyDistribution::default());
     problems(&mut load, |node, request| {
         let mut seen = match node {
             1 => sees(&lists, &before),
@@ -47,7 +48,7 @@ fn run(sees: impl Fn(&State, &State) -> State) -> Vec<String> {
 }
 
 #[test]
-fn nodes_that_run_one_transaction_after_the_other_are_valid() {
+fn serial_execution_is_valid() {
     assert_eq!(run(|lists, _| lists.clone()), [""; 0]);
 }
 
@@ -69,11 +70,11 @@ fn a_node_that_loses_a_key_is_caught() {
     assert!(problems.iter().any(is_lost), "{problems:#?}");
 }
 
-/// The result of this answer to a transaction that reads key 1, and the problems by Maelstrom's
+/// Replies with `txn` to a read of key 1. Returns the result and the problems under Maelstrom's
 /// rules.
-fn answer(txn: &str) -> (Result<(), String>, Vec<String>) {
+fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
     let models = Consistency::parse("read-uncommitted").expect("a name");
-    let mut load = Transactions::<Lists>::new(models, Draws::default());
+    let mut load = Transactions::<Lists>::new(models, KeyDistribution::default());
     let mut result = Ok(());
     for body in [txn, r#"[["append",1,1]]"#, r#"[["r",1,[1]]]"#] {
         let operation = executed(load.begin(0, vec![(1, None)]));
@@ -85,22 +86,22 @@ fn answer(txn: &str) -> (Result<(), String>, Vec<String>) {
 }
 
 #[test]
-fn an_empty_list_may_be_null_and_all_values_are_integers() {
+fn null_is_an_empty_list_and_values_must_be_integers() {
     for txn in [r#"[["r",1,null]]"#, r#"[["r",1,[]]]"#, "null", "[]"] {
-        assert_eq!(answer(txn), (Ok(()), vec![]), "{txn}");
+        assert_eq!(reply(txn), (Ok(()), vec![]), "{txn}");
     }
-    let (result, problems) = answer(r#"[["r",1,["x"]]]"#);
+    let (result, problems) = reply(r#"[["r",1,["x"]]]"#);
     assert_eq!(result, Ok(()));
-    let words = "not a list: T0 at n0 has a value for key 1 that is not a list of \
+    let expected = "not a list: T0 at n0 has a value for key 1 that is not a list of \
                  integers";
-    assert_eq!(problems, [words]);
-    let (_, problems) = answer(r#"[["r","1",[]]]"#);
-    let words = "n0 replied to T0 with the key \"1\", but all keys in requests are integers";
-    assert_eq!(problems, [words]);
+    assert_eq!(problems, [expected]);
+    let (_, problems) = reply(r#"[["r","1",[]]]"#);
+    let expected = "n0 replied to T0 with the key \"1\", but all keys in requests are integers";
+    assert_eq!(problems, [expected]);
 }
 
 #[test]
-fn an_answer_without_steps_is_refused() {
+fn a_reply_without_valid_steps_is_rejected() {
     for txn in [
         "{}",
         "1",
@@ -109,6 +110,6 @@ fn an_answer_without_steps_is_refused() {
         r#"[["w",1,2]]"#,
         r#"[["r",1,2]]"#,
     ] {
-        assert!(answer(txn).0.is_err(), "{txn}");
+        assert!(reply(txn).0.is_err(), "{txn}");
     }
 }

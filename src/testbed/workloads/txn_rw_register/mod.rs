@@ -8,12 +8,14 @@ use super::Entry;
 use super::transactions::Consistency;
 use super::transactions::load::Transactions;
 
-/// The entry of `txn-rw-register`.
 pub const TXN_RW_REGISTER: Entry = Entry {
     consistency: Some(Consistency::READ_COMMITTED),
     ..Entry::new(
-        |consistency, draws, _| {
-            Box::new(Transactions::<checker::Registers>::new(consistency, draws))
+        |consistency, distribution, _| {
+            Box::new(Transactions::<checker::Registers>::new(
+                consistency,
+                distribution,
+            ))
         },
         "transaction",
     )

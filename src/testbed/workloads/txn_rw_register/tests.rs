@@ -1,4 +1,4 @@
-//! The clients and the checker together, against simulated nodes.
+//! Tests the load and checker together, against simulated nodes.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use super::checker::{Registers, Step};
 use crate::workloads::tests::{encode_body, executed, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
-use crate::workloads::{Draws, Load, Rule};
+use crate::workloads::{KeyDistribution, Load, Rule};
 use crate::world::rng::Rng;
 
 fn encode_steps(steps: &[Step]) -> Json<'static> {
@@ -20,16 +20,18 @@ fn encode_steps(steps: &[Step]) -> Json<'static> {
     }))
 }
 
-/// The problems of a run against nodes with one state. `sees` returns the state that a
-/// transaction at node 1 reads. Its arguments are the transaction's number, the real state, and
-/// the state before the last write.
+/// Runs against nodes that share one state. `sees` chooses what node 1 reads, given the
+/// transaction's number, the current state, and the state before the last write.
 fn run(
     sees: impl Fn(usize, &BTreeMap<i64, i64>, &BTreeMap<i64, i64>) -> BTreeMap<i64, i64>,
 ) -> Vec<String> {
     let (mut state, mut half) = (BTreeMap::new(), BTreeMap::new());
     let mut count = 0;
     problems(
-        &mut Transactions::<Registers>::new(Consistency::READ_COMMITTED, Draws::default()),
+        &mut Transactions::<Registers>::new(
+            Consistency::READ_COMMITTED,
+            KeyDistribution::default(),
+        ),
         |node, request| {
             let decoded = steps::decode(request, Registers::decode_step);
             let mut steps = decoded.expect("steps").steps;
@@ -56,12 +58,12 @@ fn run(
 }
 
 #[test]
-fn no_transaction_has_more_steps_than_the_maximum() {
-    let draws = Draws {
+fn transactions_respect_the_step_limit() {
+    let distribution = KeyDistribution {
         max_steps: 2,
-        ..Draws::default()
+        ..KeyDistribution::default()
     };
-    let mut txn = Transactions::<Registers>::new(Consistency::READ_COMMITTED, draws);
+    let mut txn = Transactions::<Registers>::new(Consistency::READ_COMMITTED, distribution);
     let mut rng = Rng::new(1, "clients");
     let longest = (0..100).map(|_| {
         let body = Json::Object(vec![(
@@ -77,12 +79,12 @@ fn no_transaction_has_more_steps_than_the_maximum() {
 }
 
 #[test]
-fn nodes_that_run_one_transaction_after_the_other_are_valid() {
+fn serial_execution_is_valid() {
     assert_eq!(run(|_, state, _| state.clone()), [""; 0]);
 }
 
 #[test]
-fn a_node_that_shows_only_a_part_of_a_transaction_is_caught() {
+fn a_node_that_exposes_part_of_a_transaction_is_caught() {
     let problems = run(|count, state, half| if count < 900 { half } else { state }.clone());
     let torn = |problem: &String| problem.contains(" is torn: it saw T");
     let intermediate = |problem: &String| problem.ends_with("before it finished (G1b)");
@@ -102,10 +104,11 @@ fn a_node_that_loses_a_key_is_caught() {
     assert!(problems.iter().any(differs), "{problems:?}");
 }
 
-/// The result of this answer to a transaction that reads key 1, and the problems by Maelstrom's
-/// rules that name the answer.
-fn answer(txn: &str) -> (Result<(), String>, Vec<String>) {
-    let mut load = Transactions::<Registers>::new(Consistency::READ_COMMITTED, Draws::default());
+/// Replies with `txn` to a read of key 1. Returns the result and the problems that the reply causes
+/// under Maelstrom's rules.
+fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
+    let mut load =
+        Transactions::<Registers>::new(Consistency::READ_COMMITTED, KeyDistribution::default());
     let operation = executed(load.begin(0, vec![(1, None)]));
     assert!(
         !operation.is_idempotent,
@@ -120,11 +123,11 @@ fn answer(txn: &str) -> (Result<(), String>, Vec<String>) {
 }
 
 #[test]
-fn a_value_may_be_any_json_and_a_key_must_be_an_integer() {
+fn values_may_be_any_json_but_keys_must_be_integers() {
     for txn in [r#"[["r",1,"x"]]"#, r#"[["r",1,[1.5]]]"#, "null", "[]"] {
-        assert_eq!(answer(txn), (Ok(()), vec![]), "{txn}");
+        assert_eq!(reply(txn), (Ok(()), vec![]), "{txn}");
     }
-    let (result, problems) = answer(r#"[["r","1",null]]"#);
+    let (result, problems) = reply(r#"[["r","1",null]]"#);
     assert_eq!(result, Ok(()));
     assert_eq!(
         problems,
@@ -133,8 +136,8 @@ fn a_value_may_be_any_json_and_a_key_must_be_an_integer() {
 }
 
 #[test]
-fn an_answer_without_steps_is_refused() {
+fn a_reply_without_valid_steps_is_rejected() {
     for txn in ["{}", "1", "[1]", r#"[["r",1]]"#, r#"[["append",1,2]]"#] {
-        assert!(answer(txn).0.is_err(), "{txn}");
+        assert!(reply(txn).0.is_err(), "{txn}");
     }
 }

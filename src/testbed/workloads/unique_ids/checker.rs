@@ -1,10 +1,8 @@
-//! The checker of `unique-ids`: each id must differ from all others, across all nodes and all
-//! restarts of a node. So it stores all ids of the run.
+//! The `unique-ids` checker: ids must be unique across all nodes and restarts.
 //!
-//! An id may be any JSON, with one limit: Maelstrom's checker also looks for the lowest and the
-//! highest id, and fails if it cannot compare two of them. Numbers are comparable with numbers,
-//! strings with strings, booleans with booleans, and arrays with arrays. Null is comparable with
-//! all of them. An object is comparable with nothing.
+//! An id may be any JSON, with one catch: Maelstrom's checker also computes the lowest and highest
+//! id, and fails if two are not comparable. Numbers, strings, booleans and arrays each compare with
+//! their own type. Null compares with all of them, and objects with nothing.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -13,28 +11,27 @@ use hubcast::json::Json;
 
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdict};
 
-/// The checker's state: all ids of a run.
+/// Every id returned so far.
 #[derive(Debug, Default)]
 pub struct Ids {
-    /// All ids, as their [text], with the operation and the node that got each one last.
+    /// The last operation and node to return each id, keyed by its [canonical] form.
     senders: BTreeMap<String, (OperationId, String)>,
     /// The lowest and the highest id so far.
     range: Option<[Json<'static>; 2]>,
-    /// How often each id was given that was given more than once.
+    /// How often each duplicate id was returned.
     duplicated: BTreeMap<String, u64>,
     problems: Problems,
 }
 
 impl Ids {
-    /// `node` has answered an operation with this id.
     pub fn handle_id(&mut self, operation: OperationId, node: &str, id: &Json<'_>) {
         if let Some(other) = self.extend_range(id) {
             self.problems.add(format!(
                 "{node} returned the id {id}, which Maelstrom cannot compare with {other}"
             ));
         }
-        if let Some((other, first)) = self.senders.get(&text(id)) {
-            *self.duplicated.entry(text(id)).or_insert(1) += 1;
+        if let Some((other, first)) = self.senders.get(&canonical(id)) {
+            *self.duplicated.entry(canonical(id)).or_insert(1) += 1;
             // The user types a string without its quotes.
             let item = id.as_str().map_or_else(|| id.to_string(), String::from);
             let found = |text| {
@@ -49,10 +46,10 @@ impl Ids {
                 self.problems.add_about(found(text));
             }
         }
-        self.senders.insert(text(id), (operation, node.to_owned()));
+        self.senders
+            .insert(canonical(id), (operation, node.to_owned()));
     }
 
-    /// The verdict on all ids so far.
     pub fn verdict(&self) -> Verdict {
         Verdict {
             duplicated: self.duplicated.clone(),
@@ -60,8 +57,7 @@ impl Ids {
         }
     }
 
-    /// Widens the range to contain `id`. Returns an id that is not comparable with this one, if
-    /// the range has one.
+    /// Widens the range to include `id`, or returns a bound that it cannot be compared with.
     fn extend_range(&mut self, id: &Json<'_>) -> Option<Json<'static>> {
         let Some([lowest, highest]) = &mut self.range else {
             self.range = Some([id.to_static(), id.to_static()]);
@@ -80,27 +76,29 @@ impl Ids {
     }
 }
 
-/// Whether this text of a number means a fraction, as in Maelstrom: 1.0 is one and differs from 1.
-fn is_fraction(number: &str) -> bool {
+/// Whether a JSON number is a float. As in Maelstrom, 1.0 is one, and differs from 1.
+fn is_float(number: &str) -> bool {
     number.contains(['.', 'e', 'E'])
 }
 
-/// The id as text that is equal for equal ids. Fractions are equal if their values are.
-fn text(id: &Json<'_>) -> String {
+/// A string that is equal for equal ids. Floats are compared by value.
+fn canonical(id: &Json<'_>) -> String {
     match id {
-        Json::Number(number) if is_fraction(number) => {
-            // The sum turns -0.0 into 0.0.
-            (number.parse::<f64>()).map_or(number.to_string(), |value| format!("{:?}", value + 0.0))
+        Json::Number(number) if is_float(number) => {
+            // Adding 0.0 turns -0.0 into 0.0.
+            number
+                .parse::<f64>()
+                .map_or(number.to_string(), |value| format!("{:?}", value + 0.0))
         }
         Json::Array(elements) => {
-            let elements: Vec<String> = elements.iter().map(text).collect();
+            let elements: Vec<String> = elements.iter().map(canonical).collect();
             format!("[{}]", elements.join(","))
         }
         other => other.to_string(),
     }
 }
 
-/// The order of two ids in Maelstrom; `None` if it cannot compare them.
+/// Compares two ids as Maelstrom does.
 fn compare(one: &Json<'_>, other: &Json<'_>) -> Option<Ordering> {
     match (one, other) {
         (Json::Null, Json::Null) => Some(Ordering::Equal),
@@ -120,7 +118,6 @@ fn compare(one: &Json<'_>, other: &Json<'_>) -> Option<Ordering> {
     }
 }
 
-/// The value of a number.
 fn value(json: &Json<'_>) -> Option<f64> {
     match json {
         Json::Int(int) => Some(*int as f64),
@@ -134,7 +131,7 @@ mod tests {
     use super::*;
     use crate::workloads::Rule;
 
-    /// The problems of a run with these ids, each with the name of its node.
+    /// Checks a list of (node, id) pairs.
     fn problems(given: &[(&str, &str)]) -> Vec<String> {
         let mut ids = Ids::default();
         for (node, id) in given {
@@ -144,17 +141,21 @@ mod tests {
         ids.verdict().problems.select(&[Rule::Maelstrom])
     }
 
-    /// Whether a run is valid whose answers have these ids.
+    /// Checks a JSON array of ids.
     fn is_valid(ids: &str) -> bool {
         let ids = Json::parse(ids.as_bytes()).expect("JSON");
-        let ids = ids.as_array().expect("a list").iter();
-        let ids: Vec<String> = ids.map(Json::to_string).collect();
+        let ids: Vec<String> = ids
+            .as_array()
+            .expect("a list")
+            .iter()
+            .map(Json::to_string)
+            .collect();
         let given: Vec<_> = ids.iter().map(|id| ("n0", id.as_str())).collect();
         problems(&given).is_empty()
     }
 
     #[test]
-    fn different_ids_that_are_comparable_are_valid() {
+    fn distinct_comparable_ids_are_valid() {
         // The real checker gave the same verdicts for all lists in these tests.
         for ids in [
             "[1,2,3]",
@@ -206,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_that_was_sent_before_is_a_problem_at_every_node() {
+    fn duplicates_are_caught_within_and_across_nodes() {
         let problems = problems(&[
             ("n0", r#""\u0041""#),
             ("n0", r#""7""#),

@@ -1,4 +1,4 @@
-//! The load of `unique-ids`: clients ask for ids.
+//! The `unique-ids` load: clients ask for ids.
 
 use hubcast::json::{Json, Object};
 
@@ -6,7 +6,6 @@ use super::checker::Ids;
 use crate::workloads::{Load, Operation, Verdict};
 use crate::world::rng::Rng;
 
-/// The clients that ask for ids, and their checker.
 #[derive(Debug, Default)]
 pub struct UniqueIds {
     checker: Ids,
@@ -25,7 +24,7 @@ impl Load for UniqueIds {
         true
     }
 
-    /// Without an answer the outcome is unknown: the node may have used an id up.
+    /// Not idempotent: the node may have used up an id even if it never replies.
     fn next_operation(&mut self, _client: usize, _rng: &mut Rng) -> Operation {
         Operation::default()
     }
@@ -34,7 +33,7 @@ impl Load for UniqueIds {
         Some(Operation::default())
     }
 
-    fn answer_fields(&self, _kind: usize) -> &'static [&'static str] {
+    fn reply_fields(&self, _kind: usize) -> &'static [&'static str] {
         &["id"]
     }
 
@@ -42,11 +41,12 @@ impl Load for UniqueIds {
         let Some(id) = body.get("id") else {
             return Err("replied to generate without an id".into());
         };
-        (self.checker).handle_id(operation.operation_id(), &operation.node, id);
+        self.checker
+            .handle_id(operation.operation_id(), &operation.node, id);
         Ok(())
     }
 
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
         if let Some(id) = body.get("id") {
             line.value("id", id);
         }

@@ -1,4 +1,4 @@
-//! The kinds of partitions, and of sets of nodes that are killed or paused.
+//! The shapes of partitions, and the ways to choose nodes to kill or pause.
 
 use std::collections::HashSet;
 
@@ -8,32 +8,29 @@ use crate::world::rng::Rng;
 /// the user asks for them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// One random node alone.
+    /// Isolates one random node.
     One,
-    /// Less than a third of the nodes, at random, against the rest. In a cluster of three this is
-    /// no node, as in Jepsen.
+    /// Isolates a random set of fewer than a third of the nodes. As in Jepsen, that set is empty in
+    /// a cluster of three.
     MinorityThird,
     /// Two random halves.
     Majority,
-    /// Every node receives messages from a majority, and no two nodes from the same one.
+    /// Every node hears from a different majority.
     MajoritiesRing,
-    /// The root hub alone.
+    /// Isolates the root hub.
     Hub,
-    /// Messages from a random half of the nodes to the others are dropped. Messages in the other
-    /// direction arrive. The hub can be in either half.
+    /// Drops messages from a random half of the nodes to the others, but not the reverse. The hub
+    /// can be in either half.
     OneWay,
-    /// The first three nodes of the list against the rest.
+    /// Isolates the first three nodes.
     FirstThree,
-    /// All messages from the hub are dropped. Messages to it arrive. The option's word is
-    /// `hub-unheard`.
+    /// Drops messages from the hub, but not to it (`hub-unheard`).
     FromHub,
-    /// All messages to the hub are dropped. Messages from it arrive. The option's word is
-    /// `hub-deaf`.
+    /// Drops messages to the hub, but not from it (`hub-deaf`).
     ToHub,
 }
 
 impl Kind {
-    /// All kinds.
     pub const ALL: [Kind; 9] = [
         Kind::One,
         Kind::MinorityThird,
@@ -46,13 +43,13 @@ impl Kind {
         Kind::ToHub,
     ];
 
-    /// How many kinds are chosen at random: the first ones.
+    /// How many leading entries of [`ALL`](Self::ALL) are chosen at random.
     pub const RANDOM_KINDS: usize = 6;
 
-    /// How many kinds Jepsen has: the first ones.
+    /// How many leading entries of [`ALL`](Self::ALL) Jepsen has.
     pub const JEPSEN_KINDS: usize = 4;
 
-    /// The kinds from which the torture test chooses. It has its own one-way partitions.
+    /// The kinds that the torture test uses. It has its own one-way partitions.
     pub const STRUCTURED: [Kind; 5] = [
         Kind::One,
         Kind::MinorityThird,
@@ -76,8 +73,7 @@ impl Kind {
         }
     }
 
-    /// The directions (source, destination) in which this partition of `nodes` nodes drops
-    /// messages.
+    /// Draws the (source, destination) directions that this partition cuts.
     pub fn directions(self, nodes: usize, rng: &mut Rng) -> Vec<(usize, usize)> {
         let mut order: Vec<usize> = (0..nodes).collect();
         rng.shuffle(&mut order);
@@ -91,8 +87,8 @@ impl Kind {
             Kind::ToHub => (1..nodes).map(|other| (other, 0)).collect(),
             Kind::OneWay => crossing(&order, nodes / 2).collect(),
             Kind::MajoritiesRing => {
-                // The nodes form a ring. Each one receives messages from itself and from its
-                // nearest nodes on both sides. Together these are a majority.
+                // The nodes form a ring. Each hears from a majority made up of itself and its
+                // nearest neighbours on both sides.
                 let majority = nodes / 2 + 1;
                 let before = majority / 2;
                 let mut directions = Vec::new();
@@ -132,8 +128,9 @@ fn crossing(order: &[usize], count: usize) -> impl Iterator<Item = (usize, usize
 
 /// Both directions between the first `count` of `order` and the others.
 fn split(order: &[usize], count: usize) -> Vec<(usize, usize)> {
-    let pairs = crossing(order, count);
-    pairs.flat_map(|(a, b)| [(a, b), (b, a)]).collect()
+    crossing(order, count)
+        .flat_map(|(a, b)| [(a, b), (b, a)])
+        .collect()
 }
 
 /// The nodes that are killed or paused. The nemesis chooses from the first four kinds at random.
@@ -144,18 +141,17 @@ pub enum Victims {
     One,
     /// A random third, rounded down.
     Minority,
-    /// The smallest majority, of random nodes.
+    /// A random bare majority.
     Majority,
     /// All nodes at once.
     All,
     /// The root hub.
     Hub,
-    /// The first three nodes of the list.
+    /// The first three nodes.
     FirstThree,
 }
 
 impl Victims {
-    /// All kinds.
     pub const ALL: [Victims; 6] = [
         Victims::One,
         Victims::Minority,
@@ -165,7 +161,7 @@ impl Victims {
         Victims::FirstThree,
     ];
 
-    /// How many kinds are chosen at random: the first ones.
+    /// How many leading entries of [`ALL`](Self::ALL) are chosen at random.
     pub const RANDOM_KINDS: usize = 4;
 
     /// The name in results and reports.
@@ -180,7 +176,7 @@ impl Victims {
         }
     }
 
-    /// Chooses the victims among `nodes` nodes. Returns their indices, ascending.
+    /// Returns the victims' indices, sorted.
     pub fn draw(self, nodes: usize, rng: &mut Rng) -> Vec<usize> {
         let mut order: Vec<usize> = (0..nodes).collect();
         if !matches!(self, Victims::Hub | Victims::FirstThree) {

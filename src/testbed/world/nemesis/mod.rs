@@ -1,23 +1,22 @@
 //! The nemesis decides which faults happen during a run, and when: partitions, killed nodes and
 //! paused nodes.
 //!
-//! **Times.** Faults start and end in turn. The pause between two of these steps is random, from
-//! 0.5 to 1.5 times the interval. (Jepsen draws from 0 to 2 times. The mean is the same, but some
-//! of its partitions end before a node notices them, and some begin before the nodes have recovered
-//! from the last one.)
+//! **Timing.** Faults alternately start and end, with a random pause of 0.5 to 1.5 intervals
+//! between steps. (Jepsen uses 0 to 2. The mean is the same, but some of its partitions end before
+//! any node notices, and others start before the nodes have recovered from the last one.)
 //!
-//! **Kinds.** The kinds come in a random order. Each kind comes once before any kind comes again,
-//! so a short run has many. Of the six random kinds of partitions four are Jepsen's. The other two
-//! are `hub` and `one-way`. A partition of the hub alone is the worst one for a tree with a hub. A
-//! one-way partition is what a half-broken cable or a wrong firewall rule causes. Somebody's node gets
-//! only Jepsen's kinds, because Maelstrom would not judge it by the others.
+//! **Kinds.** The kinds are shuffled, and each is used once before any repeats, so even a short run
+//! sees many. Four of the six random partitions are Jepsen's. We add `hub`, the worst case for a
+//! tree with a hub, and `one-way`, which models a half-broken cable or a bad firewall rule.
+//! Third-party nodes get only Jepsen's kinds, because Maelstrom would not test them with the
+//! others.
 //!
 //! **Challenges.** A random schedule may never separate any nodes, so challenges use a
 //! [decisive](Nemesis::with_decisive_partitions) one.
 //!
-//! **Several tools.** The tools take turns. One fault in four overlaps with a fault of another
-//! tool. (In Jepsen each tool has its own independent sequence. Then there is nearly always a
-//! fault, and no recovery can be seen.)
+//! **Several tools.** The tools take turns, and one fault in four overlaps with another tool's.
+//! (Jepsen schedules each tool independently, so some fault is nearly always active and recovery
+//! can't be observed.)
 
 mod kinds;
 
@@ -31,16 +30,14 @@ pub use kinds::{Kind, Victims, separates_nodes};
 /// A type of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tool {
-    /// The network is partitioned.
     Partition,
-    /// Nodes are killed, and started again at the end of the fault.
+    /// Nodes are killed, and restarted when the fault ends.
     Kill,
-    /// Nodes are paused, and resumed at the end of the fault.
+    /// Nodes are paused, and resumed when the fault ends.
     Pause,
 }
 
 impl Tool {
-    /// All tools.
     pub const ALL: [Tool; 3] = [Tool::Partition, Tool::Kill, Tool::Pause];
 
     /// The name on the command line, as in Maelstrom.
@@ -52,7 +49,7 @@ impl Tool {
         }
     }
 
-    /// The names of this tool's kinds of faults.
+    /// The names of the fault kinds that this tool supports.
     pub fn kinds(self) -> Vec<&'static str> {
         match self {
             Tool::Partition => Kind::ALL.map(Kind::name).into(),
@@ -66,14 +63,11 @@ impl Tool {
 pub enum FaultStart {
     /// Messages in these directions are dropped.
     Partition(Kind, Vec<(usize, usize)>),
-    /// These nodes are killed.
     Kill(Victims, Vec<usize>),
-    /// These nodes are paused.
     Pause(Victims, Vec<usize>),
 }
 
 impl FaultStart {
-    /// The type of the fault.
     pub fn tool(&self) -> Tool {
         match self {
             FaultStart::Partition(..) => Tool::Partition,
@@ -82,7 +76,6 @@ impl FaultStart {
         }
     }
 
-    /// The name of the fault's kind.
     pub fn kind(&self) -> &'static str {
         match self {
             FaultStart::Partition(kind, _) => kind.name(),
@@ -91,17 +84,13 @@ impl FaultStart {
     }
 }
 
-/// A step of the nemesis.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultStep {
-    /// A fault begins.
     Begin(FaultStart),
-    /// The fault of this tool ends.
     End(Tool),
 }
 
-/// An endless sequence of values in random order. Each value comes once before any value comes
-/// again, and none comes twice in a row.
+/// An endless shuffle. Each value appears once per round, and never twice in a row.
 #[derive(Debug)]
 struct ShuffledValues<T> {
     all: Vec<T>,
@@ -133,18 +122,18 @@ impl<T: Copy + PartialEq> ShuffledValues<T> {
                     self.last = Some(value);
                     return value;
                 }
-                // The new order would begin with the last value of the old one: shuffle again.
+                // The new round would start with the previous value, so reshuffle.
                 _ => self.upcoming.clear(),
             }
         }
     }
 }
 
-/// The chance that a second fault begins before the present one ends, if there are several tools.
-/// So most faults have a recovery of their own, and some overlap.
+/// With several tools, the probability that a second fault starts before the first ends. It is low
+/// enough that most faults get their own recovery.
 const OVERLAP_CHANCE: f64 = 0.25;
 
-/// The sequence of faults of one run, and the pauses between them.
+/// A run's fault schedule.
 #[derive(Debug)]
 pub struct Nemesis {
     interval: Duration,
@@ -153,24 +142,23 @@ pub struct Nemesis {
     partitions: ShuffledValues<Kind>,
     kills: ShuffledValues<Victims>,
     pauses: ShuffledValues<Victims>,
-    /// The present faults, the oldest first.
+    /// The active faults, oldest first.
     active: Vec<Tool>,
     /// Pauses that are used before any random ones.
     planned_pauses: VecDeque<Duration>,
 }
 
 impl Nemesis {
-    /// Creates the nemesis of the run with this seed. `tools` must not be empty when it is used.
-    /// With a `kind`, all faults are of this kind, which each of the tools must
-    /// [have](Tool::kinds).
+    /// `tools` must not be empty if any steps are drawn. `kind` restricts all faults to one kind,
+    /// which every tool must [support](Tool::kinds).
     pub fn new(tools: &[Tool], kind: Option<&str>, interval: Duration, seed: u64) -> Nemesis {
-        let place = |names: &[&str]| names.iter().position(|name| Some(*name) == kind);
-        let kinds = match place(&Tool::Partition.kinds()) {
-            Some(place) => &Kind::ALL[place..=place],
+        let index = |names: &[&str]| names.iter().position(|name| Some(*name) == kind);
+        let kinds = match index(&Tool::Partition.kinds()) {
+            Some(index) => &Kind::ALL[index..=index],
             None => &Kind::ALL[..Kind::RANDOM_KINDS],
         };
-        let victims = match place(&Tool::Kill.kinds()) {
-            Some(place) => &Victims::ALL[place..=place],
+        let victims = match index(&Tool::Kill.kinds()) {
+            Some(index) => &Victims::ALL[index..=index],
             None => &Victims::ALL[..Victims::RANDOM_KINDS],
         };
         Nemesis {
@@ -185,14 +173,14 @@ impl Nemesis {
         }
     }
 
-    /// Returns the same nemesis with Jepsen's kinds of partitions alone.
-    pub fn with_jepsens_partitions(mut self) -> Nemesis {
+    /// Restricts partitions to Jepsen's kinds.
+    pub fn with_jepsen_partitions(mut self) -> Nemesis {
         self.partitions = ShuffledValues::new(&Kind::ALL[..Kind::JEPSEN_KINDS]);
         self
     }
 
-    /// Returns the same nemesis with two partitions that each separate some of the `nodes` nodes
-    /// from the others, during a load of this length. Partitions must be the only tool.
+    /// Schedules two partitions that really separate nodes, within a load of this length.
+    /// Partitions must be the only tool.
     ///
     /// The first splits the cluster in half, so that both sides take requests. It lasts for 30 to
     /// 35% of the load, which in a challenge is longer than a client's 5 s timeout. The second
@@ -227,7 +215,7 @@ impl Nemesis {
         let (mut now, mut start) = (Duration::ZERO, None);
         std::iter::from_fn(move || {
             while now < load {
-                // Same order of draws as in a run.
+                // Draw in the same order as a real run.
                 let due = now;
                 now += self.draw_pause();
                 match self.next_step(nodes) {
@@ -253,12 +241,12 @@ impl Nemesis {
 
     /// Draws the next step in a cluster of `nodes` nodes.
     pub fn next_step(&mut self, nodes: usize) -> FaultStep {
-        let begins = match self.active.len() {
+        let is_start = match self.active.len() {
             0 => true,
             1 => self.tools.all.len() > 1 && self.rng.chance(OVERLAP_CHANCE),
             _ => false,
         };
-        if !begins && let Some(tool) = self.end_oldest() {
+        if !is_start && let Some(tool) = self.end_oldest() {
             return FaultStep::End(tool);
         }
         let tool = self.tools.draw(&mut self.rng);
@@ -280,12 +268,12 @@ impl Nemesis {
         })
     }
 
-    /// Ends the oldest of the present faults. Returns `None` if there is none.
+    /// Ends the oldest active fault, if any.
     pub fn end_oldest(&mut self) -> Option<Tool> {
         (!self.active.is_empty()).then(|| self.active.remove(0))
     }
 
-    /// Whether there is no fault now.
+    /// Whether no fault is active.
     pub fn is_idle(&self) -> bool {
         self.active.is_empty()
     }
@@ -296,7 +284,7 @@ mod tests {
     use super::*;
     use std::collections::BTreeSet;
 
-    /// For each node, the number of nodes from which it receives messages, itself included.
+    /// How many nodes each node hears from, including itself.
     fn count_senders(kind: Kind, nodes: usize) -> Vec<usize> {
         let cut: BTreeSet<_> = kind
             .directions(nodes, &mut Rng::new(7, "test"))
@@ -358,9 +346,9 @@ mod tests {
     }
 
     #[test]
-    fn jepsens_partitions_cut_both_directions_between_two_nodes() {
+    fn jepsen_partitions_are_symmetric() {
         let nemesis = Nemesis::new(&[Tool::Partition], None, Duration::from_secs(2), 1);
-        let mut nemesis = nemesis.with_jepsens_partitions();
+        let mut nemesis = nemesis.with_jepsen_partitions();
         let mut kinds = BTreeSet::new();
         for _ in 0..40 {
             if let FaultStep::Begin(FaultStart::Partition(kind, cut)) = nemesis.next_step(5) {
@@ -373,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn the_parts_of_a_partition_have_the_sizes_that_its_name_says() {
+    fn partition_sizes_match_their_names() {
         let sorted = |kind| {
             let mut sizes = count_senders(kind, 25);
             sizes.sort_unstable();
@@ -390,7 +378,7 @@ mod tests {
     }
 
     #[test]
-    fn in_a_majorities_ring_each_node_receives_from_a_different_majority() {
+    fn each_node_in_a_ring_hears_from_a_different_majority() {
         for nodes in 3..30 {
             assert!(
                 count_senders(Kind::MajoritiesRing, nodes)
@@ -406,18 +394,18 @@ mod tests {
     }
 
     #[test]
-    fn a_one_way_partition_never_drops_both_directions_between_two_nodes() {
+    fn a_one_way_partition_never_cuts_both_directions() {
         let cut = Kind::OneWay.directions(25, &mut Rng::new(7, "test"));
         assert_eq!(cut.len(), 12 * 13);
         assert!(cut.iter().all(|&(src, dest)| !cut.contains(&(dest, src))));
     }
 
     #[test]
-    fn each_kind_comes_once_before_any_comes_again_and_none_twice_in_a_row() {
+    fn kinds_appear_once_per_round_and_never_twice_in_a_row() {
         for seed in 0..100 {
             let mut nemesis = Nemesis::new(&[Tool::Partition], None, Duration::from_secs(2), seed);
-            let steps = (0..120).map(|_| nemesis.next_step(25));
-            let kinds: Vec<&str> = steps
+            let kinds: Vec<&str> = (0..120)
+                .map(|_| nemesis.next_step(25))
                 .filter_map(|step| match step {
                     FaultStep::Begin(fault) => Some(fault.kind()),
                     FaultStep::End(_) => None,
@@ -433,7 +421,7 @@ mod tests {
     }
 
     #[test]
-    fn pauses_have_the_interval_as_their_mean_and_are_never_very_short() {
+    fn pauses_average_the_interval_and_are_never_very_short() {
         let mut nemesis = Nemesis::new(&[Tool::Partition], None, Duration::from_secs(2), 1);
         let pauses: Vec<f64> = (0..10_000)
             .map(|_| nemesis.draw_pause().as_secs_f64())
@@ -444,7 +432,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_of_a_single_node_drops_nothing() {
+    fn partitioning_a_single_node_cluster_cuts_nothing() {
         for kind in Kind::ALL {
             assert_eq!(kind.directions(1, &mut Rng::new(1, "test")), []);
         }
@@ -453,7 +441,7 @@ mod tests {
     #[test]
     fn several_tools_take_turns_and_at_most_two_faults_overlap() {
         let mut nemesis = Nemesis::new(&Tool::ALL, None, Duration::from_secs(1), 7);
-        let (mut active, mut begun, mut together) = (Vec::new(), Vec::new(), 0);
+        let (mut active, mut begun, mut overlaps) = (Vec::new(), Vec::new(), 0);
         for _ in 0..600 {
             match nemesis.next_step(25) {
                 FaultStep::Begin(fault) => {
@@ -464,18 +452,18 @@ mod tests {
                 FaultStep::End(tool) => active.retain(|other| *other != tool),
             }
             assert!(active.len() <= 2);
-            together += usize::from(active.len() == 2);
+            overlaps += usize::from(active.len() == 2);
             assert_eq!(nemesis.is_idle(), active.is_empty());
         }
         for tool in Tool::ALL {
             let count = begun.iter().filter(|other| **other == tool).count();
             assert!(count.abs_diff(begun.len() / 3) <= 1, "{tool:?}: {count}");
         }
-        assert!(together > 30, "{together}");
+        assert!(overlaps > 30, "{overlaps}");
     }
 
     #[test]
-    fn there_are_as_many_victims_as_the_name_of_their_kind_says() {
+    fn victim_counts_match_their_names() {
         let count = |victims: Victims, nodes| victims.draw(nodes, &mut Rng::new(1, "test")).len();
         let counts = |nodes| Victims::ALL.map(|victims| count(victims, nodes));
         assert_eq!(counts(25), [1, 8, 13, 25, 1, 3]);
@@ -483,7 +471,7 @@ mod tests {
     }
 
     #[test]
-    fn if_the_user_asks_for_a_kind_there_is_no_other() {
+    fn a_requested_kind_excludes_all_others() {
         let interval = Duration::from_secs(1);
         let mut nemesis = Nemesis::new(&Tool::ALL, Some("first-three"), interval, 1);
         for _ in 0..50 {

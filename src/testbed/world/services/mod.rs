@@ -2,26 +2,26 @@
 //!
 //! | name | requests | guarantee |
 //! |---|---|---|
-//! | `lin-kv` | `read`, `write`, `cas` | each request sees all earlier answered requests |
-//! | `seq-kv` | the same | one order for all clients; a client may see an old state, and never one older than it has seen |
-//! | `lww-kv` | the same | two replicas, each with its own clock; when they merge, the value with the later time wins |
-//! | `lin-tso` | `ts` | each answer is larger than the one before, from 0 |
+//! | `lin-kv` | `read`, `write`, `cas` | each request sees every request that completed before it |
+//! | `seq-kv` | the same | one order for all clients; reads may be stale, but never go backwards |
+//! | `lww-kv` | the same | two replicas with separate clocks; on a merge, the later timestamp wins |
+//! | `lin-tso` | `ts` | timestamps count up from 0 |
 //!
-//! The rules are those of Maelstrom's `doc/services.md` and `src/maelstrom/service.clj`. Four of
-//! them are surprising:
+//! The rules follow Maelstrom's `doc/services.md` and `src/maelstrom/service.clj`. Four of them are
+//! surprising:
 //!
-//! - `seq-kv` first tries a request on an old state. If the request changes nothing there, the old
-//!   state answers. Such requests are a read, a `cas` that fails, and a `write` of the present
-//!   value. Every other request happens on the newest state, and its client has then seen that.
-//! - Maelstrom's `seq-kv` stores 32 states, and breaks its guarantee for a client that seldom sends
-//!   a request. After 32 changes by others, such a client can see older states than before. Here
-//!   this happens only after [`Services::disable_monotonic_reads`].
-//! - `lww-kv` ignores `create_if_not_exists`. Maelstrom's also discards every merge, so its replicas
-//!   never converge. Here that happens only after [`Services::disable_merging`].
+//! - `seq-kv` first tries each request on an old state, and replies from there if nothing would
+//!   change: a read, a failed `cas`, or a `write` of the same value. Any other request runs on the
+//!   newest state, which catches the client up.
+//! - Maelstrom's `seq-kv` keeps only 32 states, so it breaks its guarantee for infrequent clients:
+//!   after 32 changes by others, their reads can go backwards. Here that happens only after
+//!   [`Services::disable_monotonic_reads`].
+//! - `lww-kv` ignores `create_if_not_exists`. Maelstrom's also discards every merge, so its
+//!   replicas never converge. Here that happens only after [`Services::disable_merging`].
 //! - A missing `key`, `value`, `from` or `to` is null, and null is a value like any other.
 //!
-//! One rule differs. Maelstrom's services do not answer unknown requests. Here the error 10 answers
-//! them, so that the node can report the reason.
+//! One rule differs. Maelstrom's services ignore unknown requests, while ours reply with error 10
+//! so that the node can report the problem.
 
 use std::collections::BTreeMap;
 
@@ -29,22 +29,21 @@ use crate::world::rng::Rng;
 use hubcast::json::Json;
 use hubcast::message::ErrorCode::{self, KeyDoesNotExist, NotSupported, PreconditionFailed};
 
-/// The services' names. The other functions refer to a service by its index here.
+/// Services are identified by their index in this list.
 pub const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 
-/// How many states `seq-kv` stores. The number is Maelstrom's.
+/// How many states `seq-kv` keeps, as in Maelstrom.
 const STATES: u64 = 32;
 
 /// How many replicas `lww-kv` has. Maelstrom's code has 2, its documentation says 5.
 const REPLICAS: usize = 2;
 
-/// The fields of an answer's body, without `in_reply_to`.
-pub type Answer = Vec<(&'static str, Json<'static>)>;
+/// A reply's fields, without `in_reply_to`.
+pub type Reply = Vec<(&'static str, Json<'static>)>;
 
-/// An answer of `seq-kv` from an old state in which the key had another value than in the newest
-/// state.
+/// A `seq-kv` reply based on an outdated value.
 #[derive(Clone, Debug, PartialEq)]
-pub struct OldAnswer {
+pub struct StaleRead {
     /// The `msg_id` of the client's request.
     pub request: Json<'static>,
     /// The key's value in the old state; `None` if the key did not exist.
@@ -53,38 +52,38 @@ pub struct OldAnswer {
     pub newest: Option<Json<'static>>,
 }
 
-/// The four services. They have no clock and no I/O: the same seed and the same requests in the
-/// same order lead to the same answers.
+/// The four services. They have no clock and do no I/O, so the replies depend only on the seed and
+/// the sequence of requests.
 #[derive(Debug)]
 pub struct Services {
     lin: Versions,
     seq: Versions,
-    /// The number of the state that each client of `seq-kv` has seen last. Each has its own random
-    /// numbers, so that a story repeats even if two nodes' requests race.
+    /// The last state that each `seq-kv` client has seen. Each client has its own generator, so
+    /// that stories are reproducible even when requests race.
     seen: BTreeMap<String, (u64, Rng)>,
     seed: u64,
-    /// Whether a client of `seq-kv` never sees an older state than before.
+    /// Whether `seq-kv` reads never go backwards.
     has_monotonic_reads: bool,
-    /// For each client and key of `seq-kv`, the last answer if it was old.
-    old_answers: BTreeMap<(String, String), OldAnswer>,
+    /// The last `seq-kv` reply per client and key, if it was stale.
+    stale_reads: BTreeMap<(String, String), StaleRead>,
     replicas: [Replica; REPLICAS],
     /// Whether the replicas of `lww-kv` merge.
     is_merging: bool,
-    /// The next answer of `lin-tso`.
+    /// The next `lin-tso` timestamp.
     next_time: i64,
     rng: Rng,
 }
 
-/// The key of a value in words, such as `"sum"` or `key 7`, from its JSON text.
+/// Formats a JSON key for a sentence, such as `"sum"` or `key 7`.
 pub fn key_in_words(key: &str) -> String {
-    match key.starts_with('"') {
-        true => key.into(),
-        false => format!("key {key}"),
+    if key.starts_with('"') {
+        key.into()
+    } else {
+        format!("key {key}")
     }
 }
 
 impl Services {
-    /// Creates the services, without any data.
     pub fn new(seed: u64) -> Services {
         Services {
             lin: Versions::default(),
@@ -92,7 +91,7 @@ impl Services {
             seen: BTreeMap::new(),
             seed,
             has_monotonic_reads: true,
-            old_answers: BTreeMap::new(),
+            stale_reads: BTreeMap::new(),
             replicas: Default::default(),
             is_merging: true,
             next_time: 0,
@@ -100,41 +99,41 @@ impl Services {
         }
     }
 
-    /// From now on a client of `seq-kv` can see older states than before, as in Maelstrom.
+    /// Lets `seq-kv` reads go backwards, as in Maelstrom.
     ///
-    /// Maelstrom draws a state's number between the last one that the client has seen and the
-    /// newest one. It stores only the newest 32 states in a ring, and a number that is too old
-    /// leads to another state of the ring. The client counts as having seen the number that was
-    /// drawn, not the state that answered.
+    /// Maelstrom draws a state between the client's last one and the newest. It keeps only the
+    /// newest 32 in a ring, so an index that is too old wraps around to another state. The client
+    /// is credited with the index that was drawn, not the state that it actually read.
     pub fn disable_monotonic_reads(&mut self) {
         self.has_monotonic_reads = false;
     }
 
-    /// From now on each replica of `lww-kv` knows only the writes that it handled, as in Maelstrom.
+    /// Stops `lww-kv` replicas from merging, as in Maelstrom.
     pub fn disable_merging(&mut self) {
         self.is_merging = false;
     }
 
-    /// The last answers of `seq-kv` that were old: each with the client, the key as JSON text, and
-    /// the answer. An answer is removed when the client sees the key's newest value.
-    pub fn old_answers(&self) -> impl Iterator<Item = (&str, &str, &OldAnswer)> {
-        let answers = self.old_answers.iter();
-        answers.map(|((client, key), answer)| (client.as_str(), key.as_str(), answer))
+    /// The outstanding stale `seq-kv` reads, with their client and JSON key. An entry is removed
+    /// once the client sees the key's newest value.
+    pub fn stale_reads(&self) -> impl Iterator<Item = (&str, &str, &StaleRead)> {
+        self.stale_reads
+            .iter()
+            .map(|((client, key), read)| (client.as_str(), key.as_str(), read))
     }
 
-    /// Whether the last answer of `service` to this request came from an old state.
+    /// Whether the last reply to this request came from an old state.
     pub fn was_stale(&self, service: usize, client: &str, body: &Json<'_>) -> bool {
-        let place = || (client.to_owned(), text_of(body, "key"));
-        NAMES[service] == "seq-kv" && self.old_answers.contains_key(&place())
+        let slot = || (client.to_owned(), text_of(body, "key"));
+        NAMES[service] == "seq-kv" && self.stale_reads.contains_key(&slot())
     }
 
-    /// The answer of `service`, an index in [`NAMES`], to a message from `client` with this `body`.
-    pub fn answer(&mut self, service: usize, client: &str, body: &Json<'_>) -> Answer {
+    /// Handles a request from `client`. `service` is an index into [`NAMES`].
+    pub fn reply(&mut self, service: usize, client: &str, body: &Json<'_>) -> Reply {
         let kind = body.get("type").and_then(Json::as_str).unwrap_or_default();
         match (NAMES[service], kind) {
             ("lin-kv", "read" | "write" | "cas") => self.lin.change(body),
-            ("seq-kv", "read" | "write" | "cas") => self.answer_seq_kv(client, body),
-            ("lww-kv", "read" | "write" | "cas") => self.answer_lww_kv(body),
+            ("seq-kv", "read" | "write" | "cas") => self.handle_seq_kv(client, body),
+            ("lww-kv", "read" | "write" | "cas") => self.handle_lww_kv(body),
             ("lin-tso", "ts") => {
                 let time = Json::Int(self.next_time);
                 self.next_time += 1;
@@ -153,44 +152,45 @@ impl Services {
         }
     }
 
-    fn answer_seq_kv(&mut self, client: &str, body: &Json<'_>) -> Answer {
+    fn handle_seq_kv(&mut self, client: &str, body: &Json<'_>) -> Reply {
         let newest = self.seq.newest;
         let oldest = newest.saturating_sub(STATES - 1);
         let create = || (0, Rng::new(self.seed, client));
         let (seen, rng) = self.seen.entry(client.to_owned()).or_insert_with(create);
-        let first = match self.has_monotonic_reads {
-            true => (*seen).max(oldest),
-            false => *seen,
+        let first = if self.has_monotonic_reads {
+            (*seen).max(oldest)
+        } else {
+            *seen
         };
         let drawn = first + rng.below(newest - first + 1);
-        // A number that is too old leads to another state of the ring.
+        // An index that is too old wraps around the ring.
         let state = newest - (newest - drawn) % STATES;
         let key = text_of(body, "key");
         let current = self.seq.value_at(&key, state);
-        let (value, answer) = evaluate(body, current, true);
-        let place = (client.to_owned(), key);
+        let (value, reply) = evaluate(body, current, true);
+        let slot = (client.to_owned(), key);
         if value.is_none() || value.as_ref() == current {
             *seen = drawn;
-            let latest = self.seq.value_at(&place.1, newest);
+            let latest = self.seq.value_at(&slot.1, newest);
             if current == latest {
-                self.old_answers.remove(&place);
+                self.stale_reads.remove(&slot);
             } else {
-                let answer = OldAnswer {
+                let read = StaleRead {
                     request: field(body, "msg_id"),
                     shown: current.cloned(),
                     newest: latest.cloned(),
                 };
-                self.old_answers.insert(place, answer);
+                self.stale_reads.insert(slot, read);
             }
-            return answer;
+            return reply;
         }
-        let answer = self.seq.change(body);
+        let reply = self.seq.change(body);
         *seen = self.seq.newest;
-        self.old_answers.remove(&place);
-        answer
+        self.stale_reads.remove(&slot);
+        reply
     }
 
-    fn answer_lww_kv(&mut self, body: &Json<'_>) -> Answer {
+    fn handle_lww_kv(&mut self, body: &Json<'_>) -> Reply {
         let mut any = || self.rng.below(REPLICAS as u64) as usize;
         let [from, to, replica] = [any(), any(), any()];
         if self.is_merging {
@@ -201,36 +201,38 @@ impl Services {
     }
 }
 
-/// A store with its newest [`STATES`] states.
+/// A store that keeps its last [`STATES`] states.
 #[derive(Debug, Default)]
 struct Versions {
     /// The newest state's number.
     newest: u64,
-    /// The values of each key, each with the number of the first state that has it.
+    /// Each key's values, with the state in which each was written.
     keys: BTreeMap<String, Vec<(u64, Json<'static>)>>,
 }
 
 impl Versions {
-    /// The value of `key` in this state.
     fn value_at(&self, key: &str, state: u64) -> Option<&Json<'static>> {
-        let values = self.keys.get(key)?.iter();
-        Some(&values.rev().find(|(first, _)| *first <= state)?.1)
+        self.keys
+            .get(key)?
+            .iter()
+            .rfind(|(first, _)| *first <= state)
+            .map(|(_, value)| value)
     }
 
     /// Applies a request to the newest state, which creates the next state.
-    fn change(&mut self, body: &Json<'_>) -> Answer {
+    fn change(&mut self, body: &Json<'_>) -> Reply {
         let key = text_of(body, "key");
-        let (value, answer) = evaluate(body, self.value_at(&key, self.newest), true);
+        let (value, reply) = evaluate(body, self.value_at(&key, self.newest), true);
         self.newest += 1;
         if let Some(value) = value {
             let values = self.keys.entry(key).or_default();
             values.push((self.newest, value));
-            // The oldest state still needs the last one of the values that are too old.
+            // Keep the value that was current in the oldest state.
             let oldest = self.newest.saturating_sub(STATES - 1);
             let old = values.iter().filter(|(first, _)| *first <= oldest).count();
             values.drain(..old.saturating_sub(1));
         }
-        answer
+        reply
     }
 }
 
@@ -245,32 +247,32 @@ impl Replica {
     fn merge(&mut self, other: Replica) {
         self.clock = self.clock.max(other.clock);
         for (key, theirs) in other.keys {
-            // If the times are equal, the other replica's value wins, as in Maelstrom.
+            // On a tie, the other replica wins, as in Maelstrom.
             if self.keys.get(&key).is_none_or(|own| own.0 <= theirs.0) {
                 self.keys.insert(key, theirs);
             }
         }
     }
 
-    fn change(&mut self, body: &Json<'_>) -> Answer {
+    fn change(&mut self, body: &Json<'_>) -> Reply {
         let key = text_of(body, "key");
         let current = self.keys.get(&key).map(|(_, value)| value);
-        let (value, answer) = evaluate(body, current, false);
+        let (value, reply) = evaluate(body, current, false);
         if let Some(value) = value {
             self.keys.insert(key, (self.clock, value));
             self.clock += 1;
         }
-        answer
+        reply
     }
 }
 
-/// Evaluates a request for a key with this value. Returns the value to write, if there is one, and
-/// the answer.
+/// Evaluates a request against a key's `current` value. Returns the value to write, if any, and the
+/// reply.
 fn evaluate(
     body: &Json<'_>,
     current: Option<&Json<'static>>,
     is_creation_allowed: bool,
-) -> (Option<Json<'static>>, Answer) {
+) -> (Option<Json<'static>>, Reply) {
     let missing = || (None, error(KeyDoesNotExist, "key does not exist".into()));
     match (body.get("type").and_then(Json::as_str), current) {
         (Some("write"), _) => (Some(field(body, "value")), vec![("type", word("write_ok"))]),
@@ -300,7 +302,7 @@ fn word(word: &'static str) -> Json<'static> {
     Json::String(word.into())
 }
 
-fn error(code: ErrorCode, text: String) -> Answer {
+fn error(code: ErrorCode, text: String) -> Reply {
     let text = Json::String(text.into());
     vec![
         ("type", word("error")),
@@ -309,28 +311,31 @@ fn error(code: ErrorCode, text: String) -> Answer {
     ]
 }
 
-/// A field of a request; null if the request does not have it.
+/// A request's field, or null if it is missing.
 fn field(body: &Json<'_>, name: &str) -> Json<'static> {
     body.get(name).map_or(Json::Null, normalize)
 }
 
-/// A field of a request as JSON text.
 fn text_of(body: &Json<'_>, name: &str) -> String {
     field(body, name).to_string()
 }
 
-/// The value with the members of its objects sorted by name and without duplicates, so that equal
-/// objects have equal text. A number that is no integer equals only the same text.
+/// Sorts and deduplicates object members, so that equal objects serialise identically. Non-integer
+/// numbers are compared as text.
 fn normalize(json: &Json<'_>) -> Json<'static> {
     match json {
         Json::Array(elements) => Json::Array(elements.iter().map(normalize).collect()),
         Json::Object(members) => {
-            let members = members.iter();
             let by_name: BTreeMap<String, Json<'static>> = members
+                .iter()
                 .map(|(name, value)| (name.to_string(), normalize(value)))
                 .collect();
-            let members = by_name.into_iter();
-            Json::Object(members.map(|(name, value)| (name.into(), value)).collect())
+            Json::Object(
+                by_name
+                    .into_iter()
+                    .map(|(name, value)| (name.into(), value))
+                    .collect(),
+            )
         }
         other => other.to_static(),
     }

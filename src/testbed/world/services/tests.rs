@@ -1,24 +1,24 @@
 use super::*;
 
-/// The answer of a service to this body, as text.
+/// Sends `body` to a service and returns the reply as JSON.
 fn ask(services: &mut Services, service: &str, client: &str, body: &str) -> String {
-    let place = NAMES
+    let index = NAMES
         .iter()
         .position(|name| *name == service)
         .expect(service);
     let body = Json::parse(body.as_bytes()).expect(body);
-    let answer = services.answer(place, client, &body);
-    let members = answer.into_iter().map(|(name, value)| (name.into(), value));
+    let reply = services.reply(index, client, &body);
+    let members = reply.into_iter().map(|(name, value)| (name.into(), value));
     Json::Object(members.collect()).to_string()
 }
 
-/// Sends these requests one after the other, and checks that each has the answer beside it.
-fn check_answers(service: &str, history: &[(&str, &str)]) {
+/// Sends each request in turn and checks its reply.
+fn check_replies(service: &str, history: &[(&str, &str)]) {
     let mut services = Services::new(1);
-    for (body, answer) in history {
+    for (body, reply) in history {
         assert_eq!(
             ask(&mut services, service, "n0", body),
-            *answer,
+            *reply,
             "{service}: {body}"
         );
     }
@@ -31,20 +31,20 @@ fn write(value: i64) -> String {
     format!(r#"{{"type":"write","key":"x","value":{value}}}"#)
 }
 
-fn shows(value: i64) -> String {
+fn read_ok(value: i64) -> String {
     format!(r#"{{"type":"read_ok","value":{value}}}"#)
 }
 
-/// The value in the answer to a read; 0 if the key does not exist.
-fn value(answer: &str) -> i64 {
-    let json = Json::parse(answer.as_bytes()).expect("an answer");
+/// The value in a read's reply, or 0 if the key does not exist.
+fn value(reply: &str) -> i64 {
+    let json = Json::parse(reply.as_bytes()).expect("an answer");
     json.get("value").and_then(Json::as_int).unwrap_or(0)
 }
 
 #[test]
 fn one_client_sees_its_own_writes_in_lin_kv_and_seq_kv() {
     for service in ["lin-kv", "seq-kv"] {
-        check_answers(
+        check_replies(
             service,
             &[
                 (READ, MISSING),
@@ -69,22 +69,22 @@ fn one_client_sees_its_own_writes_in_lin_kv_and_seq_kv() {
 }
 
 #[test]
-fn a_cas_may_create_a_key_and_not_overwrite_one() {
+fn cas_can_create_a_key_but_not_overwrite_one() {
     let create = r#"{"type":"cas","key":"x","from":0,"to":5,"create_if_not_exists":true}"#;
-    let refused = r#"{"type":"error","code":22,"text":"current value 5 is not 0"}"#;
-    check_answers(
+    let rejected = r#"{"type":"error","code":22,"text":"current value 5 is not 0"}"#;
+    check_replies(
         "lin-kv",
-        &[(create, r#"{"type":"cas_ok"}"#), (create, refused)],
+        &[(create, r#"{"type":"cas_ok"}"#), (create, rejected)],
     );
-    let unwilling = r#"{"type":"cas","key":"x","from":0,"to":5,"create_if_not_exists":false}"#;
-    check_answers("lin-kv", &[(unwilling, MISSING)]);
-    check_answers("lww-kv", &[(create, MISSING)]);
+    let no_create = r#"{"type":"cas","key":"x","from":0,"to":5,"create_if_not_exists":false}"#;
+    check_replies("lin-kv", &[(no_create, MISSING)]);
+    check_replies("lww-kv", &[(create, MISSING)]);
 }
 
 #[test]
 fn keys_and_values_may_be_any_json() {
     let text = r#"{"type":"read","key":"1"}"#;
-    check_answers(
+    check_replies(
         "lin-kv",
         &[
             (
@@ -118,21 +118,21 @@ fn keys_and_values_may_be_any_json() {
 }
 
 #[test]
-fn an_unknown_request_is_refused_with_10() {
+fn unknown_requests_get_error_10() {
     for (service, kind) in [("lin-kv", "ts"), ("seq-kv", "delete"), ("lin-tso", "read")] {
-        let answer = ask(
+        let reply = ask(
             &mut Services::new(1),
             service,
             "n0",
             &format!(r#"{{"type":"{kind}"}}"#),
         );
-        let has_names = answer.contains(service) && answer.contains(kind);
-        assert!(answer.contains(r#""code":10"#) && has_names, "{answer}");
+        let has_names = reply.contains(service) && reply.contains(kind);
+        assert!(reply.contains(r#""code":10"#) && has_names, "{reply}");
     }
 }
 
 #[test]
-fn lin_kv_shows_every_client_the_last_write() {
+fn lin_kv_always_returns_the_last_write() {
     let (mut services, mut rng, mut last) = (Services::new(1), Rng::new(1, "test"), 0);
     for step in 1..=2000 {
         let client = format!("n{}", rng.below(5));
@@ -144,9 +144,9 @@ fn lin_kv_shows_every_client_the_last_write() {
             1 => {
                 let from = if rng.chance(0.5) { last } else { last + 1 };
                 let cas = format!(r#"{{"type":"cas","key":"x","from":{from},"to":{step}}}"#);
-                let answer = ask(&mut services, "lin-kv", &client, &cas);
-                let is_done = answer == r#"{"type":"cas_ok"}"#;
-                assert_eq!(is_done, from == last && last > 0, "{cas}: {answer}");
+                let reply = ask(&mut services, "lin-kv", &client, &cas);
+                let is_done = reply == r#"{"type":"cas_ok"}"#;
+                assert_eq!(is_done, from == last && last > 0, "{cas}: {reply}");
                 last = if is_done { step } else { last };
             }
             _ => assert_eq!(value(&ask(&mut services, "lin-kv", &client, READ)), last),
@@ -156,13 +156,13 @@ fn lin_kv_shows_every_client_the_last_write() {
 }
 
 #[test]
-fn seq_kv_shows_old_states_but_never_an_older_one_than_before() {
+fn seq_kv_reads_are_stale_but_monotonic() {
     let mut services = Services::new(1);
     let (mut shown, mut old, mut fresh) = ([0; 3], 0, 0);
     for step in 1..=500 {
         ask(&mut services, "seq-kv", "writer", &write(step));
         for (client, shown) in shown.iter_mut().enumerate() {
-            // One client reads seldom. The states that it had seen are no longer stored.
+            // One client reads so rarely that the states it saw have been evicted.
             if client == 2 && step % 100 > 0 {
                 continue;
             }
@@ -180,8 +180,8 @@ fn seq_kv_shows_old_states_but_never_an_older_one_than_before() {
     );
 }
 
-/// How often each of two clients of `seq-kv` sees an older value than before, while the key
-/// increases with each write. One client reads after each write, the other after each 100th.
+/// Counts how often two `seq-kv` clients see an increasing key go backwards. One reads after every
+/// write, the other after every 100th.
 fn decreases(services: &mut Services) -> [u32; 2] {
     let (mut shown, mut decreases) = ([0; 2], [0; 2]);
     for step in 1..=5000 {
@@ -200,13 +200,12 @@ fn decreases(services: &mut Services) -> [u32; 2] {
 }
 
 #[test]
-fn as_in_maelstrom_a_client_with_rare_requests_can_see_older_states_than_before() {
+fn infrequent_readers_can_go_backwards_as_in_maelstrom() {
     let mut services = Services::new(1);
     assert_eq!(decreases(&mut services), [0, 0]);
     let mut services = Services::new(1);
     services.disable_monotonic_reads();
-    // Between two reads of the second client the ring is replaced three times, so its reads still
-    // increase.
+    // The ring wraps three times between the second client's reads, so they still increase.
     assert_eq!(decreases(&mut services)[1], 0);
     let mut going_back = 0;
     for seed in 0..200 {
@@ -220,26 +219,26 @@ fn as_in_maelstrom_a_client_with_rare_requests_can_see_older_states_than_before(
 }
 
 #[test]
-fn the_last_answer_from_an_old_state_is_kept_until_the_client_sees_the_newest_value() {
+fn a_stale_read_is_remembered_until_the_client_catches_up() {
     let mut services = Services::new(1);
     let (mut old, mut fresh) = (0, 0);
     for step in 1..=100 {
         ask(&mut services, "seq-kv", "writer", &write(step));
         let read = format!(r#"{{"type":"read","key":"x","msg_id":{step}}}"#);
         let shown = value(&ask(&mut services, "seq-kv", "n0", &read));
-        let answers: Vec<_> = services.old_answers().collect();
+        let replies: Vec<_> = services.stale_reads().collect();
         if shown == step {
             fresh += 1;
-            assert_eq!(answers, []);
+            assert_eq!(replies, []);
             continue;
         }
         old += 1;
-        let answer = OldAnswer {
+        let reply = StaleRead {
             request: Json::Int(step),
             shown: (shown > 0).then_some(Json::Int(shown)),
             newest: Some(Json::Int(step)),
         };
-        assert_eq!(answers, [("n0", r#""x""#, &answer)]);
+        assert_eq!(replies, [("n0", r#""x""#, &reply)]);
     }
     assert!(
         old > 20 && fresh > 20,
@@ -248,22 +247,22 @@ fn the_last_answer_from_an_old_state_is_kept_until_the_client_sees_the_newest_va
 }
 
 #[test]
-fn a_client_of_seq_kv_that_changes_something_has_caught_up() {
+fn a_seq_kv_client_catches_up_by_writing() {
     let mut services = Services::new(1);
     for step in 1..=200 {
         ask(&mut services, "seq-kv", "n0", &write(step));
         let barrier = format!(r#"{{"type":"write","key":"n1","value":{step}}}"#);
         ask(&mut services, "seq-kv", "n1", &barrier);
-        assert_eq!(ask(&mut services, "seq-kv", "n1", READ), shows(step));
+        assert_eq!(ask(&mut services, "seq-kv", "n1", READ), read_ok(step));
         // The same holds for a client whose cas would succeed only on an old state.
         let cas = format!(r#"{{"type":"cas","key":"x","from":{},"to":-1}}"#, step - 1);
-        let answer = ask(&mut services, "seq-kv", "n2", &cas);
-        assert!(!answer.contains("cas_ok"), "{answer}");
+        let reply = ask(&mut services, "seq-kv", "n2", &cas);
+        assert!(!reply.contains("cas_ok"), "{reply}");
     }
 }
 
 #[test]
-fn in_seq_kv_a_write_of_the_present_value_may_happen_on_an_old_state() {
+fn seq_kv_may_apply_a_no_op_write_to_an_old_state() {
     // This history is from Maelstrom's documentation.
     let outcomes = (0..100).map(|seed| {
         let mut services = Services::new(seed);
@@ -282,7 +281,7 @@ fn in_seq_kv_a_write_of_the_present_value_may_happen_on_an_old_state() {
 }
 
 #[test]
-fn lww_kv_may_lose_a_write_and_its_replicas_agree_in_the_end() {
+fn lww_kv_may_lose_writes_but_converges() {
     let mut lost = 0;
     for seed in 0..100 {
         let mut services = Services::new(seed);
@@ -302,7 +301,7 @@ fn lww_kv_may_lose_a_write_and_its_replicas_agree_in_the_end() {
 }
 
 #[test]
-fn a_write_after_a_merge_has_a_later_time() {
+fn a_write_after_a_merge_gets_a_later_timestamp() {
     let change = |replica: &mut Replica, body: &str| {
         replica.change(&Json::parse(body.as_bytes()).expect(body));
     };
@@ -317,17 +316,17 @@ fn a_write_after_a_merge_has_a_later_time() {
 }
 
 #[test]
-fn lin_tso_strictly_grows_from_0() {
+fn lin_tso_counts_up_from_0() {
     let mut services = Services::new(1);
     for expected in 0..100 {
         let client = ["n0", "n1"][expected % 2];
-        let answer = ask(&mut services, "lin-tso", client, r#"{"type":"ts"}"#);
-        assert_eq!(answer, format!(r#"{{"type":"ts_ok","ts":{expected}}}"#));
+        let reply = ask(&mut services, "lin-tso", client, r#"{"type":"ts"}"#);
+        assert_eq!(reply, format!(r#"{{"type":"ts_ok","ts":{expected}}}"#));
     }
 }
 
 #[test]
-fn the_answers_depend_only_on_the_seed_and_the_requests() {
+fn replies_depend_only_on_the_seed_and_the_requests() {
     let history = |seed| {
         let mut services = Services::new(seed);
         let ask = |step: i64| {

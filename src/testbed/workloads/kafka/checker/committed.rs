@@ -1,26 +1,22 @@
-//! The committed offsets: a node must not lose a commit. Maelstrom does not check them, so all
-//! rules are the testbed's own.
+//! Committed offsets: a node must not lose a commit. Maelstrom does not check this, so all of these
+//! rules are our own.
 //!
-//! - The offsets that one node lists never decrease. They are at least the offsets that the node
-//!   has acknowledged or listed before.
-//! - At the end, they are at least the offsets that any node has acknowledged.
-//! - They are never above the offsets that clients have committed.
+//! - A node never lists a lower offset than it has acknowledged or listed before.
+//! - At the end, it lists at least the offset that any node has acknowledged.
+//! - It never lists a higher offset than clients have committed.
 //!
-//! For each key, the checker stores only the highest offsets: one of each node and two of all
-//! nodes.
+//! Only the highest offsets are stored for each key: one per node, and two overall.
 
 use std::collections::BTreeMap;
 
 use super::Offsets;
 use crate::workloads::{AnomalyKind, Mark, Peak, Problems, Rule};
 
-/// The committed offsets of all keys.
 #[derive(Debug, Default)]
 pub struct Committed {
     keys: BTreeMap<i64, Commits>,
 }
 
-/// The commits of one key.
 #[derive(Debug, Default)]
 struct Commits {
     /// The highest offset in a request.
@@ -32,7 +28,6 @@ struct Commits {
 }
 
 impl Committed {
-    /// A client begins to commit these offsets.
     pub fn begin_commit(&mut self, offsets: &Offsets) {
         for (&key, &offset) in offsets {
             let requested = &mut self.keys.entry(key).or_default().requested;
@@ -40,19 +35,18 @@ impl Committed {
         }
     }
 
-    /// `node` has acknowledged a commit.
     pub fn handle_commit_ok(&mut self, when: [Mark; 2], node: &str, offsets: &Offsets) {
         for (&key, &offset) in offsets {
             let commits = self.keys.entry(key).or_default();
             commits.acknowledged = commits.acknowledged.max(Some(offset));
-            // A lower offset than before is no mistake: clients may commit in any order.
+            // A lower offset is fine here, since clients may commit in any order.
             let peak = commits.listed.entry(node.to_owned()).or_default();
             let _ = Peak::update(peak, when, offset);
         }
     }
 
-    /// `node` has listed this offset of a key, or none. `is_final` means that the request came
-    /// after everything else.
+    /// Checks the offset that `node` listed for `key`. `is_final` means that the request came after
+    /// everything else.
     pub fn handle_list_ok(
         &mut self,
         when: [Mark; 2],

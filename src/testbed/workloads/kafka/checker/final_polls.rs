@@ -1,8 +1,7 @@
 //! The final polls, which read all logs from the beginning after all other operations.
 //!
-//! Maelstrom looks at the final polls of all nodes together. The testbed's own rule is stricter:
-//! the final polls of each node must show every known message. An exception are messages whose send
-//! was refused with a definite error.
+//! Maelstrom pools the final polls of all nodes. Our rule is stricter: each node's final polls must
+//! return every known message, except those whose send failed with a definite error.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,16 +11,15 @@ use super::Entries;
 use super::key::KeyLog;
 use crate::workloads::{Problems, name_some, plural, was_or_were};
 
-/// For each node, the messages that its final polls have shown, by key.
 #[derive(Debug, Default)]
 pub struct FinalPolls {
+    /// The messages returned, by node and key.
     shown: BTreeMap<String, BTreeMap<i64, IntervalSet>>,
     /// The nodes that were not asked for everything, because a poll failed.
     interrupted: BTreeSet<String>,
 }
 
 impl FinalPolls {
-    /// Adds the answer to one of the final polls of `node`.
     pub fn add(&mut self, node: &str, shown: &Entries) {
         let polls = self.shown.entry(node.to_owned()).or_default();
         for (&key, entries) in shown {
@@ -36,12 +34,12 @@ impl FinalPolls {
         self.interrupted.insert(node.to_owned());
     }
 
-    /// The nodes that answered a final poll.
+    /// The nodes that replied to a final poll.
     pub fn nodes(&self) -> Vec<String> {
         self.shown.keys().cloned().collect()
     }
 
-    /// Reports the messages that the final polls of a node lack.
+    /// Reports messages that are missing from a node's final polls.
     pub fn check(&self, keys: &BTreeMap<i64, KeyLog>, problems: &mut Problems) {
         for (node, shown) in &self.shown {
             let mut missing = Vec::new();

@@ -1,25 +1,22 @@
-//! The log of one key, built from all entries that answers have shown.
+//! One key's log, reconstructed from the entries in all replies.
 
 use std::collections::BTreeMap;
 
 use crate::workloads::{AnomalyKind, Contradiction, Mark, OperationId, Problems, Verdict};
 
-/// The messages and the entries of one key.
 #[derive(Debug, Default)]
 pub struct KeyLog {
     messages: BTreeMap<i64, Message>,
     /// The messages at each offset. A correct node has one.
     entries: BTreeMap<i64, Vec<i64>>,
-    /// The highest offset that a poll has shown.
     highest_polled: Option<i64>,
-    /// Whether a poll has shown the key without entries.
+    /// Whether a poll returned the key without entries.
     pub was_empty: bool,
-    /// Whether a poll has shown the key although it was not in the request.
+    /// Whether a poll returned the key without asking for it.
     pub was_unrequested: bool,
-    /// The offsets before which answers ended. For each one, the beginning of the last such poll.
+    /// For each offset that a reply stopped short of, when the last such poll began.
     ends: BTreeMap<i64, Mark>,
-    /// The last poll from each offset. One that was followed by a poll from the same or a lower offset
-    /// is left out.
+    /// The last poll from each offset, unless a later one started at the same offset or below.
     polls: BTreeMap<i64, OperationId>,
     /// The polls that have not succeeded, with the offset that each asked for.
     open_polls: BTreeMap<OperationId, i64>,
@@ -29,15 +26,14 @@ pub struct KeyLog {
 #[derive(Debug, Default)]
 struct Message {
     sent: OperationId,
-    /// The moment from which on the message is known.
+    /// When the message became known.
     known: Option<Mark>,
     is_acknowledged: bool,
     is_polled: bool,
-    /// The message's offsets, each with the first operation whose answer has it. A correct node has
-    /// one.
+    /// Its offsets, each with the first operation to report it. A correct node assigns only one.
     offsets: Vec<(i64, OperationId)>,
-    /// The code of the definite error that answered its send.
-    refused: Option<i64>,
+    /// The definite error with which its send failed, if any.
+    rejected: Option<i64>,
 }
 
 /// The name of a message in `trace`.
@@ -46,34 +42,33 @@ pub fn item(key: i64, message: i64) -> String {
 }
 
 impl KeyLog {
-    /// The messages at each offset. There is at least one.
+    /// The messages at each occupied offset.
     pub fn entries(&self) -> &BTreeMap<i64, Vec<i64>> {
         &self.entries
     }
 
-    /// The messages that every node must show in the end.
+    /// The messages that every node must eventually return.
     pub fn required_messages(&self) -> impl Iterator<Item = i64> + '_ {
         self.messages
             .iter()
-            .filter(|(_, sent)| sent.known.is_some() && sent.refused.is_none())
+            .filter(|(_, sent)| sent.known.is_some() && sent.rejected.is_none())
             .map(|(&message, _)| message)
     }
 
-    /// A client begins to send `message`.
     pub fn begin_send(&mut self, operation: OperationId, message: i64) {
         self.messages.entry(message).or_default().sent = operation;
     }
 
-    /// The send of `message`.
     pub fn send_of(&self, message: i64) -> OperationId {
-        let sent = self.messages.get(&message);
-        sent.map_or(OperationId::default(), |sent| sent.sent)
+        self.messages
+            .get(&message)
+            .map_or(OperationId::default(), |sent| sent.sent)
     }
 
-    /// A send was acknowledged with this entry. Returns whether a client had sent the message.
+    /// Records an acknowledged send. Returns whether a client had sent the message.
     pub fn handle_send_ok(
         &mut self,
-        answered: Mark,
+        replied: Mark,
         key: i64,
         (offset, message): (i64, i64),
         problems: &mut Problems,
@@ -81,22 +76,22 @@ impl KeyLog {
         let Some(sent) = self.messages.get_mut(&message) else {
             return false;
         };
-        sent.known.get_or_insert(answered);
+        sent.known.get_or_insert(replied);
         sent.is_acknowledged = true;
         let operation = sent.sent;
         self.insert(operation, key, (offset, message), problems);
         true
     }
 
-    /// The definite error `code` has answered the send of `message`.
-    pub fn handle_refusal(&mut self, message: i64, code: i64) {
-        self.messages.entry(message).or_default().refused = Some(code);
+    /// Records that a send failed with a definite error.
+    pub fn handle_rejection(&mut self, message: i64, code: i64) {
+        self.messages.entry(message).or_default().rejected = Some(code);
     }
 
-    /// A poll at `node` shows this entry.
+    /// Records one entry from a poll's reply.
     pub fn handle_poll(
         &mut self,
-        answered: Mark,
+        replied: Mark,
         (poll, node): (OperationId, &str),
         key: i64,
         (offset, message): (i64, i64),
@@ -111,31 +106,30 @@ impl KeyLog {
             let (item, kind) = (item(key, message), AnomalyKind::UnknownMessage);
             return problems.add_about(Contradiction::new(item, kind, [], poll, text));
         };
-        sent.known.get_or_insert(answered);
+        sent.known.get_or_insert(replied);
         sent.is_polled = true;
         self.insert(poll, key, (offset, message), problems);
     }
 
-    /// The answer to a poll that began at `begun` ended before this offset.
+    /// Records that a poll's reply stopped short of `offset`.
     pub fn add_end(&mut self, offset: i64, begun: Mark) {
         let last = self.ends.entry(offset).or_insert(begun);
         *last = begun.max(*last);
     }
 
-    /// A poll begins that asks for the entries from this offset on.
     pub fn begin_poll(&mut self, from: i64, poll: OperationId) {
         self.open_polls.insert(poll, from);
     }
 
-    /// A successful poll has asked for the entries from this offset on.
+    /// Records that a poll starting at offset `from` succeeded.
     pub fn add_request(&mut self, from: i64, poll: OperationId) {
         self.open_polls.remove(&poll);
         self.polls.split_off(&from);
         self.polls.insert(from, poll);
     }
 
-    /// Inserts an entry from the answer to this operation. Reports a second offset of the message, and
-    /// a second message at the offset.
+    /// Inserts an entry reported by `operation`, and checks that neither the message nor the offset
+    /// was already assigned elsewhere.
     fn insert(
         &mut self,
         operation: OperationId,
@@ -183,18 +177,21 @@ impl KeyLog {
         }
     }
 
-    /// Reports acknowledged messages that no poll has shown.
+    /// Reports acknowledged messages that no poll returned.
     pub fn check_lost(&self, key: i64, problems: &mut Problems, verdict: &mut Verdict) {
         for (&message, sent) in self.messages.iter().filter(|(_, sent)| !sent.is_polled) {
             if !sent.is_acknowledged {
-                verdict.never_read += usize::from(sent.refused.is_none());
+                verdict.never_read += usize::from(sent.rejected.is_none());
                 continue;
             }
             let offset = sent.offsets[0].0;
             let higher = self.highest_polled.filter(|polled| *polled > offset);
             let poll = self.polls.range(..=offset).next_back();
-            let failed = self.open_polls.iter().rev();
-            let mut failed = failed.take_while(|(open, _)| Some(*open) > poll.map(|(_, id)| id));
+            let mut failed = self
+                .open_polls
+                .iter()
+                .rev()
+                .take_while(|(open, _)| Some(*open) > poll.map(|(_, id)| id));
             if higher.is_none()
                 && let Some((&poll, _)) = failed.find(|(_, from)| **from <= offset)
             {
@@ -207,7 +204,7 @@ impl KeyLog {
                 verdict.never_read += 1;
                 continue;
             }
-            // Of a message behind all that polls show, Jepsen says only that it is unseen.
+            // Jepsen only calls a message unseen if no poll got past it.
             let kind = higher.map_or(AnomalyKind::UnseenMessage, |_| AnomalyKind::LostMessage);
             let higher = higher.map_or(String::new(), |polled| {
                 format!(", although polls reached offset {polled}")
@@ -225,23 +222,23 @@ impl KeyLog {
         }
     }
 
-    /// Reports messages that a poll has shown although their send was refused.
-    pub fn check_refused(&self, key: i64, problems: &mut Problems) {
+    /// Reports messages that a poll returned although their send was rejected.
+    pub fn check_rejected(&self, key: i64, problems: &mut Problems) {
         for (&message, sent) in self.messages.iter().filter(|(_, sent)| sent.is_polled) {
-            if let (Some(code), Some((_, poll))) = (sent.refused, sent.offsets.first()) {
+            if let (Some(code), Some((_, poll))) = (sent.rejected, sent.offsets.first()) {
                 let text = format!(
                     "message {message} of key {key} was returned by a poll, although its send \
                      failed with definite error {code}"
                 );
-                let (item, kind) = (item(key, message), AnomalyKind::RefusedMessage);
+                let (item, kind) = (item(key, message), AnomalyKind::RejectedMessage);
                 problems.add_about(Contradiction::new(item, kind, [sent.sent], *poll, text));
             }
         }
     }
 
-    /// Whether polls have shown the key without any message. Maelstrom's checker then ends with an
-    /// error. That is the node's mistake only if no client had requested the key; then it is reported.
-    /// Otherwise it depends on chance: a client may poll a key to which no client has sent a message.
+    /// Checks whether polls only ever returned the key without messages, which crashes Maelstrom's
+    /// checker. If the key was not requested, that is the node's fault and is reported. Otherwise
+    /// it is bad luck, since a client may poll a key that nobody sent to, and this returns true.
     pub fn check_empty(&self, key: i64, problems: &mut Problems) -> bool {
         let is_empty = self.was_empty && self.highest_polled.is_none();
         if is_empty && self.was_unrequested {
@@ -253,7 +250,7 @@ impl KeyLog {
         is_empty && !self.was_unrequested
     }
 
-    /// Adds the stable latencies of all messages that a poll has shown.
+    /// Adds the stable latency of each polled message.
     pub fn measure_latencies(&self, verdict: &mut Verdict) {
         let mut ends = self.ends.iter().peekable();
         let mut last_absent: Option<Mark> = None;
@@ -269,9 +266,12 @@ impl KeyLog {
         }
     }
 
-    /// The number of offsets without a message below the highest offset with one.
+    /// Counts the empty offsets below the highest occupied one.
     pub fn count_gaps(&self) -> usize {
-        let highest = (self.entries.last_key_value()).map_or(-1, |(offset, _)| *offset);
+        let highest = self
+            .entries
+            .last_key_value()
+            .map_or(-1, |(offset, _)| *offset);
         let filled = self.entries.range(0..).count();
         usize::try_from(highest.saturating_add(1)).map_or(0, |all| all.saturating_sub(filled))
     }

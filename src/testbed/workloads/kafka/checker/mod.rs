@@ -1,47 +1,45 @@
-//! The checker of `kafka`: each key must be a log.
+//! The `kafka` checker: each key must behave as a log.
 //!
-//! An *entry* of a log is a message at an offset. Each message has one offset, and each offset has
-//! at most one message. Clients see the entries in the order of their offsets, and no acknowledged
-//! message is lost. Messages are integers, and unique for their keys. Offsets without a message are
-//! allowed, and a note counts them. A poll may show fewer entries than the log has, even none.
+//! An *entry* is a message at an offset. Each message has one offset, and each offset at most one
+//! message. Clients see entries in offset order, and no acknowledged message is lost. Messages are
+//! integers, unique per key. Gaps are allowed, and counted in a note. A poll may return fewer
+//! entries than the log has, or none.
 //!
 //! # How the checker decides
 //!
-//! The checker takes the answers in as they arrive, and builds the log of each key from all entries
-//! that they show. In the end it compares this log with what each client has seen. An entry is
-//! *known* after its `send_ok`, or after a poll that shows it. A poll whose commit failed shows
-//! nothing.
+//! The checker reconstructs each key's log from the replies as they arrive, and finally compares it
+//! with what each client saw. An entry is *known* after its `send_ok`, or once a poll returns it. A
+//! poll whose commit failed does not count.
 //!
 //! These are the rules of Maelstrom's `kafka` workload (`jepsen.tests.kafka`):
 //!
-//! - Unseen messages and lost writes: no poll shows an acknowledged message. The final polls read
-//!   all logs from the beginning, so they should show it.
-//! - Inconsistent offsets: two messages have the same offset of a key.
+//! - Unseen messages and lost writes: no poll returns an acknowledged message, even though the
+//!   final polls read every log from the start.
+//! - Inconsistent offsets: two messages share an offset.
 //! - Duplicates: one message has two offsets.
 //! - Nonmonotonic polls, nonmonotonic sends and skips: see [`order`].
-//! - Aborted reads: a poll shows a message whose send was refused with a definite error.
-//! - Unknown messages: a poll shows a message that no client had sent to that key. Maelstrom's
-//!   checker then ends with an error, and the run is not valid.
+//! - Aborted reads: a poll returns a message whose send failed with a definite error.
+//! - Unknown messages: a poll returns a message that no client had sent to that key. This crashes
+//!   Maelstrom's checker, which fails the run.
 //!
 //! The testbed's own rules are stricter:
 //!
-//! - The final polls of *every* node show every known message: see [`final_polls`].
-//! - An answer begins at the offset of the request: see [`order`].
+//! - *Every* node's final polls return every known message: see [`final_polls`].
+//! - A reply starts at the requested offset: see [`order`].
 //! - Committed offsets, which Maelstrom does not check: see [`committed`].
 //!
 //! # Cost
 //!
-//! Each entry of an answer needs a few searches in sorted maps. The verdict is one pass over all
-//! logs. The memory grows with the number of messages, not with the number of polls.
+//! Each entry in a reply costs a few map lookups, and the verdict is one pass over all logs. Memory
+//! grows with the number of messages, not polls.
 //!
 //! # Stable latency
 //!
-//! The *stable latency* of a message is a metric of the testbed, and at least 0. It begins when the
-//! message is known. It ends with the beginning of the last poll that asked for the message and
-//! whose answer ended before it. Clients poll only the keys that they have assigned, so few polls
-//! ask for a new message. The metric is a lower bound of the time until all nodes show the message.
-//! An answer can also end early because it is full, which no client can see. Therefore an answer
-//! with as many entries as the longest answer proves no absence.
+//! A message's *stable latency* is the testbed's own metric, and is at least 0. It runs from when
+//! the message became known to the start of the last poll that asked for it but stopped short.
+//! Clients poll only their assigned keys, so few polls ask for a new message, and the metric is
+//! only a lower bound on the time until all nodes have it. A reply may also stop because it is
+//! full, which clients cannot tell, so one that is as long as the longest reply proves nothing.
 
 mod committed;
 mod final_polls;
@@ -59,26 +57,23 @@ use order::{LastMessages, Order};
 /// An offset for each key: the first offset to poll, or the offset to commit.
 pub type Offsets = BTreeMap<i64, i64>;
 
-/// The entries in the answer to a poll: for each key, pairs of an offset and a message.
+/// The (offset, message) pairs that a poll returned for each key.
 pub type Entries = BTreeMap<i64, Vec<(i64, i64)>>;
 
-/// The checker's state. Its methods take the operations in the order in which they happen.
+/// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Log {
     keys: BTreeMap<i64, KeyLog>,
-    /// The order in which clients have sent and polled the messages of each key.
     orders: BTreeMap<i64, Order>,
-    /// The last messages of each client.
     clients: BTreeMap<usize, LastMessages>,
     committed: Committed,
     final_polls: FinalPolls,
-    /// The maximum number of entries of one key in an answer.
+    /// The most entries that any reply had for one key.
     longest: usize,
     problems: Problems,
 }
 
 impl Log {
-    /// A client begins to send `message` to `key`.
     pub fn begin_send(&mut self, send: OperationId, key: i64, message: i64) {
         self.keys.entry(key).or_default().begin_send(send, message);
         let last = self.clients.entry(send.client).or_default();
@@ -86,62 +81,61 @@ impl Log {
         order.add_send(last, send, key, message);
     }
 
-    /// The `send_ok` for `message` has arrived, with this offset.
     pub fn handle_send_ok(
         &mut self,
-        answered: Mark,
+        replied: Mark,
         client: usize,
         (key, message): (i64, i64),
         offset: i64,
     ) {
         let log = self.keys.entry(key).or_default();
-        if log.handle_send_ok(answered, key, (offset, message), &mut self.problems) {
+        if log.handle_send_ok(replied, key, (offset, message), &mut self.problems) {
             let last = self.clients.entry(client).or_default();
             last.sent.insert(key, message);
         }
     }
 
-    /// The definite error `code` has answered the send of `message`.
-    pub fn handle_refusal(&mut self, key: i64, message: i64, code: i64) {
-        let log = self.keys.entry(key).or_default();
-        log.handle_refusal(message, code);
+    /// Records that a send failed with a definite error.
+    pub fn handle_rejection(&mut self, key: i64, message: i64, code: i64) {
+        self.keys
+            .entry(key)
+            .or_default()
+            .handle_rejection(message, code);
     }
 
-    /// A client has assigned itself these keys, and no others.
+    /// Records that a client is now assigned exactly these keys.
     pub fn handle_assign(&mut self, client: usize, keys: &Offsets) {
         let last = self.clients.entry(client).or_default();
         last.polled.retain(|key, _| keys.contains_key(key));
         last.sent.retain(|key, _| keys.contains_key(key));
     }
 
-    /// A client deliberately polls `key` from the beginning again.
+    /// Records that a client is deliberately polling `key` from the start again.
     pub fn handle_rewind(&mut self, client: usize, key: i64) {
         self.clients.entry(client).or_default().polled.remove(&key);
     }
 
-    /// A new client has replaced this one.
     pub fn handle_replacement(&mut self, client: usize) {
         self.clients.remove(&client);
     }
 
-    /// A poll at `node` shows a key or a message that is no integer. Clients use only integers.
+    /// Reports a non-integer key or message in a poll. Clients only use integers.
     pub fn handle_unknown_item(&mut self, node: &str, item: &str) {
         self.problems.add(format!(
             "a poll at {node} returned {item}, which no client sent"
         ));
     }
 
-    /// A client begins to poll from these offsets.
     pub fn begin_poll(&mut self, poll: OperationId, requested: &Offsets) {
         for (&key, &from) in requested {
             self.keys.entry(key).or_default().begin_poll(from, poll);
         }
     }
 
-    /// `node` has answered a poll from the offsets in `requested` with the entries in `shown`.
+    /// Records that a poll from the `requested` offsets returned the entries in `shown`.
     pub fn handle_poll_ok(
         &mut self,
-        [begun, answered]: [Mark; 2],
+        [begun, replied]: [Mark; 2],
         (client, node): (usize, &str),
         requested: &Offsets,
         shown: &Entries,
@@ -157,7 +151,7 @@ impl Log {
             }
             log.was_empty |= entries.is_empty();
             for &entry in entries {
-                log.handle_poll(answered, (poll, node), key, entry, &mut self.problems);
+                log.handle_poll(replied, (poll, node), key, entry, &mut self.problems);
             }
             let last = self.clients.entry(client).or_default();
             let order = self.orders.entry(key).or_default();
@@ -176,29 +170,26 @@ impl Log {
         }
     }
 
-    /// `node` has answered a final poll. The caller also passes this poll to
-    /// [`Log::handle_poll_ok`].
+    /// Records a final poll. The caller must also pass it to [`Log::handle_poll_ok`].
     pub fn handle_final_poll(&mut self, node: &str, shown: &Entries) {
         self.final_polls.add(node, shown);
     }
 
-    /// A client of `node` has lost its keys during its final polls, because one of them failed.
+    /// Records that a client of `node` lost its keys because one of its final polls failed.
     pub fn interrupt_final_polls(&mut self, node: &str) {
         self.final_polls.interrupt(node);
     }
 
-    /// A client begins to commit these offsets.
     pub fn begin_commit(&mut self, offsets: &Offsets) {
         self.committed.begin_commit(offsets);
     }
 
-    /// `node` has acknowledged a commit.
     pub fn handle_commit_ok(&mut self, when: [Mark; 2], node: &str, offsets: &Offsets) {
         self.committed.handle_commit_ok(when, node, offsets);
     }
 
-    /// `node` has answered a request for the committed offsets of `keys`. A key that is not in
-    /// `listed` has none. `is_final` means that the request came after everything else.
+    /// Checks the committed offsets that `node` listed for `keys`. A key missing from `listed` has
+    /// none. `is_final` means that the request came after everything else.
     pub fn handle_list_ok(
         &mut self,
         when: [Mark; 2],
@@ -209,11 +200,11 @@ impl Log {
         for key in keys {
             let offset = listed.get(&key).copied();
             let problems = &mut self.problems;
-            (self.committed).handle_list_ok(when, (node, is_final), key, offset, problems);
+            self.committed
+                .handle_list_ok(when, (node, is_final), key, offset, problems);
         }
     }
 
-    /// The verdict on all operations so far.
     pub fn verdict(&self) -> Verdict {
         let mut verdict = Verdict {
             item: "message",
@@ -230,14 +221,17 @@ impl Log {
             if let Some(order) = self.orders.get(&key) {
                 order.check(key, log, &mut problems);
             }
-            log.check_refused(key, &mut problems);
+            log.check_rejected(key, &mut problems);
             log.measure_latencies(&mut verdict);
             gaps += log.count_gaps();
         }
         self.final_polls.check(&self.keys, &mut problems);
-        let keys = self.keys.iter();
-        let empty = keys.filter(|(key, log)| log.check_empty(**key, &mut problems));
-        let empty: Vec<i64> = empty.map(|(key, _)| *key).collect();
+        let empty: Vec<i64> = self
+            .keys
+            .iter()
+            .filter(|(key, log)| log.check_empty(**key, &mut problems))
+            .map(|(key, _)| *key)
+            .collect();
         if !empty.is_empty() {
             let keys = if empty.len() == 1 { "key" } else { "keys" };
             verdict.notes.push(format!(

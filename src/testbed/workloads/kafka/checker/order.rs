@@ -1,55 +1,53 @@
-//! The order of polls and sends: each client must get the messages of a key in the order of the
-//! log, without a gap.
+//! Ordering checks: each client must see a key's messages in log order, without skipping any.
 //!
-//! Maelstrom's rules compare the *positions* of two messages. A message's position is the number of
-//! offsets below its own that have a message. Two messages of a key are compared in these cases:
+//! Maelstrom compares messages by *position*: the number of occupied offsets below their own. Two
+//! messages of a key are compared if:
 //!
-//! - They are neighbours in one answer.
-//! - One is the last message in the answer to a client's poll. The other is the first message in
-//!   the client's next answer that shows the key.
-//! - One client sent them one after the other.
+//! - They are adjacent in one reply.
+//! - One ends the reply to a client's poll, and the other starts that client's next reply for the
+//!   key.
+//! - One client sent them consecutively.
 //!
 //! There are two anomalies:
 //!
-//! - Nonmonotonic: the second message is not behind the first one.
+//! - Nonmonotonic: the second message does not come after the first.
 //! - Skip (polls only): there is an entry between the two messages.
 //!
-//! A client that no longer has a key assigned, or that is replaced, loses its last message of the
-//! key. So does a client whose last answer showed the key without entries. For these cases the
-//! testbed has its own rule: an answer begins at the offset of the request.
+//! A client forgets its last message for a key when it unassigns the key, is replaced, or gets the
+//! key back without entries. The testbed covers these cases with its own rule: a reply must start
+//! at the requested offset.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::key::{KeyLog, item};
 use crate::workloads::{AnomalyKind, Contradiction, OperationId, Pair, Problems};
 
-/// The last messages of a client, by key.
+/// A client's last messages, by key.
 #[derive(Debug, Default)]
 pub struct LastMessages {
-    /// The last poll that showed the key, with its last message; `None` if it showed no entries.
+    /// The last poll that returned the key, with its last message, or `None` if it was empty.
     pub polled: BTreeMap<i64, Option<(i64, OperationId)>>,
     /// The last acknowledged message.
     pub sent: BTreeMap<i64, i64>,
 }
 
-/// The order in which clients have sent and polled the messages of one key. The check comes at the
-/// end, because some entries are not known earlier.
+/// The order in which clients sent and polled one key's messages. It is checked at the end, because
+/// some entries are not known until then.
 #[derive(Debug, Default)]
 pub struct Order {
-    /// Two messages that are compared, and where they first came in this order.
+    /// The pairs of messages to compare, and where each was first seen.
     pairs: BTreeMap<(Pair, i64, i64), Sighting>,
-    /// Answers that do not begin at the offset of their request: the offset of the request, the
-    /// first offset of the answer, and the node.
+    /// Replies that did not start where requested, as (requested offset, first offset, node).
     starts: BTreeSet<(i64, i64, String)>,
 }
 
-/// The operations that showed two messages in some order.
+/// Where two messages were seen in a particular order.
 #[derive(Debug)]
 struct Sighting {
     /// The node that was polled, or the client that sent them.
     name: String,
     operation: OperationId,
-    /// The client's previous poll, if that showed the first message.
+    /// The client's previous poll, if it returned the first message.
     previous: Option<OperationId>,
     /// The offset that the poll asked for.
     from: Option<i64>,
@@ -67,7 +65,6 @@ impl Sighting {
 }
 
 impl Order {
-    /// A client begins to send `message`.
     pub fn add_send(&mut self, last: &LastMessages, send: OperationId, key: i64, message: i64) {
         if let Some(&before) = last.sent.get(&key) {
             let name = format!("c{}", send.client);
@@ -77,8 +74,8 @@ impl Order {
         }
     }
 
-    /// `node` has shown these entries to a client. The client requested them from the offset
-    /// `from`, or did not request the key.
+    /// Records the entries that a poll returned for `key`. `from` is the requested offset, or
+    /// `None` if the key was not requested.
     pub fn add_poll(
         &mut self,
         last: &mut LastMessages,
@@ -116,7 +113,7 @@ impl Order {
         self.pairs.entry(pair).or_insert_with(sighting);
     }
 
-    /// Reports anomalies in the log of a key.
+    /// Reports ordering anomalies.
     pub fn check(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
         let entries = log.entries();
         // The position and the offset of each message.
@@ -125,7 +122,7 @@ impl Order {
             .enumerate()
             .map(|(position, (&offset, messages))| (messages[0], (position, offset)))
             .collect();
-        // A node may skip the same entry within one answer and between two answers.
+        // A node may skip the same entry within one reply and between two replies.
         let mut skips = BTreeMap::new();
         for ((pair, first, second), sighting) in &self.pairs {
             let Sighting {
@@ -189,8 +186,8 @@ fn describe_early_start(node: &str, key: i64, from: i64, first: i64) -> String {
     format!("a poll at {node} asked for key {key} from offset {from}, but got offset {first}")
 }
 
-/// The problem of an answer that shows the offset `shown` and no entry from the offset `from` up to
-/// it, behind the skipped message. `None` if there is no entry between them.
+/// Finds the first message skipped by a reply that jumps from offset `from` to `shown`, and returns
+/// it with a description.
 fn find_skip(
     key: i64,
     entries: &BTreeMap<i64, Vec<i64>>,

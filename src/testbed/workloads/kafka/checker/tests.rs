@@ -8,7 +8,7 @@ const SENDER: usize = 9;
 const NONE: [&str; 0] = [];
 
 /// A history in which [`SENDER`] sent messages to key 1. Message 10 + i was acknowledged at offset
-/// i after 10 + i ms.
+/// i, at 10 + i ms.
 fn acknowledged(messages: i64) -> Log {
     let mut log = Log::default();
     for index in 0..messages {
@@ -18,7 +18,6 @@ fn acknowledged(messages: i64) -> Log {
     log
 }
 
-/// A send of this client.
 fn send_of(client: usize) -> OperationId {
     OperationId {
         client,
@@ -26,17 +25,16 @@ fn send_of(client: usize) -> OperationId {
     }
 }
 
-/// These entries of key 1.
 fn key_1(entries: &[(i64, i64)]) -> Entries {
     Entries::from([(1, entries.to_vec())])
 }
 
-/// The client that polls at this node. It has the node's number.
+/// Each node is polled by the client with the same number.
 fn client(node: &str) -> usize {
     node[1..].parse().expect("a node")
 }
 
-/// A poll of key 1 from the offset `from`. It begins at `at` and is answered a millisecond later.
+/// A 1 ms poll of key 1 from offset `from`, starting at `at`.
 fn poll(log: &mut Log, at: u64, node: &str, from: i64, entries: &[(i64, i64)]) {
     let when = [at, at + 1].map(Mark::at);
     let requested = Offsets::from([(1, from)]);
@@ -47,7 +45,7 @@ fn problems(log: &Log) -> Vec<String> {
     log.verdict().problems.all()
 }
 
-/// The problems by Maelstrom's rules, and those by the testbed's own.
+/// The problems under Maelstrom's rules, and under ours.
 fn problems_by_rules(log: &Log) -> [Vec<String>; 2] {
     let problems = log.verdict().problems;
     [
@@ -59,7 +57,7 @@ fn problems_by_rules(log: &Log) -> [Vec<String>; 2] {
 const THREE: [(i64, i64); 3] = [(0, 10), (1, 11), (2, 12)];
 
 #[test]
-fn polls_that_show_everything_in_order_are_valid() {
+fn polls_that_return_everything_in_order_are_valid() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     poll(&mut log, 110, "n1", 2, &THREE[2..]);
@@ -91,18 +89,21 @@ fn an_acknowledged_message_that_polls_skip_is_lost() {
     assert_eq!(verdict.lost, [11]);
 }
 
-/// The kinds of the contradictions, each with the beginnings of its operations in milliseconds.
+/// Each contradiction's kind, with its operations' start times in milliseconds.
 fn contradictions(log: &Log) -> Vec<(AnomalyKind, Vec<u64>)> {
     let problems = log.verdict().problems;
-    let found = problems.contradictions().iter().map(|found| {
-        let begun = found.operations.iter().map(|each| each.begun.index);
-        (found.kind, begun.collect())
-    });
-    found.collect()
+    problems
+        .contradictions()
+        .iter()
+        .map(|found| {
+            let begun = found.operations.iter().map(|each| each.begun.index);
+            (found.kind, begun.collect())
+        })
+        .collect()
 }
 
 #[test]
-fn a_contradiction_has_the_operations_that_cannot_all_be_right() {
+fn contradictions_name_the_conflicting_operations() {
     let mut log = Log::default();
     for (at, message, offset) in [(1, 10, 0), (3, 11, 1), (5, 12, 1), (7, 13, 2)] {
         let send = OperationId {
@@ -127,7 +128,7 @@ fn a_contradiction_has_the_operations_that_cannot_all_be_right() {
 }
 
 #[test]
-fn an_acknowledged_message_in_no_poll_is_lost_even_at_the_end_of_its_log() {
+fn an_unpolled_message_is_lost_even_at_the_end_of_the_log() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     let verdict = log.verdict();
@@ -152,7 +153,7 @@ fn two_keys_may_have_the_same_message() {
 }
 
 #[test]
-fn a_known_message_that_the_final_polls_of_one_node_lack_breaks_only_our_own_rule() {
+fn incomplete_final_polls_at_one_node_break_only_our_own_rule() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE);
     log.handle_final_poll("n1", &key_1(&THREE));
@@ -163,7 +164,7 @@ fn a_known_message_that_the_final_polls_of_one_node_lack_breaks_only_our_own_rul
 }
 
 #[test]
-fn a_message_without_an_answer_is_not_required_until_a_poll_shows_it() {
+fn an_unacknowledged_message_is_not_required_until_polled() {
     let mut log = acknowledged(2);
     log.begin_send(send_of(SENDER), 1, 12);
     poll(&mut log, 90, "n1", 0, &THREE[..2]);
@@ -189,7 +190,7 @@ fn one_message_at_two_offsets_is_a_duplicate() {
 }
 
 #[test]
-fn two_messages_at_one_offset_are_inconsistent_even_at_different_nodes() {
+fn two_messages_at_one_offset_are_inconsistent_across_nodes() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(SENDER), 1, 11);
     log.begin_send(send_of(SENDER), 1, 12);
@@ -211,7 +212,7 @@ fn two_acknowledgements_of_one_offset_are_inconsistent() {
 }
 
 #[test]
-fn offsets_of_one_answer_must_ascend() {
+fn offsets_within_a_reply_must_increase() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (2, 12), (1, 11)]);
     let back = "a poll at n1 returned offset 2 of key 1 before offset 1".to_owned();
@@ -228,7 +229,7 @@ fn a_client_must_not_get_a_message_twice() {
 }
 
 #[test]
-fn an_answer_that_does_not_begin_at_the_requested_offset_breaks_only_our_own_rule() {
+fn starting_at_the_wrong_offset_breaks_only_our_own_rule() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 1, &THREE);
     poll(&mut log, 100, "n2", 0, &THREE[1..]);
@@ -239,7 +240,7 @@ fn an_answer_that_does_not_begin_at_the_requested_offset_breaks_only_our_own_rul
 }
 
 #[test]
-fn after_an_assign_of_other_keys_or_a_replacement_a_client_may_get_messages_again() {
+fn a_reassigned_or_replaced_client_may_get_messages_again() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE);
     log.handle_assign(1, &Offsets::from([(2, 0)]));
@@ -256,7 +257,7 @@ fn after_an_assign_of_other_keys_or_a_replacement_a_client_may_get_messages_agai
 }
 
 #[test]
-fn an_answer_must_not_skip_an_entry_that_becomes_known_later() {
+fn a_poll_must_not_skip_an_entry_that_becomes_known_later() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(SENDER), 1, 11);
     log.begin_send(send_of(SENDER), 1, 12);
@@ -274,7 +275,7 @@ fn an_answer_must_not_skip_an_entry_that_becomes_known_later() {
 }
 
 #[test]
-fn an_answer_must_not_skip_the_entry_after_the_last_poll() {
+fn a_poll_must_not_skip_the_entry_after_the_previous_poll() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..1]);
     poll(&mut log, 110, "n1", 1, &THREE[2..]);
@@ -286,7 +287,7 @@ fn an_answer_must_not_skip_the_entry_after_the_last_poll() {
 }
 
 #[test]
-fn sends_of_one_client_must_get_ascending_offsets() {
+fn sends_from_one_client_must_get_increasing_offsets() {
     let mut log = acknowledged(2);
     for (message, offset) in [(12, 3), (13, 2)] {
         log.begin_send(send_of(1), 1, message);
@@ -301,10 +302,10 @@ fn sends_of_one_client_must_get_ascending_offsets() {
 }
 
 #[test]
-fn a_poll_must_not_show_a_refused_message() {
+fn a_poll_must_not_return_a_rejected_message() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(SENDER), 1, 11);
-    log.handle_refusal(1, 11, 11);
+    log.handle_rejection(1, 11, 11);
     poll(&mut log, 100, "n1", 0, &THREE[..1]);
     log.handle_final_poll("n1", &key_1(&THREE[..1]));
     assert_eq!(problems(&log), NONE);
@@ -328,7 +329,7 @@ fn a_message_that_no_client_had_sent_to_the_key_is_a_problem() {
 }
 
 #[test]
-fn an_unrequested_key_breaks_our_own_rule_and_without_messages_also_maelstroms() {
+fn an_unrequested_key_breaks_our_rule_and_maelstroms_if_empty() {
     let mut log = acknowledged(1);
     let when = [100, 101].map(Mark::at);
     log.handle_poll_ok(when, (1, "n1"), &Offsets::new(), &key_1(&[]));
@@ -352,7 +353,7 @@ fn a_requested_key_without_messages_is_only_a_note() {
     );
 }
 
-/// A request for the committed offset of key 1. It begins at `at`, and the answer is `offset`.
+/// Lists the committed offset of key 1 at time `at`, and gets `offset`.
 fn list(log: &mut Log, at: u64, node: &str, offset: Option<i64>) {
     let listed = offset.map(|offset| (1, offset)).into_iter().collect();
     let when = [at, at + 1].map(Mark::at);
@@ -423,7 +424,7 @@ fn a_node_must_not_list_a_higher_offset_than_clients_committed() {
 }
 
 #[test]
-fn in_the_end_every_node_must_list_each_acknowledged_commit() {
+fn every_node_must_eventually_list_each_acknowledged_commit() {
     let mut log = committed(5);
     let when = [30, 31].map(Mark::at);
     for (node, offset) in [("n1", 5), ("n2", 4)] {
@@ -444,7 +445,7 @@ fn in_the_end_every_node_must_list_each_acknowledged_commit() {
 }
 
 #[test]
-fn stable_latency_ends_at_the_beginning_of_the_last_poll_without_the_message() {
+fn stable_latency_ends_when_the_last_poll_without_it_starts() {
     // Messages 10, 11 and 12, known at 10, 11 and 12 ms.
     let mut log = acknowledged(3);
     poll(&mut log, 50, "n1", 0, &THREE);
@@ -459,7 +460,7 @@ fn stable_latency_ends_at_the_beginning_of_the_last_poll_without_the_message() {
 }
 
 #[test]
-fn an_answer_with_as_many_entries_as_the_longest_one_proves_no_absence() {
+fn a_full_reply_does_not_prove_absence() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     poll(&mut log, 110, "n2", 0, &THREE[..2]);

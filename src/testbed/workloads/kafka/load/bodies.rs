@@ -1,4 +1,4 @@
-//! The bodies of requests and answers: keys are strings in JSON, and integers in the checker.
+//! Request and reply bodies. Keys are strings in JSON, and integers in the checker.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,6 @@ use super::{ASSIGN, SEND};
 use crate::workloads::kafka::checker::{Entries, Offsets};
 use crate::workloads::{Operation, elements};
 
-/// A request to append this message to the log of this key.
 pub fn send_request(key: i64, message: i64) -> Operation {
     let name = Json::String(key.to_string().into());
     Operation {
@@ -39,15 +38,17 @@ pub fn list_request(keys: impl Iterator<Item = i64>) -> Operation {
     }
 }
 
-/// An object with the offset of each key.
 pub fn encode_offsets(offsets: &Offsets) -> Json<'static> {
-    let members = offsets.iter();
-    let members = members.map(|(key, offset)| (key.to_string().into(), Json::Int(*offset)));
-    Json::Object(members.collect())
+    Json::Object(
+        offsets
+            .iter()
+            .map(|(key, offset)| (key.to_string().into(), Json::Int(*offset)))
+            .collect(),
+    )
 }
 
-/// The members of an object by integer keys. Members with other keys are left out. `None` if this
-/// is no object, or if `read` cannot read one of its members.
+/// Reads an object's members, skipping non-integer keys. Returns `None` if `json` is not an object
+/// or `read` fails.
 fn read_members<T>(
     json: &Json<'_>,
     read: impl Fn(&Json<'_>) -> Option<T>,
@@ -62,13 +63,13 @@ fn read_members<T>(
     Some(members)
 }
 
-/// The offset of each key. `None` if this is no object with integers.
+/// Returns `None` unless `offsets` is an object of integers.
 pub fn read_offsets(offsets: &Json<'_>) -> Option<Offsets> {
     read_members(offsets, |offset| offset.as_int())
 }
 
-/// The entries of a `poll_ok`, without messages that are no integers. `None` if the body has no
-/// `msgs` with pairs of an offset and a message.
+/// The entries in a `poll_ok`, skipping non-integer messages. Returns `None` unless `msgs` consists
+/// of `[offset, message]` pairs.
 pub fn read_entries(body: &Json<'_>) -> Option<Entries> {
     read_members(body.get("msgs")?, |pairs| {
         let mut entries = Vec::new();
@@ -83,22 +84,27 @@ pub fn read_entries(body: &Json<'_>) -> Option<Entries> {
     })
 }
 
-/// The first entry of a `poll_ok` that is no pair of an offset and a message.
+/// The first entry in a `poll_ok` that is not an `[offset, message]` pair.
 pub fn wrong_entry<'a>(body: &'a Json<'a>) -> Option<&'a Json<'a>> {
-    let logs = body.get("msgs")?.as_object()?.iter();
-    let mut entries = logs.filter_map(|(_, entries)| elements(entries)).flatten();
-    entries.find(|entry| !matches!(entry.as_array(), Some([Json::Int(_), _])))
+    body.get("msgs")?
+        .as_object()?
+        .iter()
+        .filter_map(|(_, entries)| elements(entries))
+        .flatten()
+        .find(|entry| !matches!(entry.as_array(), Some([Json::Int(_), _])))
 }
 
-/// The keys and messages of a `poll_ok` that are no integers, in words. No client has sent them.
+/// Describes the non-integer keys and messages in a `poll_ok`, which no client can have sent.
 pub fn unknown_items(body: &Json<'_>) -> Vec<String> {
     let mut items = Vec::new();
     let logs = body.get("msgs").and_then(Json::as_object);
     for (key, pairs) in logs.unwrap_or_default() {
-        let pairs = elements(pairs).unwrap_or_default().iter();
-        let messages = pairs.filter_map(|pair| pair.as_array()?.get(1));
         let is_key = key.parse::<i64>().is_ok();
-        let unknown = messages.filter(|message| !is_key || message.as_int().is_none());
+        let unknown = elements(pairs)
+            .unwrap_or_default()
+            .iter()
+            .filter_map(|pair| pair.as_array()?.get(1))
+            .filter(|message| !is_key || message.as_int().is_none());
         items.extend(unknown.map(|message| format!("message {message} in key {key}")));
         if !is_key && items.is_empty() {
             items.push(format!("key {key}"));

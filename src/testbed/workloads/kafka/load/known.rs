@@ -1,20 +1,19 @@
-//! The offsets that clients know from the answers to sends and polls.
+//! The offsets that clients have learned from sends and polls.
 
 use std::collections::BTreeMap;
 
 use super::raise;
 use crate::workloads::kafka::checker::Offsets;
 
-/// The offsets that the answers to all clients have shown.
+/// Shared by all clients.
 #[derive(Debug, Default)]
 pub struct KnownOffsets {
-    /// The highest known offset of each key; -1 for a key that polls have shown without entries.
     highest: Offsets,
     /// The keys with *unseen* messages: an acknowledged send has a higher offset than all polls.
     unseen: BTreeMap<i64, Progress>,
 }
 
-/// The highest offset of a key in the answers to sends, and in those to polls; -1 for no offset.
+/// A key's highest sent and polled offsets, or -1 for none.
 #[derive(Clone, Copy, Debug)]
 struct Progress {
     sent: i64,
@@ -22,22 +21,21 @@ struct Progress {
 }
 
 impl KnownOffsets {
-    /// The highest known offset of each key; -1 for a key that polls have shown without entries.
+    /// Each key's highest known offset, or -1 if polls only returned it empty.
     pub fn highest(&self) -> &Offsets {
         &self.highest
     }
 
-    /// The keys with unseen messages.
     pub fn unseen_keys(&self) -> impl Iterator<Item = i64> + '_ {
         self.unseen.keys().copied()
     }
 
-    /// A message was acknowledged at this offset.
+    /// Records that a message was acknowledged at `offset`.
     pub fn handle_send(&mut self, key: i64, offset: i64) {
         self.update(key, offset, |progress| &mut progress.sent);
     }
 
-    /// A poll has shown `key` up to this offset.
+    /// Records that a poll returned `key` up to `offset`.
     pub fn handle_poll(&mut self, key: i64, offset: i64) {
         self.update(key, offset, |progress| &mut progress.polled);
     }

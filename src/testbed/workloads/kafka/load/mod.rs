@@ -1,32 +1,30 @@
-//! `kafka`: clients append messages to logs, assign themselves keys, poll these keys, and commit
-//! the offsets that they have polled.
+//! The `kafka` load: clients append messages to logs, assign themselves keys, poll those keys, and
+//! commit the offsets they have polled.
 //!
-//! The clients are Maelstrom's (`maelstrom.workload.kafka`, `jepsen.tests.kafka`):
+//! The clients mirror Maelstrom's (`maelstrom.workload.kafka`, `jepsen.tests.kafka`):
 //!
 //! | operation | kind here | requests |
 //! |---|---|---|
 //! | send | `send` | `send` |
-//! | poll | `poll` | `poll`, then `commit_offsets` if the answer has entries |
+//! | poll | `poll` | `poll`, then `commit_offsets` if the reply has entries |
 //! | assign | `list_committed_offsets` | `list_committed_offsets`; none before the final polls |
 //! | crash | `crash` | none: a new client without keys replaces the client |
 //!
-//! - One operation in 64 is an assign. It names one key. With a probability of 1/3 it also names
-//!   all keys with *unseen* messages, which no poll has shown. Half of the other operations are
-//!   sends, half are polls.
-//! - A client polls only the keys that it has assigned. Before its first assign, the request's
-//!   `offsets` are `{}`.
-//! - A client keeps its offset of a key that it assigns again, and polls other keys from 0.
-//!   Maelstrom's clients request the committed offsets and do not use them.
-//! - An assign without an answer has failed. Any other operation without an answer has an unknown
-//!   outcome, and a new client replaces the client.
-//! - A poll whose commit fails has failed, too. The client's offsets have moved on nevertheless.
-//! - After the quiet time, each client crashes, assigns all keys, and polls them from the
-//!   beginning, five times a second on average. It stops when it has read the highest known offset
-//!   of each key, or after 10 s. A poll without an answer leaves the client without keys until the
-//!   end.
+//! - One operation in 64 is an assign. It names one key and, with probability 1/3, also every key
+//!   with *unseen* messages, which no poll has returned. The other operations are split evenly
+//!   between sends and polls.
+//! - A client polls only its assigned keys. Before its first assign, `offsets` is `{}`.
+//! - A client keeps its position in a key that it reassigns, and polls new keys from 0. Maelstrom's
+//!   clients request the committed offsets but ignore them.
+//! - An assign that times out has failed. Any other timeout is an unknown outcome, and the client
+//!   is replaced.
+//! - A poll fails if its commit does, but the client's positions still advance.
+//! - After the quiet period, each client crashes, assigns all keys, and polls them from the start,
+//!   five times a second on average. It stops once it has reached each key's highest known offset,
+//!   or after 10 s. If a poll times out, the client has no keys for the rest of the run.
 //!
-//! All of these operations count for the messages per operation. Afterwards the testbed asks each
-//! node for the committed offsets of all keys, for rules of its own. That is not counted.
+//! All of these count towards messages per operation. Afterwards, the testbed lists all committed
+//! offsets at each node for its own rules, which is not counted.
 
 mod bodies;
 mod known;
@@ -40,7 +38,8 @@ use hubcast::message::clip;
 use crate::workloads::kafka::checker::{Entries, Log, Offsets};
 use crate::workloads::keys::Pool;
 use crate::workloads::{
-    AnomalyKind, Crashes, Draws, Fields, Load, LocalEnd, Operation, Repetition, Role, Rule, Verdict,
+    AnomalyKind, Crashes, Fields, KeyDistribution, Load, LocalEnd, Operation, Repetition, Role,
+    Rule, Verdict,
 };
 use crate::world::rng::Rng;
 use bodies::{
@@ -49,13 +48,13 @@ use bodies::{
 };
 use known::KnownOffsets;
 
-/// The share of assigns among the operations, as in Maelstrom.
+/// The fraction of operations that are assigns, as in Maelstrom.
 const ASSIGNS: f64 = 1.0 / 64.0;
 
-/// The share of the assigns that also name all keys with unseen messages, as in Maelstrom.
+/// The fraction of assigns that also name all keys with unseen messages, as in Maelstrom.
 const UNSEEN_ASSIGNS: f64 = 1.0 / 3.0;
 
-/// The mean time between two crashes of a client, as in Maelstrom.
+/// The mean time between a client's crashes, as in Maelstrom.
 const CRASH_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The schedule of a client's final polls, as in Maelstrom.
@@ -64,28 +63,27 @@ const FINAL_POLLS: Repetition = Repetition {
     limit: Duration::from_secs(10),
 };
 
-/// The maximum number of entries in an answer that is recorded unchanged.
+/// Replies with more entries than this are abbreviated in the recording.
 const MAX_RECORDED: usize = 40;
 
-/// The clients and their checker.
 #[derive(Debug, Default)]
 pub struct Kafka {
     pool: Pool,
-    /// A send or a poll that an assign has postponed: the key, and the message of a send.
+    /// The key of a send or poll that an assign postponed, with the send's message.
     postponed: Option<(i64, Option<i64>)>,
     clients: BTreeMap<usize, Client>,
     known: KnownOffsets,
     /// The highest acknowledged offset of each key.
     accepted: Offsets,
-    /// The same at the end of a fault. A node that shows these entries has all entries before them.
+    /// A snapshot of `accepted` from the end of a fault. A node with these entries also has all
+    /// earlier ones.
     required: Offsets,
     checker: Log,
 }
 
-/// The state of a client.
 #[derive(Debug, Default)]
 struct Client {
-    /// The assigned keys, and for each one the next offset to poll.
+    /// The next offset to poll for each assigned key.
     positions: Offsets,
     /// The offsets that the client's final polls have yet to reach.
     targets: Offsets,
@@ -100,8 +98,8 @@ const CRASH: usize = 4;
 /// The highest offset of each key; -1 for a key without entries.
 fn highest_offsets(shown: &Entries) -> Offsets {
     let highest = |entries: &Vec<(i64, i64)>| entries.iter().map(|entry| entry.0).max();
-    let shown = shown.iter();
     shown
+        .iter()
         .map(|(&key, entries)| (key, highest(entries).unwrap_or(-1)))
         .collect()
 }
@@ -130,10 +128,9 @@ fn raise(offsets: &mut Offsets, key: i64, offset: i64) {
 }
 
 impl Kafka {
-    /// Clients that draw their keys within these limits.
-    pub fn new(draws: Draws) -> Kafka {
+    pub fn new(distribution: KeyDistribution) -> Kafka {
         Kafka {
-            pool: Pool::new(draws),
+            pool: Pool::new(distribution),
             ..Kafka::default()
         }
     }
@@ -152,7 +149,8 @@ impl Kafka {
             return Err("replied to a send without an integer offset".into());
         };
         let (key, message) = sent_entry(operation);
-        (self.checker).handle_send_ok(operation.ended, operation.client, (key, message), offset);
+        self.checker
+            .handle_send_ok(operation.ended, operation.client, (key, message), offset);
         self.known.handle_send(key, offset);
         raise(&mut self.accepted, key, offset);
         Ok(())
@@ -175,7 +173,8 @@ impl Kafka {
         for item in unknown_items(body) {
             self.checker.handle_unknown_item(&operation.node, &item);
         }
-        (self.checker).handle_poll_ok(when, (operation.client, &operation.node), &from, &shown);
+        self.checker
+            .handle_poll_ok(when, (operation.client, &operation.node), &from, &shown);
         let committed = offsets_to_commit(&shown);
         self.checker
             .handle_commit_ok(when, &operation.node, &committed);
@@ -203,16 +202,22 @@ impl Kafka {
                     .into(),
             );
         };
-        let keys = operation.fields[0].1.as_array().unwrap_or(&[]).iter();
-        let keys = keys.filter_map(|key| key.as_str()?.parse().ok());
-        let keys: Vec<i64> = keys.collect();
+        let keys: Vec<i64> = operation.fields[0]
+            .1
+            .as_array()
+            .unwrap_or(&[])
+            .iter()
+            .filter_map(|key| key.as_str()?.parse().ok())
+            .collect();
         let when = [operation.begun, operation.ended];
         let node = (operation.node.as_str(), operation.is_final);
-        (self.checker).handle_list_ok(when, node, keys.iter().copied(), &listed);
+        self.checker
+            .handle_list_ok(when, node, keys.iter().copied(), &listed);
         let positions = &mut self.clients.entry(operation.client).or_default().positions;
-        let kept = keys.iter();
-        let kept = kept.map(|key| (*key, positions.get(key).copied().unwrap_or(0)));
-        *positions = kept.collect();
+        *positions = keys
+            .iter()
+            .map(|key| (*key, positions.get(key).copied().unwrap_or(0)))
+            .collect();
         self.checker.handle_assign(operation.client, positions);
         Ok(())
     }
@@ -354,7 +359,7 @@ impl Load for Kafka {
         Some(request_with_offsets(COMMIT, &offsets))
     }
 
-    fn answer_fields(&self, kind: usize) -> &'static [&'static str] {
+    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
         match kind {
             SEND => &["offset"],
             POLL => &["msgs"],
@@ -377,14 +382,14 @@ impl Load for Kafka {
         }
     }
 
-    fn handle_refusal(&mut self, operation: &Operation, code: i64) {
+    fn handle_rejection(&mut self, operation: &Operation, code: i64) {
         if operation.kind == SEND {
             let (key, message) = sent_entry(operation);
-            self.checker.handle_refusal(key, message, code);
+            self.checker.handle_rejection(key, message, code);
         }
     }
 
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
         if let Some(offset) = body.get("offset") {
             line.value("offset", offset);
         }
@@ -413,15 +418,22 @@ impl Load for Kafka {
     fn has_required(&self, body: &Json<'_>) -> Option<bool> {
         let shown = read_entries(body)?;
         let is_shown = |(key, offset): (&i64, &i64)| {
-            let first = shown.get(key).and_then(|entries| entries.first());
-            first.is_some_and(|(first, _)| first == offset)
+            shown
+                .get(key)
+                .and_then(|entries| entries.first())
+                .is_some_and(|(first, _)| first == offset)
         };
         Some(self.required.iter().all(is_shown))
     }
 
     fn shown_values(&self, body: &Json<'_>) -> Option<Vec<i64>> {
-        let entries = read_entries(body)?.into_values().flatten();
-        Some(entries.map(|(_, message)| message).collect())
+        Some(
+            read_entries(body)?
+                .into_values()
+                .flatten()
+                .map(|(_, message)| message)
+                .collect(),
+        )
     }
 
     fn verdict(&self) -> Verdict {

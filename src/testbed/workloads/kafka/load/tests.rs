@@ -7,22 +7,26 @@ use crate::workloads::tests::{encode_body, executed, problems};
 struct Logs {
     entries: Entries,
     committed: Offsets,
-    /// The maximum number of entries of a key in an answer.
+    /// The most entries that a reply has per key.
     page: Option<usize>,
 }
 
 fn offsets(request: &Json<'_>) -> Offsets {
-    let offsets = request.get("offsets").and_then(read_offsets);
-    offsets.expect("offsets")
+    request
+        .get("offsets")
+        .and_then(read_offsets)
+        .expect("offsets")
 }
 
 impl Logs {
-    fn answer(&mut self, request: &Json<'_>) -> Vec<u8> {
+    fn reply(&mut self, request: &Json<'_>) -> Vec<u8> {
         match request.get("type").and_then(Json::as_str) {
             Some("send") => {
                 let key = request.get("key").and_then(Json::as_str).expect("a key");
-                let log = self.entries.entry(key.parse().expect("a number"));
-                let log = log.or_default();
+                let log = self
+                    .entries
+                    .entry(key.parse().expect("a number"))
+                    .or_default();
                 let offset = log.last().map_or(0, |entry| entry.0 + 1);
                 let message = request.get("msg").and_then(Json::as_int);
                 log.push((offset, message.expect("a message")));
@@ -49,19 +53,22 @@ impl Logs {
         body.object("msgs", |msgs| {
             for (key, from) in requested {
                 let log = self.entries.get(key).map_or(&[][..], Vec::as_slice);
-                let log = log.iter().filter(|(offset, _)| offset >= from);
                 let page = self.page.unwrap_or(usize::MAX);
-                let pairs = log.take(page).map(|&(offset, message)| {
-                    Json::Array(vec![Json::Int(offset), Json::Int(message)])
-                });
+                let pairs = log
+                    .iter()
+                    .filter(|(offset, _)| offset >= from)
+                    .take(page)
+                    .map(|&(offset, message)| {
+                        Json::Array(vec![Json::Int(offset), Json::Int(message)])
+                    });
                 Json::Array(pairs.collect()).encode(msgs.any_field(&key.to_string()));
             }
         });
     }
 }
 
-/// The problems of a run. Before each request, `damage` may change the logs. Its other arguments
-/// are the node and the request.
+/// Runs the load and returns its problems. Before each request, `damage` gets the logs, the node
+/// and the request.
 fn run(page: Option<usize>, mut damage: impl FnMut(&mut Logs, usize, &Json<'_>)) -> Vec<String> {
     let mut logs = Logs {
         page,
@@ -69,7 +76,7 @@ fn run(page: Option<usize>, mut damage: impl FnMut(&mut Logs, usize, &Json<'_>))
     };
     problems(&mut Kafka::default(), |node, request| {
         damage(&mut logs, node, request);
-        logs.answer(request)
+        logs.reply(request)
     })
 }
 
@@ -79,12 +86,12 @@ fn nodes_that_share_a_log_are_valid() {
 }
 
 #[test]
-fn nodes_that_show_a_few_entries_at_a_time_are_valid() {
+fn nodes_that_paginate_are_valid() {
     assert_eq!(run(Some(3), |_, _, _| ()), [""; 0]);
 }
 
 #[test]
-fn polls_request_as_many_keys_and_commits_follow_as_often_as_in_maelstrom() {
+fn polls_and_commits_match_maelstroms_frequencies() {
     let (mut polls, mut keys, mut commits) = (0, 0, 0);
     run(None, |_, _, request| {
         match request.get("type").and_then(Json::as_str) {
@@ -105,8 +112,7 @@ fn polls_request_as_many_keys_and_commits_follow_as_often_as_in_maelstrom() {
 fn a_node_that_loses_a_message_is_caught() {
     let problems = run(None, |logs, _, _| {
         for log in logs.entries.values_mut() {
-            // Only a message before the last one is lost. Otherwise the next one would get its
-            // offset.
+            // Never lose the last message, or the next one would reuse its offset.
             let last = log.last().copied();
             log.retain(|entry| entry.1 != 7 || last == Some(*entry));
         }
@@ -140,20 +146,20 @@ fn a_node_that_loses_committed_offsets_is_caught() {
     assert!(problems[0].contains(expected), "{problems:?}");
 }
 
-/// Passes an answer to an operation of client 0. Returns the operation's next request.
-fn answer(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operation> {
+/// Replies to one of client 0's operations, and returns the follow-up request.
+fn reply(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operation> {
     let body = Json::parse(text.as_bytes()).expect("JSON");
     let operation = executed(operation.clone());
-    let further = load.next_request(&operation, &body);
+    let follow_up = load.next_request(&operation, &body);
     load.handle_ok(&operation, &body).expect("an answer");
-    further
+    follow_up
 }
 
-/// The next operation of this kind. The operations before it get no answer.
+/// Draws operations until one is of this kind. The others get no reply.
 fn next(load: &mut Kafka, rng: &mut Rng, kind: usize) -> Operation {
-    let mut operations = std::iter::repeat_with(|| load.next_operation(0, rng));
-    let found = operations.find(|operation| operation.kind == kind);
-    found.expect("one of each kind")
+    std::iter::repeat_with(|| load.next_operation(0, rng))
+        .find(|operation| operation.kind == kind)
+        .expect("one of each kind")
 }
 
 #[test]
@@ -163,7 +169,7 @@ fn a_client_polls_no_keys_before_its_first_assign_and_after_a_crash() {
     assert_eq!(next(&mut load, &mut rng, POLL).fields, none);
     let assign = next(&mut load, &mut rng, ASSIGN);
     let listed = r#"{"type":"list_committed_offsets_ok","offsets":{"9":5}}"#;
-    assert!(answer(&mut load, &assign, listed).is_none());
+    assert!(reply(&mut load, &assign, listed).is_none());
     let key = assign.fields[0].1.as_array().expect("keys")[0].clone();
     let from_0 = Json::Object(vec![(
         key.as_str().expect("a key").to_owned().into(),
@@ -182,11 +188,11 @@ fn a_poll_commits_the_last_offsets_with_messages() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
     let poll = next(&mut load, &mut rng, POLL);
     let shown = r#"{"type":"poll_ok","msgs":{"1":[[3,1],[4,2]],"2":[]}}"#;
-    let commit = answer(&mut load, &poll, shown).expect("a commit");
+    let commit = reply(&mut load, &poll, shown).expect("a commit");
     assert_eq!(commit.kind, COMMIT);
     assert_eq!(commit.fields[0].1.to_string(), r#"{"1":4}"#);
     let empty = r#"{"type":"poll_ok","msgs":{"1":[],"2":null}}"#;
-    assert!(answer(&mut load, &poll, empty).is_none());
+    assert!(reply(&mut load, &poll, empty).is_none());
     assert_eq!(
         next(&mut load, &mut rng, POLL).fields[0].1.to_string(),
         r#"{"1":5,"2":0}"#
@@ -207,7 +213,7 @@ fn an_assign_may_name_the_keys_with_unseen_messages() {
 }
 
 #[test]
-fn final_polls_end_at_the_highest_known_offsets() {
+fn final_polls_stop_at_the_highest_known_offsets() {
     let mut load = Kafka::default();
     assert!(load.final_operation(0, 0).is_none(), "there is no key");
     load.known.handle_send(1, 4);
@@ -217,15 +223,15 @@ fn final_polls_end_at_the_highest_known_offsets() {
     assert_eq!(assign.local_end, Some(LocalEnd::Done));
     let poll = load.final_operation(0, 2).expect("a poll");
     assert_eq!(poll.fields[0].1.to_string(), r#"{"1":0}"#);
-    answer(&mut load, &poll, r#"{"msgs":{"1":[[0,1]]}}"#);
+    reply(&mut load, &poll, r#"{"msgs":{"1":[[0,1]]}}"#);
     let poll = load.final_operation(0, 3).expect("another poll");
     assert_eq!(poll.fields[0].1.to_string(), r#"{"1":1}"#);
-    answer(&mut load, &poll, r#"{"msgs":{"1":[[4,2]]}}"#);
+    reply(&mut load, &poll, r#"{"msgs":{"1":[[4,2]]}}"#);
     assert!(load.final_operation(0, 4).is_none());
 }
 
 #[test]
-fn a_node_has_recovered_when_it_shows_the_last_accepted_entry_of_each_key() {
+fn recovery_needs_the_last_accepted_entry_of_each_key() {
     let load = Kafka {
         required: Offsets::from([(1, 4), (2, 0)]),
         ..Kafka::default()

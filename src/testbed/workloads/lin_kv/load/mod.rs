@@ -1,12 +1,11 @@
 //! `lin-kv`: a key-value store whose keys are linearizable registers.
 //!
-//! Maelstrom's clients work in groups. A group has two clients for each node, and a key of its own.
-//! The first half of the first group only reads. All other clients write and compare-and-set. So
-//! only the keys of the first group are read, because Jepsen's `reserve` counts the clients of all
-//! groups together.
+//! Maelstrom's clients work in groups of two per node, each group with its own key. The first half
+//! of the first group only reads, and all other clients write and compare-and-set. Only the first
+//! group's keys are ever read, because Jepsen's `reserve` counts clients across all groups.
 //!
-//! A new key replaces the key of a group when more than [`MAX_PROCESSES`] clients have used it.
-//! After an operation with an unknown outcome, a client counts as a new one.
+//! A group moves to a new key once more than [`MAX_PROCESSES`] clients have used the old one. A
+//! client counts as new after an unknown outcome.
 
 use std::time::Duration;
 
@@ -18,30 +17,30 @@ use crate::workloads::linearizable::Action;
 use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
 use crate::world::rng::Rng;
 
-/// The number of different values. They begin with 0.
+/// Clients write values in `0..VALUES`.
 const VALUES: u64 = 5;
 
-/// The maximum number of clients that use one key.
+/// The maximum number of clients per key.
 ///
-/// With more than ten nodes a group is larger than that, and Maelstrom begins no operation at all.
-/// The testbed then allows [`MORE_PROCESSES`].
+/// With more than ten nodes, a single group exceeds this and Maelstrom starts no operations at all.
+/// The testbed uses [`MORE_PROCESSES`] instead.
 const MAX_PROCESSES: usize = 20;
 
-/// The maximum number of replaced clients for one key if a group is larger than [`MAX_PROCESSES`].
-/// With five nodes it is the same.
+/// How many replacement clients a key may have if its group exceeds [`MAX_PROCESSES`]. This matches
+/// the allowance with five nodes.
 const MORE_PROCESSES: usize = 10;
 
-/// The minimum time that a client waits for an answer.
+/// The minimum client timeout.
 const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The time that a client waits for an answer, in mean latencies of the network.
+/// The client timeout, as a multiple of the mean network latency.
 const TIMEOUT_LATENCIES: u32 = 10;
 
 const READ: usize = 0;
 const WRITE: usize = 1;
 const CAS: usize = 2;
 
-/// A group of clients with one key.
+/// Clients that share a key.
 #[derive(Debug)]
 struct Group {
     key: i64,
@@ -51,7 +50,6 @@ struct Group {
     written: Option<i64>,
 }
 
-/// The clients, and their checker.
 #[derive(Debug, Default)]
 pub struct LinKv {
     nodes: usize,
@@ -67,7 +65,6 @@ fn group_size(nodes: usize) -> usize {
 }
 
 impl LinKv {
-    /// The clients of `nodes` nodes.
     pub fn new(nodes: usize) -> LinKv {
         LinKv {
             nodes,
@@ -75,7 +72,7 @@ impl LinKv {
         }
     }
 
-    /// The key of a client's next operation.
+    /// The key for a client's next operation.
     fn key(&mut self, client: usize) -> i64 {
         let size = group_size(self.nodes);
         while self.groups.len() <= client / size {
@@ -99,7 +96,6 @@ impl LinKv {
         group.key
     }
 
-    /// Begins a read of this key.
     fn begin_read(&mut self, key: i64) -> Operation {
         Operation {
             kind: READ,
@@ -110,17 +106,18 @@ impl LinKv {
         }
     }
 
-    /// Begins a write or a compare-and-set of this key.
+    /// Begins a write or a compare-and-set.
     fn begin_change(&mut self, key: i64, action: Action) -> Operation {
         let (kind, values) = match action {
             Action::Cas(from, to) => (CAS, vec![("from", from), ("to", to)]),
             Action::Write(value) | Action::Read(value) => (WRITE, vec![("value", value)]),
         };
-        let fields = [("key", key)].into_iter().chain(values);
         Operation {
             kind,
             id: self.checker.add(key, Some(action)),
-            fields: fields
+            fields: [("key", key)]
+                .into_iter()
+                .chain(values)
                 .map(|(name, value)| (name, Json::Int(value)))
                 .collect(),
             ..Operation::default()
@@ -145,8 +142,7 @@ impl Load for LinKv {
         Some(MIN_TIMEOUT.max(latency * TIMEOUT_LATENCIES))
     }
 
-    /// The readers of the first group are a part, and so are its writers. Each other group is a
-    /// part, too.
+    /// The first group's readers and writers form two pools. Every other group forms one.
     fn part(&self, client: usize) -> usize {
         match client / self.nodes {
             half @ (0 | 1) => half,
@@ -168,7 +164,7 @@ impl Load for LinKv {
     }
 
     fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
-        // The group of the client is created if there is none.
+        // Creates the client's group if necessary.
         self.key(client);
         self.checker.limit_searches();
         let int = |name: &str| request.get(name).and_then(Json::as_int);
@@ -180,8 +176,8 @@ impl Load for LinKv {
         })
     }
 
-    /// At each node, a read of the last key that each group has written to. Maelstrom makes no
-    /// final reads here. Only the testbed's own rules need them.
+    /// Reads each group's last written key at every node. Maelstrom makes no final reads here, so
+    /// these serve only our own rules.
     fn final_operation(&mut self, client: usize, count: usize) -> Option<Operation> {
         let mut written = self.groups.iter().filter_map(|group| group.written);
         let key = written.nth(count).filter(|_| client < self.nodes)?;
@@ -196,10 +192,11 @@ impl Load for LinKv {
 
     fn handle_begin(&mut self, operation: &Operation) {
         let (client, node) = (operation.client, &operation.node);
-        (self.checker).handle_begin(operation.id, client, node, operation.begun);
+        self.checker
+            .handle_begin(operation.id, client, node, operation.begun);
     }
 
-    fn answer_fields(&self, kind: usize) -> &'static [&'static str] {
+    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
         if kind == READ { &["value"] } else { &[] }
     }
 
@@ -231,14 +228,14 @@ impl Load for LinKv {
         Ok(())
     }
 
-    fn handle_refusal(&mut self, operation: &Operation, code: i64) {
+    fn handle_rejection(&mut self, operation: &Operation, code: i64) {
         if code == ErrorCode::KeyDoesNotExist as i64 {
             self.checker.handle_missing_key(operation.id);
         }
-        self.checker.handle_refusal(operation.id);
+        self.checker.handle_rejection(operation.id);
     }
 
-    fn write_answer(&self, body: &Json<'_>, line: &mut Object<'_>) {
+    fn write_reply(&self, body: &Json<'_>, line: &mut Object<'_>) {
         if let Some(value) = body.get("value") {
             line.value("shown", value);
         }

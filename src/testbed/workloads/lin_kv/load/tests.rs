@@ -1,7 +1,7 @@
 use super::*;
 use crate::workloads::tests::executed;
 
-/// The kinds and keys of the next operations of these clients.
+/// The kind and key of each client's next operation.
 fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(usize, i64)> {
     let mut rng = Rng::new(1, "clients");
     let next = |&client| {
@@ -15,7 +15,7 @@ fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(usize, i64)> {
 }
 
 #[test]
-fn half_of_the_first_group_reads_and_all_others_write_and_compare() {
+fn only_the_first_half_of_the_first_group_reads() {
     let mut load = LinKv::new(3);
     let all = next_operations(&mut load, &[0, 1, 2].repeat(100));
     assert!(
@@ -38,7 +38,7 @@ fn half_of_the_first_group_reads_and_all_others_write_and_compare() {
 }
 
 #[test]
-fn a_new_key_replaces_a_key_that_more_than_20_clients_have_used() {
+fn a_key_is_retired_after_more_than_20_clients() {
     for (nodes, outcomes) in [(5, 11), (10, 1), (25, 11)] {
         let mut load = LinKv::new(nodes);
         for _ in 0..outcomes {
@@ -57,18 +57,18 @@ fn a_new_key_replaces_a_key_that_more_than_20_clients_have_used() {
     }
 }
 
-/// The result of this answer to the only operation on a key, a read, and the problems of the run.
-fn after_read(answer: &str) -> (Result<(), String>, Vec<String>) {
+/// Replies to a read of an unused key, and returns the result and the run's problems.
+fn after_read(reply: &str) -> (Result<(), String>, Vec<String>) {
     let mut load = LinKv::new(1);
     let operation = executed(load.next_operation(0, &mut Rng::new(1, "clients")));
     load.handle_begin(&operation);
-    let answer = Json::parse(answer.as_bytes()).expect("JSON");
-    let result = load.handle_ok(&operation, &answer);
+    let reply = Json::parse(reply.as_bytes()).expect("JSON");
+    let result = load.handle_ok(&operation, &reply);
     (result, load.verdict().problems.all())
 }
 
 #[test]
-fn a_read_of_an_unwritten_key_may_show_only_null() {
+fn an_unwritten_key_must_read_as_null() {
     assert_eq!(after_read(r#"{"value":null}"#), (Ok(()), vec![]));
     let (_, problems) = after_read(r#"{"value":3}"#);
     let expected =

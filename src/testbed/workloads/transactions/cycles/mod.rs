@@ -1,17 +1,15 @@
 //! Dependencies between transactions, and the cycles that a consistency model forbids.
 //!
-//! A dependency means that one transaction came before another one. If the dependencies form a
-//! cycle, the transactions have no order. The search has two steps:
+//! A dependency means that one transaction came before another, so a cycle means that they cannot
+//! be ordered. The search has two steps:
 //!
-//! 1. It finds the strongly connected *components* of the graph: in a component, every transaction
-//!    leads to every other one. All cycles are within components. This takes linear time, and
-//!    without components the search ends here.
-//! 2. It looks for the shortest cycle of each component, and reports it. This can take quadratic
-//!    time, so it has a limit ([`MAX_STEPS`]).
+//! 1. Find the graph's strongly connected *components*, which contain all cycles. This takes linear
+//!    time, and if there are none, we are done.
+//! 2. Report each component's shortest cycle. This can take quadratic time, so it is limited by
+//!    [`MAX_STEPS`].
 //!
-//! Transactions are numbered in the order in which they began. So all transactions that began after
-//! the end of another one have numbers from a certain one on. The order in real time thus needs one
-//! edge for each transaction, not one for each pair.
+//! Transactions are numbered in start order, so those that began after a given one ended form a
+//! suffix. Real-time order therefore needs one edge per transaction, not one per pair.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, VecDeque};
@@ -21,30 +19,28 @@ use super::models::{Consistency, Cycle, Order};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::graph;
 
-/// The maximum number of edges that the search for the shortest cycles follows, in all components
-/// together. In each component, at least one search is complete. A hundred million edges take about
-/// a second.
+/// How many edges the shortest-cycle search may follow across all components, although it always
+/// completes one search per component. A hundred million edges take about a second.
 const MAX_STEPS: usize = 100_000_000;
 
-/// The maximum number of dependencies. More of them would need more than half a gibibyte.
+/// More dependencies than this would take over half a gibibyte.
 const MAX_EDGES: usize = 5_000_000;
 
-/// The kind of a dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// The second transaction overwrote a version of the first one (*ww*).
+    /// The second transaction overwrote the first one's version (*ww*).
     WriteWrite,
-    /// The second transaction read a version of the first one (*wr*).
+    /// The second transaction read the first one's version (*wr*).
     WriteRead,
     /// The second transaction overwrote a version that the first one had read (*rw*).
     ReadWrite,
-    /// One client sent the first transaction and then the second one.
+    /// One client sent both transactions, in this order.
     Session,
     /// The first transaction ended before the second one began.
     RealTime,
 }
 
-/// A dependency of the transaction `to` on another one. `R` is the checker's reason.
+/// An edge to a dependent transaction. `R` is the checker's reason for it.
 #[derive(Clone, Copy, Debug)]
 struct Edge<R> {
     to: usize,
@@ -52,44 +48,43 @@ struct Edge<R> {
     reason: Option<R>,
 }
 
-/// The client and the time of a transaction.
+/// Who sent a transaction, and when it ended.
 #[derive(Clone, Copy, Debug)]
 pub struct Span {
-    /// The client that sent it.
     pub client: usize,
     /// The number of transactions that had begun when this one was acknowledged. `None` if its
     /// outcome is unknown.
     pub ended: Option<usize>,
 }
 
-/// The words for a problem. Each checker has its own.
+/// Lets each checker describe a cycle in its own terms.
 pub trait Describe<R> {
-    /// The reason why transaction `from` came before transaction `to`.
+    /// Explains why transaction `from` came before `to`.
     fn dependency(&self, from: usize, to: usize, reason: R) -> String;
 
-    /// The steps of a transaction.
+    /// Formats a transaction's steps.
     fn txn(&self, number: usize) -> String;
 }
 
-/// All dependencies of a history.
+/// A history's dependency graph.
 #[derive(Debug)]
 pub struct Dependencies<R> {
     edges: Vec<Vec<Edge<R>>>,
-    /// For each transaction, the number of the first one that began after its end.
+    /// For each transaction, the first one that began after it ended.
     next: Vec<Option<usize>>,
-    /// The number of all dependencies, including those beyond [`MAX_EDGES`], which are not stored.
+    /// Includes dependencies beyond [`MAX_EDGES`], which are not stored.
     count: usize,
 }
 
-/// A step of a cycle: two transactions, and the dependency of the second one on the first one.
+/// A step in a cycle: (from, to, edge).
 type Step<R> = (usize, usize, Edge<R>);
 
-/// A state of the search: twice the number of a transaction, plus 1 if an edge of the kind
-/// [`Kind::ReadWrite`] was followed. Only [`Cycle::ReadSkew`] and [`Cycle::LongFork`] need the
-/// difference, because they restrict these edges.
+/// A search state: twice the transaction's number, plus 1 if a [`Kind::ReadWrite`] edge was
+/// followed. The extra bit only matters for [`Cycle::ReadSkew`] and [`Cycle::LongFork`], which
+/// restrict those edges.
 type State = usize;
 
-/// The edges of which a cycle may consist.
+/// Which edges a cycle may use.
 #[derive(Clone, Copy)]
 struct Rule {
     cycle: Cycle,
@@ -97,20 +92,18 @@ struct Rule {
 }
 
 impl Rule {
-    /// Whether a cycle may have an edge of this kind.
     fn allows(self, kind: Kind) -> bool {
         match kind {
             Kind::WriteWrite => true,
             Kind::WriteRead => self.cycle >= Cycle::CircularFlow,
             Kind::ReadWrite => self.cycle >= Cycle::ReadSkew,
-            // The order in real time includes the order of each client.
+            // Real-time order subsumes session order.
             Kind::Session => self.order == Order::Session,
             Kind::RealTime => self.order == Order::RealTime,
         }
     }
 
-    /// The state after an edge of this kind to transaction `to`. `None` if no cycle may continue
-    /// with this edge.
+    /// The state after following an edge to `to`, or `None` if the rule forbids it.
     fn follow(self, state: State, kind: Kind, to: usize) -> Option<State> {
         let is_second = state % 2 == 1;
         let layer = match (self.cycle, kind) {
@@ -124,8 +117,8 @@ impl Rule {
 }
 
 impl<R: Copy> Dependencies<R> {
-    /// The dependencies that follow from the spans alone. A transaction that did not happen has no
-    /// span.
+    /// Creates a graph with only the edges implied by timing. A transaction that did not happen has
+    /// no span.
     pub fn new(spans: &[Option<Span>]) -> Dependencies<R> {
         let mut dependencies = Dependencies {
             edges: spans.iter().map(|_| Vec::new()).collect(),
@@ -150,8 +143,7 @@ impl<R: Copy> Dependencies<R> {
         dependencies
     }
 
-    /// Adds a dependency: transaction `from` came before transaction `to`. Nothing is added if both
-    /// are the same transaction.
+    /// Records that transaction `from` came before `to`. Self-dependencies are ignored.
     pub fn add(&mut self, from: usize, to: usize, kind: Kind, reason: R) {
         self.count += 1;
         if from != to && self.count <= MAX_EDGES {
@@ -160,8 +152,7 @@ impl<R: Copy> Dependencies<R> {
         }
     }
 
-    /// Whether no transaction depends on another one. `order` decides whether an order in time
-    /// counts.
+    /// Whether no transaction depends on another. `order` selects which timing edges count.
     pub fn is_empty(&self, order: Order) -> bool {
         let rule = Rule {
             cycle: Cycle::WriteSkew,
@@ -169,12 +160,16 @@ impl<R: Copy> Dependencies<R> {
         };
         let has_next = |next: &Option<usize>| next.is_some_and(|next| next < self.edges.len());
         let has_order = order == Order::RealTime && self.next.iter().any(has_next);
-        let mut edges = self.edges.iter().flatten();
-        !has_order && !edges.any(|edge| rule.allows(edge.kind))
+        !has_order
+            && !self
+                .edges
+                .iter()
+                .flatten()
+                .any(|edge| rule.allows(edge.kind))
     }
 
-    /// Reports one forbidden cycle of each component. It looks for the kinds that most models
-    /// forbid first. Returns `false` if there may be more cycles because a limit was reached.
+    /// Reports one forbidden cycle per component, preferring the kinds that the most models forbid.
+    /// Returns `false` if a limit was reached, so there may be more.
     pub fn report_cycles(
         &self,
         models: Consistency,
@@ -225,17 +220,17 @@ impl<R: Copy> Dependencies<R> {
         search.is_complete && is_complete
     }
 
-    /// The components of the graph with the edges that this rule allows.
+    /// The components of the subgraph that `rule` allows.
     fn components(&self, rule: Rule) -> Vec<Vec<State>> {
-        // Each read skew is also a long fork, and the search for the cycle is stricter.
+        // Every read skew is also a long fork. The cycle search applies the stricter rule.
         let cycle = match rule.cycle {
             Cycle::ReadSkew => Cycle::LongFork,
             cycle => cycle,
         };
         let rule = Rule { cycle, ..rule };
         let count = self.edges.len();
-        // After the states of the transactions, the graph has a point in time for the beginning of
-        // each transaction. It leads to the transaction and to the next point.
+        // After the transactions' states, add a node for each start time. It points to its
+        // transaction and to the next start time.
         let point = |number: usize| 2 * count + number;
         let mut successors: Vec<Vec<usize>> = Vec::with_capacity(3 * count);
         for (number, edges) in self.edges.iter().enumerate() {
@@ -243,8 +238,9 @@ impl<R: Copy> Dependencies<R> {
                 let followed = edges
                     .iter()
                     .filter_map(|edge| rule.follow(state, edge.kind, edge.to));
-                let next = self.next[number].filter(|&next| next < count);
-                let next = next.filter(|_| rule.allows(Kind::RealTime)).map(point);
+                let next = self.next[number]
+                    .filter(|&next| next < count && rule.allows(Kind::RealTime))
+                    .map(point);
                 successors.push(followed.chain(next).collect());
             }
         }
@@ -262,12 +258,12 @@ impl<R: Copy> Dependencies<R> {
     }
 }
 
-/// The search for the shortest cycle of a component.
+/// Searches for a component's shortest cycle.
 struct Search<'a, R> {
     graph: &'a Dependencies<R>,
-    /// For each state, whether it belongs to the component.
+    /// Whether each state is in the current component.
     is_member: Vec<bool>,
-    /// For each state that the search has reached, the state before it and the edge.
+    /// The predecessor and edge by which each state was reached.
     reached: Vec<Option<(State, Edge<R>)>>,
     steps_left: usize,
     is_complete: bool,
@@ -285,8 +281,7 @@ impl<'a, R: Copy> Search<'a, R> {
         }
     }
 
-    /// The shortest cycle that the search finds in this component. `None` if there is none, or if
-    /// the search has reached its limit.
+    /// Returns the shortest cycle found, or `None` if there is none or the budget ran out first.
     fn shortest_cycle(&mut self, rule: Rule, component: &[State]) -> Option<Vec<Step<R>>> {
         let is_skew = rule.cycle == Cycle::ReadSkew;
         let mut starts: Vec<(Reverse<usize>, State)> = Vec::new();
@@ -294,14 +289,15 @@ impl<'a, R: Copy> Search<'a, R> {
             // The search for a read skew moves between both states of a transaction.
             let first = if is_skew { state / 2 * 2 } else { state };
             self.is_member[first..=first + usize::from(is_skew)].fill(true);
-            let edges = self.graph.edges[state / 2].iter();
-            let edges = edges.filter(|edge| match rule.cycle {
-                // A read skew has exactly one such edge, and the search begins there.
-                Cycle::ReadSkew => edge.kind == Kind::ReadWrite,
-                _ => edge.to < state / 2 && rule.allows(edge.kind),
-            });
-            // Each cycle has an edge back to a transaction that began earlier. The search begins
-            // with the longest one, which shows the problem best.
+            let edges = self.graph.edges[state / 2]
+                .iter()
+                .filter(|edge| match rule.cycle {
+                    // A read skew has exactly one such edge, and the search begins there.
+                    Cycle::ReadSkew => edge.kind == Kind::ReadWrite,
+                    _ => edge.to < state / 2 && rule.allows(edge.kind),
+                });
+            // Every cycle has an edge back to an earlier transaction. Start with the longest such
+            // edge, which shows the problem best.
             let back = edges.map(|edge| (state / 2).saturating_sub(edge.to)).max();
             starts.extend(back.map(|back| (Reverse(back), first)));
         }
@@ -339,8 +335,8 @@ impl<'a, R: Copy> Search<'a, R> {
         let count = self.graph.edges.len();
         let mut queue = VecDeque::from([(start, 0)]);
         let mut touched = Vec::new();
-        // All transactions from these numbers on were reached by real time, in the even and the odd
-        // states.
+        // For even and odd states: all transactions from this number up have been reached through
+        // real-time edges.
         let mut later = [count; 2];
         while let Some((state, length)) = queue.pop_front() {
             if length == max || self.reached[target].is_some() {
@@ -351,14 +347,15 @@ impl<'a, R: Copy> Search<'a, R> {
             let layer = rule.follow(state, Kind::RealTime, 0).unwrap_or(0);
             let (first, end) = (next.unwrap_or(count), later[layer]);
             later[layer] = end.min(first);
-            let in_time = (first..end).map(|to| Edge {
+            let real_time = (first..end).map(|to| Edge {
                 to,
                 kind: Kind::RealTime,
                 reason: None,
             });
-            self.steps_left =
-                (self.steps_left).saturating_sub(edges.len() + end.saturating_sub(first));
-            for edge in edges.iter().copied().chain(in_time) {
+            self.steps_left = self
+                .steps_left
+                .saturating_sub(edges.len() + end.saturating_sub(first));
+            for edge in edges.iter().copied().chain(real_time) {
                 let Some(to) = rule.follow(state, edge.kind, edge.to) else {
                     continue;
                 };
@@ -384,16 +381,16 @@ impl<'a, R: Copy> Search<'a, R> {
     }
 }
 
-/// The kind of a cycle, and the weakest order in time that forbids it.
+/// A cycle's kind, and the weakest time order that forbids it.
 fn classify<R>(steps: &[Step<R>]) -> (Cycle, Order) {
     let has = |kind| steps.iter().any(|(.., edge)| edge.kind == kind);
-    let is_read_write = |place: usize| steps[place % steps.len()].2.kind == Kind::ReadWrite;
-    let mut read_writes = (0..steps.len()).filter(|&place| is_read_write(place));
+    let is_read_write = |index: usize| steps[index % steps.len()].2.kind == Kind::ReadWrite;
+    let mut read_writes = (0..steps.len()).filter(|&index| is_read_write(index));
     let cycle = match read_writes.clone().count() {
         0 if has(Kind::WriteRead) => Cycle::CircularFlow,
         0 => Cycle::DirtyWrite,
         1 => Cycle::ReadSkew,
-        _ if read_writes.any(|place| is_read_write(place + 1)) => Cycle::WriteSkew,
+        _ if read_writes.any(|index| is_read_write(index + 1)) => Cycle::WriteSkew,
         _ => Cycle::LongFork,
     };
     let order = match (has(Kind::RealTime), has(Kind::Session)) {
@@ -404,29 +401,32 @@ fn classify<R>(steps: &[Step<R>]) -> (Cycle, Order) {
     (cycle, order)
 }
 
-/// The maximum number of transactions in a cycle whose order is explained step by step.
+/// Longer cycles are not explained step by step.
 const MAX_EXPLAINED: usize = 4;
 
-/// A cycle in words. The step that leads back furthest comes last. Of a long cycle only this one is
-/// explained.
+/// Describes a cycle, ending with the step that goes furthest back. For a long cycle, only that
+/// step is explained.
 fn describe<R: Copy>(steps: &[Step<R>], history: &impl Describe<R>) -> Anomaly {
-    let back = |&place: &usize| steps[place].0.saturating_sub(steps[place].1);
+    let back = |&index: &usize| steps[index].0.saturating_sub(steps[index].1);
     let last = (0..steps.len()).max_by_key(back).unwrap_or(0);
     let mut steps = steps.to_vec();
     steps.rotate_left(last + 1);
     let mut text = String::new();
     if steps.len() > MAX_EXPLAINED {
-        let names = steps.iter().map(|(from, ..)| format!("T{from}"));
-        let names = names.collect::<Vec<_>>().join(", ");
+        let names = steps
+            .iter()
+            .map(|(from, ..)| format!("T{from}"))
+            .collect::<Vec<_>>()
+            .join(", ");
         text = format!("{names} took effect in this order");
     }
-    for (place, &(from, to, edge)) in steps.iter().enumerate() {
-        if place + 1 < steps.len() && steps.len() > MAX_EXPLAINED {
+    for (index, &(from, to, edge)) in steps.iter().enumerate() {
+        if index + 1 < steps.len() && steps.len() > MAX_EXPLAINED {
             continue;
         }
-        text += match place {
+        text += match index {
             0 => "",
-            _ if place + 1 == steps.len() => ", but ",
+            _ if index + 1 == steps.len() => ", but ",
             _ => ", ",
         };
         text += &match edge.reason {
@@ -441,10 +441,11 @@ fn describe<R: Copy>(steps: &[Step<R>], history: &impl Describe<R>) -> Anomaly {
         };
     }
     let txns: Vec<usize> = steps.iter().map(|(from, ..)| *from).collect();
-    let spelled = txns.iter();
-    let spelled = spelled.map(|txn| format!(". T{txn} was {}", history.txn(*txn)));
     Anomaly {
-        steps: spelled.collect(),
+        steps: txns
+            .iter()
+            .map(|txn| format!(". T{txn} was {}", history.txn(*txn)))
+            .collect(),
         txns,
         text,
     }

@@ -2,10 +2,10 @@ use super::*;
 use crate::workloads::{OperationId, Problems};
 use crate::world::rng::Rng;
 
-/// A history whose problems need no words.
-struct NoWords;
+/// Describes everything as an empty string.
+struct NoDescription;
 
-impl Describe<()> for NoWords {
+impl Describe<()> for NoDescription {
     fn dependency(&self, _from: usize, _to: usize, (): ()) -> String {
         String::new()
     }
@@ -19,29 +19,30 @@ impl Describe<()> for NoWords {
 fn has_cycle(dependencies: &Dependencies<()>, models: &str) -> bool {
     let mut anomalies = Anomalies::default();
     let models = Consistency::parse(models).expect("names");
-    assert!(dependencies.report_cycles(models, &mut anomalies, &NoWords));
+    assert!(dependencies.report_cycles(models, &mut anomalies, &NoDescription));
     let mut problems = Problems::default();
     anomalies.report(&mut problems, |_| OperationId::default());
     !problems.all().is_empty()
 }
 
-/// For each pair of transactions, whether the first one leads to the second one in one step or
-/// more.
+/// The transitive closure of `edges`.
 fn closure(count: usize, edges: &[(usize, usize)]) -> Vec<Vec<bool>> {
-    let mut leads = vec![vec![false; count]; count];
-    edges.iter().for_each(|&(from, to)| leads[from][to] = true);
+    let mut reaches = vec![vec![false; count]; count];
+    edges
+        .iter()
+        .for_each(|&(from, to)| reaches[from][to] = true);
     for by in 0..count {
         for from in 0..count {
             for to in 0..count {
-                leads[from][to] |= leads[from][by] && leads[by][to];
+                reaches[from][to] |= reaches[from][by] && reaches[by][to];
             }
         }
     }
-    leads
+    reaches
 }
 
 #[test]
-fn a_model_forbids_a_history_exactly_if_its_edges_form_a_cycle() {
+fn forbidden_cycles_agree_with_brute_force() {
     let mut rng = Rng::new(1, "dependencies");
     let mut found = [0; 9];
     for _ in 0..1000 {
@@ -66,22 +67,24 @@ fn a_model_forbids_a_history_exactly_if_its_edges_form_a_cycle() {
                 dependencies.add(from, to, kinds[kind], ());
             }
         }
-        let in_time = (0..count).flat_map(|from| (ended[from]..count).map(move |to| (from, to)));
-        let in_time: Vec<_> = in_time.collect();
+        let real_time: Vec<_> = (0..count)
+            .flat_map(|from| (ended[from]..count).map(move |to| (from, to)))
+            .collect();
         let [ww, wr, rw] = edges;
-        let has_loop = |leads: Vec<Vec<bool>>| (0..count).any(|number| leads[number][number]);
+        let has_loop = |reaches: Vec<Vec<bool>>| (0..count).any(|number| reaches[number][number]);
         let mut expected = Vec::new();
-        for time in [Vec::new(), in_time] {
+        for time in [Vec::new(), real_time] {
             let writes = [ww.clone(), time].concat();
             let flow = [writes.clone(), wr.clone()].concat();
-            let leads = closure(count, &flow);
-            let has_flow = has_loop(leads.clone());
-            // After each other step, there may be one step of the kind rw.
-            let behind = flow.iter().flat_map(|&(from, by)| {
-                let next = rw.iter().filter(move |(start, _)| *start == by);
-                next.map(move |&(_, to)| (from, to))
+            let reaches = closure(count, &flow);
+            let has_flow = has_loop(reaches.clone());
+            // Each non-rw edge may be followed by one rw edge.
+            let extended = flow.iter().flat_map(|&(from, by)| {
+                rw.iter()
+                    .filter(move |(start, _)| *start == by)
+                    .map(move |&(_, to)| (from, to))
             });
-            let forked = [flow.clone(), behind.collect()].concat();
+            let forked = [flow.clone(), extended.collect()].concat();
             expected.extend([
                 has_loop(closure(count, &writes)),
                 has_flow,
@@ -89,7 +92,7 @@ fn a_model_forbids_a_history_exactly_if_its_edges_form_a_cycle() {
                 has_loop(closure(count, &[flow, rw.clone()].concat())),
             ]);
             if expected.len() == 4 {
-                expected.push(has_flow || rw.iter().any(|&(from, to)| leads[to][from]));
+                expected.push(has_flow || rw.iter().any(|&(from, to)| reaches[to][from]));
             }
         }
         let models = [
@@ -105,7 +108,9 @@ fn a_model_forbids_a_history_exactly_if_its_edges_form_a_cycle() {
         ];
         let forbidden = models.map(|model| has_cycle(&dependencies, model));
         assert_eq!(forbidden[..], expected, "{dependencies:?}");
-        (found.iter_mut().zip(forbidden))
+        found
+            .iter_mut()
+            .zip(forbidden)
             .for_each(|(count, forbidden)| *count += usize::from(forbidden));
     }
     assert!(

@@ -1,34 +1,34 @@
-//! The analysis of a whole history: it compares the lists that all transactions have read, and
-//! derives the dependencies between the transactions.
+//! Whole-history analysis: compares the lists that transactions read, and infers their
+//! dependencies.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::versions::VersionId;
-use super::{Lists, Outcome, StoredStep, Txn, spell};
+use super::{Lists, Outcome, StoredStep, Txn, format_list};
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Kind, Span};
 use crate::workloads::transactions::report_empty_graph;
 use crate::workloads::{AnomalyKind, Problems};
 
-/// The reason for a dependency: the key, and elements.
+/// Why one transaction depends on another. The first field is the key.
 #[derive(Clone, Copy, Debug)]
 pub enum Reason {
-    /// The second transaction read a list that ends with this element of the first one.
+    /// The second transaction read a list that ends with this element from the first.
     Read(i64, i64),
-    /// The first transaction appended the first element, and the second one the second element.
+    /// The two transactions appended these elements, in this order.
     Appended(i64, i64, i64),
-    /// The first transaction appended the first element, which is the last one of the longest list.
-    /// The second transaction appended the second element, which is in no list.
+    /// The first transaction appended the last element of the longest list, and the second appended
+    /// one that no read returned.
     Unseen(i64, i64, i64),
     /// The first transaction read the list before the second one appended this element.
     ReadBefore(i64, i64),
 }
 
-/// The whole history with the indices that the rules need.
+/// The history, plus the indexes that the rules need.
 pub struct Analysis<'a> {
     history: &'a Lists,
-    /// The transaction that appended an element to a key, and the element that the same transaction
-    /// appended there next.
+    /// For each (key, element), its writer and the next element that the writer appended to that
+    /// key.
     writers: BTreeMap<(i64, i64), (usize, Option<i64>)>,
     /// The longest version of each key.
     longest: BTreeMap<i64, VersionId>,
@@ -37,7 +37,6 @@ pub struct Analysis<'a> {
 }
 
 impl<'a> Analysis<'a> {
-    /// The analysis of this history. No rule has been checked yet.
     pub fn new(history: &'a Lists) -> Analysis<'a> {
         let mut writers = BTreeMap::new();
         for (number, txn) in history.txns.iter().enumerate() {
@@ -64,13 +63,13 @@ impl<'a> Analysis<'a> {
         &self.history.txns[number].outcome
     }
 
-    /// The transaction that appended this element, unless it was refused.
+    /// The transaction that appended this element, unless it was rejected.
     fn writer(&self, key: i64, element: i64) -> Option<usize> {
         let (number, _) = *self.writers.get(&(key, element))?;
-        (!matches!(self.outcome(number), Outcome::Refused(_))).then_some(number)
+        (!matches!(self.outcome(number), Outcome::Rejected(_))).then_some(number)
     }
 
-    /// Reports elements in lists that no read may show.
+    /// Reports elements that no read should have returned.
     pub fn check_elements(&mut self) {
         let is_strict = self.history.models.forbids_dirty_reads();
         for (_, version) in self.history.versions.iter() {
@@ -86,7 +85,7 @@ impl<'a> Analysis<'a> {
             if !is_strict {
                 continue;
             }
-            if let Outcome::Refused(code) = *self.outcome(writer) {
+            if let Outcome::Rejected(code) = *self.outcome(writer) {
                 let text = format!(
                     "T{reader} read {element} from key {key}, which T{writer} appended, \
                      although T{writer} failed with definite error {code}"
@@ -96,15 +95,15 @@ impl<'a> Analysis<'a> {
                 continue;
             }
             if let Some(before) = self.history.versions.last(version.before)
-                && let Some(&(refused, _)) = self.writers.get(&(key, before))
-                && let Outcome::Refused(code) = *self.outcome(refused)
+                && let Some(&(rejected, _)) = self.writers.get(&(key, before))
+                && let Outcome::Rejected(code) = *self.outcome(rejected)
             {
                 let text = format!(
-                    "T{writer} appended {element} to key {key} after T{refused}'s {before}, \
-                     although T{refused} failed with definite error {code}"
+                    "T{writer} appended {element} to key {key} after T{rejected}'s {before}, \
+                     although T{rejected} failed with definite error {code}"
                 );
                 self.anomalies
-                    .add(AnomalyKind::DirtyUpdate, &[writer, refused], text);
+                    .add(AnomalyKind::DirtyUpdate, &[writer, rejected], text);
             }
         }
     }
@@ -126,18 +125,21 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// All reads of acknowledged transactions: the transaction, the key and the version.
+    /// Every acknowledged read, as (transaction, key, version).
     fn reads(&self) -> impl Iterator<Item = (usize, i64, Option<VersionId>)> + use<'a> {
-        let txns = self.history.txns.iter().enumerate();
-        txns.flat_map(|(number, txn)| {
-            txn.steps.iter().filter_map(move |step| match *step {
-                StoredStep::Read(key, version) => Some((number, key, version)),
-                StoredStep::Append(..) => None,
+        self.history
+            .txns
+            .iter()
+            .enumerate()
+            .flat_map(|(number, txn)| {
+                txn.steps.iter().filter_map(move |step| match *step {
+                    StoredStep::Read(key, version) => Some((number, key, version)),
+                    StoredStep::Append(..) => None,
+                })
             })
-        })
     }
 
-    /// Reports keys with two orders of the same appends.
+    /// Reports keys whose reads disagree on the order of appends.
     pub fn check_orders(&mut self) {
         let versions = &self.history.versions;
         let in_order: BTreeSet<VersionId> = self
@@ -162,14 +164,14 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// Reports forbidden cycles of dependencies. Returns `false` if there may be more.
+    /// Reports forbidden dependency cycles. Returns `false` if there may be more.
     pub fn check_dependencies(&mut self) -> bool {
         let history = self.history;
         let spans = history.txns.iter().map(|txn| {
             let ended = match txn.outcome {
                 Outcome::Done { ended, .. } => Some(ended),
                 Outcome::Open => None,
-                Outcome::Refused(_) | Outcome::FinalRead => return None,
+                Outcome::Rejected(_) | Outcome::FinalRead => return None,
             };
             let client = txn.id.client;
             Some(Span { client, ended })
@@ -189,7 +191,7 @@ impl<'a> Analysis<'a> {
                 dependencies.add(writer, number, Kind::WriteRead, Reason::Read(key, element));
             }
         }
-        // For each element in the longest list of its key, the element before it.
+        // Each element's predecessor in its key's longest list.
         let mut before: BTreeMap<(i64, i64), Option<i64>> = BTreeMap::new();
         let mut newest: BTreeMap<i64, i64> = BTreeMap::new();
         for (&key, &longest) in &self.longest {
@@ -252,7 +254,7 @@ impl<'a> Analysis<'a> {
                             let text = format!(
                                 "T{other} and T{number} both read {} from key {key} and then \
                                  appended to it",
-                                spell(&list)
+                                format_list(&list)
                             );
                             self.anomalies
                                 .add(AnomalyKind::LostUpdate, &[other, number], text);
@@ -263,7 +265,7 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// Reports acknowledged appends that a final read does not show.
+    /// Reports acknowledged appends that are missing from a final read.
     pub fn check_final_reads(&mut self) {
         for (node, key, elements) in &self.history.final_reads {
             let shown: BTreeSet<i64> = elements.iter().copied().collect();
@@ -280,7 +282,6 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// Returns all problems.
     pub fn finish(mut self) -> Problems {
         let history = self.history;
         self.anomalies

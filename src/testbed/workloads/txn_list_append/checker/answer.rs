@@ -1,22 +1,22 @@
-//! The rules for single answers: the lists in an answer must fit each other and the transaction's
-//! own appends.
+//! Per-reply checks: the lists in a reply must be consistent with each other and with the
+//! transaction's own appends.
 
 use crate::workloads::AnomalyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Lists, Step, spell};
+use super::{Lists, Step, format_list};
 
-/// The list that a transaction must read from a key because of its own earlier steps.
+/// What a transaction must read from a key, given its own earlier steps.
 #[derive(Default)]
 struct Expected {
-    /// Whether `elements` is the whole list. Otherwise it is only the end.
+    /// Whether `elements` is the whole list, or just a suffix.
     is_whole: bool,
     elements: Vec<i64>,
 }
 
 impl Lists {
-    /// Reports the anomalies in the steps with which `node` has answered transaction `number`.
-    pub(super) fn check_answer(&mut self, node: &str, number: usize, steps: &[Step]) {
+    /// Reports anomalies in `node`'s reply to transaction `number`.
+    pub(super) fn check_reply(&mut self, node: &str, number: usize, steps: &[Step]) {
         let mut expected: BTreeMap<i64, Expected> = BTreeMap::new();
         let mut shown: BTreeSet<(i64, i64)> = BTreeSet::new();
         for step in steps {
@@ -40,7 +40,7 @@ impl Lists {
                     expected.elements.push(*element);
                 }
                 Step::Read(key, elements) => {
-                    self.check_once(node, number, *key, elements);
+                    self.check_duplicates(node, number, *key, elements);
                     if let Some(expected) = expected.get(key) {
                         self.check_expected(node, number, *key, elements, expected);
                     }
@@ -52,8 +52,8 @@ impl Lists {
         }
     }
 
-    /// Reports an element that a list has twice.
-    fn check_once(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
+    /// Reports a duplicate element in a list.
+    fn check_duplicates(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
         let mut once = BTreeSet::new();
         if let Some(twice) = elements.iter().find(|element| !once.insert(**element)) {
             let text = format!(
@@ -65,7 +65,7 @@ impl Lists {
         }
     }
 
-    /// Reports a list that does not fit the transaction's earlier steps.
+    /// Reports a list that contradicts the transaction's earlier steps.
     fn check_expected(
         &mut self,
         node: &str,
@@ -87,8 +87,8 @@ impl Lists {
         }
         let text = format!(
             "T{number} at {node} read {} from key {key}, but its own earlier steps require {end}{}",
-            spell(elements),
-            spell(&expected.elements)
+            format_list(elements),
+            format_list(&expected.elements)
         );
         if self.models.forbids_internal_changes() {
             self.anomalies.add(AnomalyKind::Internal, &[number], text);

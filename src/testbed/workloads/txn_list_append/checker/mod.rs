@@ -1,33 +1,33 @@
-//! The checker of `txn-list-append`: transactions on lists must follow the chosen models.
+//! The `txn-list-append` checker: transactions on lists must satisfy the chosen models.
 //!
-//! Each element is appended to a key once. So a list shows which transactions have written the key
-//! before the read, and in which order. The verdict is meant to be that of Elle 0.2.2, which
-//! Maelstrom uses. A transaction without an answer may have happened. It counts as soon as a read
-//! shows one of its elements.
+//! Each element is appended to a key only once, so a list reveals which transactions wrote the key
+//! before the read, and in what order. The verdict should match that of Elle 0.2.2, which Maelstrom
+//! uses. A transaction without a reply may have happened, and counts once a read returns one of its
+//! elements.
 //!
 //! # How the checker decides
 //!
-//! The longest list of a key is the order of the appends. An append that no read shows came after
-//! all elements of this list. From the order follow the *dependencies* between transactions. A
-//! [search](crate::workloads::transactions::cycles) finds the cycles that the models forbid. Some
-//! anomalies need no cycle:
+//! A key's longest list gives the order of its appends, and any append that no read returned came
+//! later. That order implies *dependencies* between transactions, which are
+//! [searched](crate::workloads::transactions::cycles) for forbidden cycles. Some anomalies need no
+//! cycle:
 //!
-//! - A list has an element twice, or one that no transaction appended.
-//! - Two lists of a key have different orders.
-//! - Aborted read (G1a): a list has an element of a transaction that was refused with a definite
-//!   error. If a later append stands behind it, the list has a dirty update.
+//! - A list contains an element twice, or one that no transaction appended.
+//! - Two reads of a key disagree on the order.
+//! - Aborted read (G1a): a list contains an element from a transaction that failed with a definite
+//!   error. If another append follows it, that is a dirty update.
 //! - Intermediate read (G1b): a list ends between two appends of one transaction.
-//! - A transaction reads an element before it appends it, or a list that does not fit its own
-//!   earlier steps.
-//! - Lost update: two transactions read the same version of a key and appended to it.
+//! - A transaction reads an element before appending it, or a list that contradicts its own earlier
+//!   steps.
+//! - Lost update: two transactions read the same version of a key and append to it.
 //!
-//! Two rules are stricter than Maelstrom's: an answer has the steps of the request, and an
-//! acknowledged append is in all final reads of its key.
+//! Two rules are stricter than Maelstrom's: a reply must have the same steps as its request, and an
+//! acknowledged append must be in every final read of its key.
 //!
 //! # Cost
 //!
-//! The time grows almost linearly with the number of elements in all answers. The memory is
-//! smaller, because lists with the same beginning share it ([`versions`]).
+//! The time is nearly linear in the total number of elements in all replies. Memory grows more
+//! slowly, because lists share their common prefixes ([`versions`]).
 
 mod analysis;
 mod answer;
@@ -48,41 +48,41 @@ use versions::{VersionId, Versions};
 /// One step of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// A read of this key. The answer has its elements.
+    /// A key, and the elements that were read from it.
     Read(i64, Vec<i64>),
-    /// An append of this element to this key.
+    /// A key, and the element to append.
     Append(i64, i64),
-    /// A step of an answer with a value that is no integer and no list of integers. No request has
-    /// such a step.
+    /// A step whose value is neither an integer nor a list of integers. Only replies can have
+    /// these.
     Other(i64),
 }
 
-/// The checker's state. Its methods take the operations in the order in which they happen.
+/// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Lists {
     models: Consistency,
     txns: Vec<Txn>,
-    /// The steps that were requested in each transaction without a reply.
+    /// The requested steps of each transaction that has no reply yet.
     requested: BTreeMap<usize, Vec<Step>>,
     versions: Versions,
-    /// The final reads: the node, the key and the elements.
+    /// Each final read, as (node, key, elements).
     final_reads: Vec<(String, i64, Vec<i64>)>,
-    /// The anomalies of single answers.
+    /// Anomalies found within individual replies.
     anomalies: Anomalies,
     problems: Problems,
-    /// Whether an answer had a key that is no integer. Then the checker does not have all steps.
+    /// Whether a reply had a non-integer key, in which case some steps are missing.
     has_other_keys: bool,
 }
 
 #[derive(Debug)]
 struct Txn {
     id: OperationId,
-    /// The steps of the answer, or those of the request if there is none.
+    /// The reply's steps, or the request's if there was no reply.
     steps: Vec<StoredStep>,
     outcome: Outcome,
 }
 
-/// A stored step. It has the version of a list instead of all elements.
+/// A step that refers to a list's version instead of storing its elements.
 #[derive(Clone, Copy, Debug)]
 enum StoredStep {
     Read(i64, Option<VersionId>),
@@ -93,11 +93,10 @@ enum StoredStep {
 enum Outcome {
     /// The outcome is unknown, perhaps only for now.
     Open,
-    /// This node acknowledged the transaction. `ended` is the number of transactions that had begun
-    /// then.
+    /// Acknowledged by `node`, at which point `ended` transactions had begun.
     Done { node: String, ended: usize },
-    /// The transaction was refused with this definite error.
-    Refused(i64),
+    /// Failed with this definite error.
+    Rejected(i64),
     /// A final read, which Maelstrom does not make.
     FinalRead,
 }
@@ -117,11 +116,11 @@ impl Checker for Lists {
 
     fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<Step> {
         let step = match kind {
-            "r" => {
-                let elements = elements(value)?.iter().map(Json::as_int);
-                let elements = elements.collect::<Option<Vec<i64>>>();
-                elements.map(|elements| Step::Read(key, elements))
-            }
+            "r" => elements(value)?
+                .iter()
+                .map(Json::as_int)
+                .collect::<Option<Vec<i64>>>()
+                .map(|elements| Step::Read(key, elements)),
             "append" => value.as_int().map(|element| Step::Append(key, element)),
             _ => return None,
         };
@@ -161,9 +160,9 @@ impl Checker for Lists {
         }
     }
 
-    fn handle_refusal(&mut self, number: usize, code: i64) {
+    fn handle_rejection(&mut self, number: usize, code: i64) {
         self.requested.remove(&number);
-        self.txns[number].outcome = Outcome::Refused(code);
+        self.txns[number].outcome = Outcome::Rejected(code);
     }
 
     fn verdict(&self) -> Verdict {
@@ -190,22 +189,22 @@ impl Checker for Lists {
 }
 
 impl Lists {
-    /// `node` has acknowledged transaction `number` with these steps.
     fn handle_txn_ok(&mut self, node: &str, number: usize, steps: &[Step]) {
         let requested = self.requested.remove(&number).unwrap_or_default();
         let is_same = |(requested, done): (&Step, &Step)| match (requested, done) {
             (Step::Read(key, _), Step::Read(shown, _) | Step::Other(shown)) => key == shown,
             (requested, done) => requested == done,
         };
-        let has_same = steps.len() == requested.len() && requested.iter().zip(steps).all(is_same);
-        if !has_same && !self.has_other_keys {
+        let steps_match =
+            steps.len() == requested.len() && requested.iter().zip(steps).all(is_same);
+        if !steps_match && !self.has_other_keys {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
-                spell_steps(&requested),
-                spell_steps(steps)
+                format_steps(&requested),
+                format_steps(steps)
             ));
         }
-        self.check_answer(node, number, steps);
+        self.check_reply(node, number, steps);
         let mut stored = Vec::with_capacity(steps.len());
         for step in steps {
             stored.push(match step {
@@ -223,7 +222,6 @@ impl Lists {
         };
     }
 
-    /// `node` has answered a final read, after all other transactions.
     fn handle_final_read(&mut self, node: &str, number: usize, steps: Vec<Step>) {
         self.requested.remove(&number);
         self.txns[number].outcome = Outcome::FinalRead;
@@ -257,7 +255,7 @@ impl Describe<Reason> for Lists {
             StoredStep::Read(key, version) => Step::Read(key, self.versions.elements(version)),
             StoredStep::Append(key, element) => Step::Append(key, element),
         });
-        let steps = spell_steps(&steps.collect::<Vec<_>>());
+        let steps = format_steps(&steps.collect::<Vec<_>>());
         match &txn.outcome {
             Outcome::Done { node, .. } => format!("{steps} at {node}"),
             _ => format!("{steps} with no reply"),
@@ -265,22 +263,22 @@ impl Describe<Reason> for Lists {
     }
 }
 
-/// The maximum number of elements of a list in a problem.
-const MAX_SPELLED: usize = 8;
+/// How many of a list's elements a problem shows.
+const MAX_SHOWN: usize = 8;
 
-/// A list in words. Of a long list only the end is shown.
-fn spell(elements: &[i64]) -> String {
-    let hidden = elements.len().saturating_sub(MAX_SPELLED);
+/// Formats a list, showing only the end of a long one.
+fn format_list(elements: &[i64]) -> String {
+    let hidden = elements.len().saturating_sub(MAX_SHOWN);
     let more = (hidden > 0).then(|| "..".to_owned());
     let shown = elements[hidden..].iter().map(i64::to_string);
     let parts: Vec<String> = more.into_iter().chain(shown).collect();
     format!("[{}]", parts.join(", "))
 }
 
-/// Steps in the form of Maelstrom: `[["r",1,[2,3]],["append",2,5]]`.
-fn spell_steps(steps: &[Step]) -> String {
+/// Formats steps as Maelstrom does: `[["r",1,[2,3]],["append",2,5]]`.
+fn format_steps(steps: &[Step]) -> String {
     let steps = steps.iter().map(|step| match step {
-        Step::Read(key, elements) => format!("[\"r\",{key},{}]", spell(elements)),
+        Step::Read(key, elements) => format!("[\"r\",{key},{}]", format_list(elements)),
         Step::Append(key, element) => format!("[\"append\",{key},{element}]"),
         Step::Other(key) => format!("[..,{key},..]"),
     });

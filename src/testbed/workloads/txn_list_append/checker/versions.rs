@@ -1,15 +1,15 @@
-//! The versions of lists that reads have shown.
+//! The list versions that reads have returned.
 //!
-//! A version consists of the version before it and one more element. So the versions of a key form
-//! a tree, and the checker stores one number for each read instead of a list. If every append went
-//! to the end of one list, the tree is a single path, and the path is the order of the appends.
+//! A version is its predecessor plus one element, so a key's versions form a tree, and the checker
+//! stores one index per read instead of a list. If every append went to the end of a single list,
+//! the tree is a path, which gives the order of the appends.
 
 use std::collections::BTreeMap;
 
-/// The index of a version in [`Versions`].
+/// An index into [`Versions`].
 pub type VersionId = usize;
 
-/// A list that is not empty.
+/// A non-empty list.
 #[derive(Debug)]
 pub struct Version {
     pub key: i64,
@@ -18,31 +18,29 @@ pub struct Version {
     pub last: i64,
     /// The number of elements.
     pub length: usize,
-    /// The first transaction that read this list, or a longer one that begins with it.
+    /// The first transaction that read this list or an extension of it.
     pub reader: usize,
 }
 
-/// All versions that reads have shown. The index of a version is higher than that of the version
-/// before it.
+/// All versions seen so far. Each has a higher index than its predecessor.
 #[derive(Debug, Default)]
 pub struct Versions {
     all: Vec<Version>,
-    /// For a version and an element, the version after an append of this element.
+    /// Maps (key, version, element) to the result of appending that element.
     next: BTreeMap<(i64, Option<VersionId>, i64), VersionId>,
 }
 
 impl Versions {
-    /// Transaction `reader` read these elements of `key`. Returns the version, or `None` if there
-    /// are no elements.
+    /// Records a read by transaction `reader`. Returns the version, or `None` for an empty list.
     pub fn insert(&mut self, reader: usize, key: i64, elements: &[i64]) -> Option<VersionId> {
         let mut before = None;
-        for (place, &last) in elements.iter().enumerate() {
+        for (position, &last) in elements.iter().enumerate() {
             let next = *self.next.entry((key, before, last)).or_insert_with(|| {
                 self.all.push(Version {
                     key,
                     before,
                     last,
-                    length: place + 1,
+                    length: position + 1,
                     reader,
                 });
                 self.all.len() - 1
@@ -52,12 +50,11 @@ impl Versions {
         before
     }
 
-    /// The version with this index.
     pub fn get(&self, id: VersionId) -> &Version {
         &self.all[id]
     }
 
-    /// All versions with their indices. The version before each one comes earlier.
+    /// All versions with their indices, predecessors first.
     pub fn iter(&self) -> impl Iterator<Item = (VersionId, &Version)> {
         self.all.iter().enumerate()
     }
@@ -79,7 +76,7 @@ impl Versions {
         elements
     }
 
-    /// The longest version of each key. If there are several, it is the first one that was read.
+    /// Each key's longest version. On a tie, the first one read wins.
     pub fn longest(&self) -> BTreeMap<i64, VersionId> {
         let mut longest: BTreeMap<i64, VersionId> = BTreeMap::new();
         for (id, version) in self.iter() {

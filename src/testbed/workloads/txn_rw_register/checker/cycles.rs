@@ -1,8 +1,8 @@
 //! The cycles that read uncommitted and read committed forbid: dirty writes (G0) and circular
 //! information flow (G1c).
 //!
-//! The final reads of all nodes add dependencies that Maelstrom does not know. A cycle with such a
-//! dependency breaks only a rule of the testbed.
+//! The final reads add dependencies that Maelstrom does not know about. A cycle that uses one
+//! breaks only our own rule.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,24 +11,22 @@ use crate::workloads::transactions::graph;
 use crate::workloads::transactions::models::{Cycle, Order};
 use crate::workloads::{AnomalyKind, Rule};
 
-/// The reason why one transaction depends on another one.
+/// Why one transaction depends on another. The first field is the key.
 #[derive(Clone, Copy, Debug)]
 enum Reason {
-    /// The transaction read this value of this key.
+    /// The transaction read this value.
     Read(i64, i64),
-    /// The transaction read the first value of this key and overwrote it with the second one.
+    /// The transaction read the first value and overwrote it with the second.
     Overwrote(i64, i64, i64),
-    /// The first transaction wrote the first value to this key. The final reads show the second
-    /// value.
+    /// The earlier transaction wrote the first value, but the final reads returned the second.
     Final(i64, i64, i64),
 }
 
-/// Dependencies: the second transaction of each pair depends on the first one.
+/// Dependencies, keyed by (earlier, later) transaction.
 type Edges = BTreeMap<(usize, usize), Reason>;
 
 impl HistoryAnalysis<'_> {
-    /// The ww dependencies and the wr dependencies. `with_final` adds the ww dependencies that
-    /// follow from the final reads.
+    /// The ww and wr dependencies. `with_final` adds the ww edges implied by the final reads.
     fn edges(&self, with_final: bool) -> [Edges; 2] {
         let [mut ww, mut wr] = [Edges::new(), Edges::new()];
         for (number, reads) in self.reads.iter().enumerate() {
@@ -60,8 +58,8 @@ impl HistoryAnalysis<'_> {
         [ww, wr]
     }
 
-    /// Reports cycles: first those that Maelstrom finds, then those that only the final reads show.
-    /// Returns whether there is a cycle that Maelstrom finds.
+    /// Reports the cycles that Maelstrom would find, then those that need the final reads. Returns
+    /// whether there were any of the first kind.
     pub(super) fn check_cycles(&mut self) -> bool {
         let mut reported = BTreeSet::new();
         let mut has_cycles = false;
@@ -80,8 +78,8 @@ impl HistoryAnalysis<'_> {
         has_cycles
     }
 
-    /// Reports the cycles of these dependencies. A cycle of ww dependencies is also a cycle of ww
-    /// and wr dependencies, so cycles with `reported` transactions are skipped.
+    /// Reports the cycles in `edges`. A ww cycle is also a ww/wr cycle, so cycles through already
+    /// `reported` transactions are skipped.
     fn check_cycles_of(
         &mut self,
         cycle: Cycle,
@@ -96,9 +94,12 @@ impl HistoryAnalysis<'_> {
                 continue;
             }
             let cycle = graph::cycle(&successors, &component);
-            let steps = cycle.iter().zip(cycle.iter().cycle().skip(1));
-            let steps = steps.map(|(&from, &to)| edges[&(from, to)].spell(from, to));
-            let problem = format!("{}: {}", kind.label(), steps.collect::<Vec<_>>().join("; "));
+            let steps: Vec<_> = cycle
+                .iter()
+                .zip(cycle.iter().cycle().skip(1))
+                .map(|(&from, &to)| edges[&(from, to)].describe(from, to))
+                .collect();
+            let problem = format!("{}: {}", kind.label(), steps.join("; "));
             if is_ours {
                 self.problems.add_anomaly(Rule::Stricter, kind, problem);
             } else {
@@ -108,30 +109,37 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Reports transactions that read a value before they write it. Such a transaction depends on
-    /// itself. Elle calls that circular information flow only if the transaction is also on a cycle
-    /// with other transactions. For this purpose a transaction that reads a version also comes
-    /// before the one that overwrites the version (*rw*).
+    /// Reports transactions that read a value before writing it, and so depend on themselves. Elle
+    /// calls that circular information flow only if the transaction is also on a cycle with others,
+    /// which may include *rw* edges.
     fn check_early_reads(&mut self, dependencies: &Edges, reported: &mut BTreeSet<usize>) {
-        let early = self.reads.iter().zip(&self.writes).enumerate();
-        let early = early.filter_map(|(number, (reads, writes))| {
-            let mut own = writes.iter().map(|(&key, &value)| (key, value));
-            let (key, value) = own.find(|(key, value)| reads.get(key) == Some(&Some(*value)))?;
-            Some((number, key, value))
-        });
-        let early: Vec<_> = early.collect();
+        let early: Vec<_> = self
+            .reads
+            .iter()
+            .zip(&self.writes)
+            .enumerate()
+            .filter_map(|(number, (reads, writes))| {
+                let (&key, &value) = writes
+                    .iter()
+                    .find(|&(key, &value)| reads.get(key) == Some(&Some(value)))?;
+                Some((number, key, value))
+            })
+            .collect();
         if early.is_empty() {
             return;
         }
         let overwriters = self.overwriters(|number| self.txns[number].done().is_some());
-        let reads = self.reads.iter().enumerate();
-        let rw = reads.flat_map(|(number, reads)| {
-            let overwriters = reads
-                .iter()
-                .filter_map(|(&key, &value)| overwriters.get(&(key, value)));
-            overwriters.flatten().map(move |&to| (number, to))
-        });
-        let edges = rw
+        let edges = self
+            .reads
+            .iter()
+            .enumerate()
+            .flat_map(|(number, reads)| {
+                reads
+                    .iter()
+                    .filter_map(|(&key, &value)| overwriters.get(&(key, value)))
+                    .flatten()
+                    .map(move |&to| (number, to))
+            })
             .filter(|(from, to)| from != to)
             .chain(dependencies.keys().copied());
         let components = graph::components(&successors(self.txns.len(), edges));
@@ -149,7 +157,7 @@ impl HistoryAnalysis<'_> {
     }
 }
 
-/// The graph with these edges between `count` transactions: the successors of each one.
+/// Builds adjacency lists for `count` transactions.
 fn successors(count: usize, edges: impl Iterator<Item = (usize, usize)>) -> Vec<Vec<usize>> {
     let mut successors = vec![Vec::new(); count];
     for (from, to) in edges {
@@ -159,8 +167,8 @@ fn successors(count: usize, edges: impl Iterator<Item = (usize, usize)>) -> Vec<
 }
 
 impl Reason {
-    /// The dependency of transaction `to` on transaction `from` in words.
-    fn spell(self, from: usize, to: usize) -> String {
+    /// Describes how transaction `to` depends on `from`.
+    fn describe(self, from: usize, to: usize) -> String {
         match self {
             Reason::Read(key, value) => {
                 format!("T{from} wrote {value} to key {key}, which T{to} read")

@@ -1,43 +1,41 @@
-//! The checker of `txn-rw-register`: transactions on registers must follow the chosen models.
+//! The `txn-rw-register` checker: transactions on registers must satisfy the chosen models.
 //!
-//! The checker follows Elle's `rw-register` checker as Maelstrom uses it. Each value is written to
-//! a key once, so the value of a read identifies the transaction that wrote it. These terms are
-//! Elle's:
+//! It follows Elle's `rw-register` checker, as Maelstrom configures it. Each value is written to a
+//! key only once, so a read identifies its writer. We use Elle's terms:
 //!
 //! - A *version* is a value that a key had. An empty key (`null`) is the oldest version.
 //! - A transaction's *external* reads are its first read of each key that it has not written
 //!   before. Its *external* writes are its last write to each key.
-//! - A transaction is *committed* if it was acknowledged, or if a read shows a value that it wrote.
+//! - A transaction is *committed* if it was acknowledged, or a read returned one of its values.
 //!
 //! # Maelstrom's rules
 //!
 //! Read uncommitted (`--consistency-models`) forbids only dirty writes. Read committed forbids all
 //! of these anomalies:
 //!
-//! - Aborted read (G1a): a read shows a value of a transaction that was refused with a definite
+//! - Aborted read (G1a): a read returns a value from a transaction that failed with a definite
 //!   error.
-//! - Intermediate read (G1b): a read shows a value that its transaction overwrote.
-//! - Dirty writes (G0) and circular information flow (G1c): cycles of dependencies. A cycle of
-//!   dirty writes has only *ww* dependencies: one version overwrites another one. The other cycles
-//!   also have *wr* dependencies: one transaction reads a value that another one wrote.
+//! - Intermediate read (G1b): a read returns a value that its writer went on to overwrite.
+//! - Dirty writes (G0) and circular information flow (G1c): dependency cycles. G0 uses only *ww*
+//!   dependencies, where one version overwrites another. G1c also uses *wr* dependencies, where one
+//!   transaction reads another's write.
 //!
 //! [Stronger models](strong) forbid more cycles. The checker finds those that follow from the known
 //! order of versions, as Maelstrom does. Maelstrom also calls a run invalid if Elle cannot analyse
 //! it:
 //!
-//! - No transaction depends on another one (`empty-transaction-graph`).
-//! - A read shows a value, and the answers to two transactions have its write.
+//! - No transaction depends on another (`empty-transaction-graph`).
+//! - A read returns a value whose write appears in two replies.
 //!
 //! # The order of versions
 //!
-//! A register does not show its earlier values. The checker knows only a part of their order:
+//! A register does not reveal its earlier values, so the checker knows only part of their order:
 //!
 //! - An empty key is older than every value.
-//! - Writes follow reads: a transaction that reads one version and writes another one has
-//!   overwritten the first. This is Elle's `wfr-keys`. Maelstrom uses these two rules only.
-//! - If all final reads of a key agree, the version that they show is newer than every other
-//!   committed version of the key. This rule is the testbed's own. It detects nodes that keep one
-//!   write of a transaction and drop another one.
+//! - Writes follow reads: a transaction that reads one version and writes another has overwritten
+//!   the first. This is Elle's `wfr-keys`. Maelstrom uses only these two rules.
+//! - If all final reads of a key agree, their version is newer than every other committed one. This
+//!   rule is our own. It catches nodes that keep only some of a transaction's writes.
 //!
 //! One more rule applies only to the strict rules below:
 //!
@@ -49,35 +47,34 @@
 //! Maelstrom makes no final reads here, and accepts even a node that stores nothing. These rules
 //! are stricter than Maelstrom's:
 //!
-//! - A transaction reads the values that it has written itself.
-//! - No read shows an unknown value: one that no transaction wrote.
-//! - The answer to a transaction has the steps of the request.
-//! - No write is lost: the final reads of a key that was written are not empty, and do not show a
-//!   version that a transaction has read and overwritten.
+//! - A transaction reads its own writes.
+//! - No read returns a value that no transaction wrote.
+//! - A reply has the same steps as its request.
+//! - No write is lost: the final reads of a written key are not empty, and do not return a version
+//!   that a transaction read and overwrote.
 //! - All nodes' final reads of a key agree.
 //!
-//! The remaining strict rules apply to read committed and stronger models. hubcast promises them
-//! because each node executes a transaction at once on its own state:
+//! The remaining rules apply to read committed and stronger models. hubcast guarantees them because
+//! each node executes a transaction atomically on its own state:
 //!
 //! - Two reads of a key in one transaction agree if there is no write between them.
-//! - Atomic visibility: a transaction that reads one write of another transaction reads no older
-//!   version of a second key that the other one wrote. Such a read is *torn* (a fractured read:
-//!   Bailis et al., "Scalable atomic visibility with RAMP transactions", 2014).
-//! - A node's state does not go back: no read shows a version that is older than the one that the
-//!   same node had shown or written before.
+//! - Atomic visibility: a transaction that reads one of another's writes does not read an older
+//!   version of any other key that it wrote. Such a read is *torn* (a fractured read in Bailis et
+//!   al., "Scalable atomic visibility with RAMP transactions", 2014).
+//! - A node never goes back in time: no read returns an older version than the same node has
+//!   already returned or written.
 //!
 //! # Cost
 //!
-//! The checker stores all transactions, and analyses them at the end of the run. The time grows
-//! almost linearly with the number of their steps. It grows faster with the number of versions of a
-//! key, but a key has only a few dozen of them (`--max-writes-per-key`).
+//! The checker stores all transactions and analyses them after the run. The time is nearly linear
+//! in the number of steps. It is superlinear in the number of versions per key, but there are only
+//! a few dozen (`--max-writes-per-key`).
 //!
 //! # Stable latency
 //!
-//! A transaction is known from its `txn_ok` or from the first read of one of its writes. Its
-//! *stable latency* ends at the beginning of the last external read that shows an older version.
-//! The checker measures nothing where it does not know the order of versions, so the latencies are
-//! a lower bound.
+//! A transaction is known once its `txn_ok` arrives or one of its writes is read. Its *stable
+//! latency* ends at the start of the last external read that returns an older version. Nothing is
+//! measured where the version order is unknown, so this is a lower bound.
 
 mod cycles;
 mod reads;
@@ -96,22 +93,21 @@ use crate::workloads::{AnomalyKind, Mark, Operation, OperationId, Problems, Verd
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// A read of this key. The answer has its value, or `None` if the key is empty.
+    /// A key, and the value that was read from it, or `None` if it is empty.
     Read(i64, Option<i64>),
-    /// A write of this value to this key. Only a wrong answer has no value here.
+    /// A key, and the value to write. Only an incorrect reply has `None` here.
     Write(i64, Option<i64>),
-    /// A step of an answer with a value that is neither an integer nor null. No request has such a
-    /// value.
+    /// A step whose value is neither an integer nor null. Only replies can have these.
     Other(i64),
 }
 
-/// The checker's state. Its methods take the operations in the order in which they happen.
+/// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Registers {
     model: Consistency,
     txns: Vec<Txn>,
     problems: Problems,
-    /// Whether an answer had a key that is no integer. Then the checker does not have all steps.
+    /// Whether a reply had a non-integer key, in which case some steps are missing.
     has_other_keys: bool,
 }
 
@@ -126,17 +122,16 @@ struct Txn {
 enum Outcome {
     /// The outcome is unknown, perhaps only for now.
     Open,
-    /// The transaction was acknowledged.
     Done(Reply),
-    /// The transaction was refused with this definite error.
-    Refused(i64),
+    /// Failed with this definite error.
+    Rejected(i64),
 }
 
-/// The acknowledgement of a transaction.
+/// A transaction's acknowledgement.
 #[derive(Debug, PartialEq)]
 struct Reply {
     node: String,
-    /// The beginning and the end.
+    /// When it started and ended.
     when: [Mark; 2],
     /// The number of transactions that had begun by then.
     ended: usize,
@@ -193,8 +188,8 @@ impl Checker for Registers {
         self.handle_txn_ok(when, &operation.node, operation.is_final, number, steps);
     }
 
-    fn handle_refusal(&mut self, number: usize, code: i64) {
-        self.txns[number].outcome = Outcome::Refused(code);
+    fn handle_rejection(&mut self, number: usize, code: i64) {
+        self.txns[number].outcome = Outcome::Rejected(code);
     }
 
     fn verdict(&self) -> Verdict {
@@ -227,8 +222,8 @@ impl Checker for Registers {
 }
 
 impl Registers {
-    /// `node` has acknowledged transaction `number` with these steps. `is_final` means that this is
-    /// a final read, after all other transactions.
+    /// Records an acknowledgement. `is_final` marks a final read, which comes after all other
+    /// transactions.
     pub fn handle_txn_ok(
         &mut self,
         when: [Mark; 2],
@@ -243,12 +238,13 @@ impl Registers {
             (Step::Read(key, _), Step::Read(shown, _) | Step::Other(shown)) => key == shown,
             (requested, done) => requested == done,
         };
-        let has_same = steps.len() == txn.steps.len() && txn.steps.iter().zip(&steps).all(is_same);
-        if !has_same && !self.has_other_keys {
+        let steps_match =
+            steps.len() == txn.steps.len() && txn.steps.iter().zip(&steps).all(is_same);
+        if !steps_match && !self.has_other_keys {
             self.problems.add_stricter(format!(
                 "{node} replied to T{number}, {}, with different steps: {}",
-                spell_steps(&txn.steps),
-                spell_steps(&steps)
+                format_steps(&txn.steps),
+                format_steps(&steps)
             ));
         }
         txn.steps = steps;
@@ -262,7 +258,7 @@ impl Registers {
 }
 
 impl Txn {
-    /// The external reads: each key with its value.
+    /// The external reads, by key.
     fn reads(&self) -> BTreeMap<i64, Option<i64>> {
         let (mut reads, mut touched) = (BTreeMap::new(), BTreeSet::new());
         for step in &self.steps {
@@ -276,20 +272,23 @@ impl Txn {
         reads
     }
 
-    /// The external writes: each key with its value, which is `None` only in a wrong answer.
+    /// The external writes, by key. Only an incorrect reply has a `None` value.
     fn written(&self) -> BTreeMap<i64, Option<i64>> {
-        let writes = self.steps.iter().filter_map(|step| match *step {
-            Step::Write(key, value) => Some((key, value)),
-            Step::Read(..) | Step::Other(_) => None,
-        });
-        writes.collect()
+        self.steps
+            .iter()
+            .filter_map(|step| match *step {
+                Step::Write(key, value) => Some((key, value)),
+                Step::Read(..) | Step::Other(_) => None,
+            })
+            .collect()
     }
 
     /// The external writes with a value.
     fn writes(&self) -> BTreeMap<i64, i64> {
-        let written = self.written().into_iter();
-        let writes = written.filter_map(|(key, value)| Some((key, value?)));
-        writes.collect()
+        self.written()
+            .into_iter()
+            .filter_map(|(key, value)| Some((key, value?)))
+            .collect()
     }
 
     /// The acknowledgement, if there was one.
@@ -301,30 +300,30 @@ impl Txn {
     }
 }
 
-/// An external read that shows another value than the node had before: the transaction, the key,
-/// the node's earlier value, and the value of the read.
+/// An external read that differs from what its node had before, as (transaction, key, old value,
+/// value read).
 type Change = (usize, i64, Option<i64>, Option<i64>);
 
-/// The whole history with the indices that the rules need.
+/// The history, plus the indexes that the rules need.
 struct HistoryAnalysis<'a> {
     model: Consistency,
     is_read_committed: bool,
     txns: &'a [Txn],
-    /// Each transaction's external reads. They are empty if it was not acknowledged.
+    /// Each transaction's external reads. Empty if it was not acknowledged.
     reads: Vec<BTreeMap<i64, Option<i64>>>,
     /// Each transaction's external writes.
     writes: Vec<BTreeMap<i64, i64>>,
     /// The transaction that wrote a value to a key, including intermediate values.
     writer: BTreeMap<(i64, i64), usize>,
-    /// For each transaction, whether it is committed.
+    /// Whether each transaction is committed.
     committed: Vec<bool>,
-    /// The value of each key in the final reads, if all of them agree.
+    /// Each key's value in the final reads, if they all agree.
     last: BTreeMap<i64, Option<i64>>,
-    /// The value that the node had at a key when a transaction that writes to the key began.
+    /// For each (transaction, key written), the node's value when the transaction began.
     previous: BTreeMap<(usize, i64), Option<i64>>,
     changes: Vec<Change>,
     problems: Problems,
-    /// The problems of the final reads. They come last, because each node may have many.
+    /// Kept separately and reported last, because each node may have many.
     final_problems: Problems,
     verdict: Verdict,
 }
@@ -340,7 +339,8 @@ impl<'a> HistoryAnalysis<'a> {
                 }
             }
         }
-        let reads: Vec<_> = (txns.iter())
+        let reads: Vec<_> = txns
+            .iter()
             .map(|txn| txn.done().map(|_| txn.reads()).unwrap_or_default())
             .collect();
         let mut committed: Vec<bool> = txns.iter().map(|txn| txn.done().is_some()).collect();
@@ -381,9 +381,8 @@ impl<'a> HistoryAnalysis<'a> {
         is_version.then_some(number)
     }
 
-    /// For each version of a key, the transactions that overwrote it: those that read it first, and
-    /// for the empty key all that write to it. Only transactions that `counts` accepts are
-    /// included.
+    /// The transactions that overwrote each version: those that read it and then wrote the key, or
+    /// all writers in the case of an empty key. `counts` filters the transactions.
     fn overwriters(
         &self,
         counts: impl Fn(usize) -> bool,
@@ -430,13 +429,13 @@ impl<'a> HistoryAnalysis<'a> {
     }
 }
 
-/// A value in words: "5", or "nothing" for an empty key.
-fn spell(value: Option<i64>) -> String {
+/// Formats a value as "5", or "nothing" for an empty key.
+fn format_value(value: Option<i64>) -> String {
     value.map_or("nothing".into(), |value| value.to_string())
 }
 
-/// Steps in the form of Maelstrom: `[["r",1,null],["w",2,5]]`.
-fn spell_steps(steps: &[Step]) -> String {
+/// Formats steps as Maelstrom does: `[["r",1,null],["w",2,5]]`.
+fn format_steps(steps: &[Step]) -> String {
     let json = |value: Option<i64>| value.map_or("null".into(), |value| value.to_string());
     let steps = steps.iter().map(|step| match *step {
         Step::Read(key, value) => format!("[\"r\",{key},{}]", json(value)),

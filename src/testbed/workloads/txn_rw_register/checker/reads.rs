@@ -1,14 +1,12 @@
-//! The rules for single reads: each one shows a value that was written and committed, and the final
-//! reads of all nodes agree.
+//! Per-read checks: each read must return a committed value, and all nodes' final reads must agree.
 
 use crate::workloads::AnomalyKind;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HistoryAnalysis, Outcome, Reply, Step, spell};
+use super::{HistoryAnalysis, Outcome, Reply, Step, format_value};
 
 impl HistoryAnalysis<'_> {
-    /// Reports reads that do not fit the steps of their own transaction, or that show a value which
-    /// they must not show.
+    /// Reports reads that contradict their own transaction's steps, or return a forbidden value.
     pub(super) fn check_reads(&mut self) {
         for (number, txn) in self.txns.iter().enumerate() {
             let Some(Reply { node, .. }) = txn.done() else {
@@ -40,18 +38,18 @@ impl HistoryAnalysis<'_> {
                     let text = format!("T{number} at {node} {text}");
                     self.add_contradiction(kind, &[number, writer], text);
                 }
-                let (txn, shown) = (format!("T{number} at {node}"), spell(value));
+                let (txn, shown) = (format!("T{number} at {node}"), format_value(value));
                 let writer = value.map(|value| self.writer.get(&(key, value)));
                 match (before, writer) {
                     (Some((before, true)), _) => self.problems.add_stricter(format!(
                         "{txn} wrote {} to key {key} and then read {shown} from it",
-                        spell(before)
+                        format_value(before)
                     )),
                     (Some((before, false)), _) if self.is_read_committed => {
                         self.problems.add_stricter(format!(
                             "{txn} read key {key} twice with no write in between, but got {} and \
                              then {shown}",
-                            spell(before)
+                            format_value(before)
                         ));
                     }
                     (None, Some(None)) => self.problems.add_stricter(format!(
@@ -68,28 +66,28 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// The anomaly of a read of this value by Maelstrom's rules, if there is one: its kind, the
-    /// transaction that wrote the value, and the reason.
+    /// Checks a read against Maelstrom's rules. Returns the anomaly's kind, the value's writer, and
+    /// a description.
     fn anomaly(&self, reader: usize, key: i64, value: i64) -> Option<(AnomalyKind, usize, String)> {
         let writer = *self.writer.get(&(key, value))?;
         if !self.is_read_committed || writer == reader {
             return None;
         }
         let read = format!("read {value} from key {key}, which T{writer}");
-        if let Outcome::Refused(code) = self.txns[writer].outcome {
+        if let Outcome::Rejected(code) = self.txns[writer].outcome {
             let text =
                 format!("{read} wrote, although T{writer} failed with definite error {code} (G1a)");
             return Some((AnomalyKind::AbortedRead, writer, text));
         }
         let last = self.writes[writer].get(&key).copied();
         (last != Some(value)).then(|| {
-            let last = spell(last);
+            let last = format_value(last);
             let text = format!("{read} overwrote with {last} before it finished (G1b)");
             (AnomalyKind::IntermediateRead, writer, text)
         })
     }
 
-    /// Reports final reads that differ, and writes that the final reads show to be lost.
+    /// Reports final reads that differ, and writes that they reveal as lost.
     pub(super) fn check_final_reads(&mut self) {
         let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
         let mut disagree = BTreeSet::new();
@@ -108,8 +106,8 @@ impl HistoryAnalysis<'_> {
                     disagree.insert(key);
                     self.final_problems.add_stricter(format!(
                         "final reads of key {key} differ: {other} returned {}, {node} returned {}",
-                        spell(shows),
-                        spell(value)
+                        format_value(shows),
+                        format_value(value)
                     ));
                 }
             }
@@ -145,9 +143,8 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Reports a write that is in the answers to two transactions, if a read shows its value. Elle
-    /// ends with an error then. No two requests have the same write, so one of the answers is
-    /// wrong.
+    /// Reports a write that appears in two replies and that a read returned, which crashes Elle. No
+    /// two requests contain the same write, so one of the replies is wrong.
     pub(super) fn check_writers(&mut self) {
         let mut writers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
         for (number, txn) in self.txns.iter().enumerate() {
@@ -155,8 +152,12 @@ impl HistoryAnalysis<'_> {
                 writers.entry(write).or_default().push(number);
             }
         }
-        let reads = self.reads.iter().flatten();
-        let shown: BTreeSet<_> = reads.map(|(&key, &value)| (key, value)).collect();
+        let shown: BTreeSet<_> = self
+            .reads
+            .iter()
+            .flatten()
+            .map(|(&key, &value)| (key, value))
+            .collect();
         for ((key, value), writers) in writers {
             if let [one, other, ..] = writers[..]
                 && shown.contains(&(key, value))
@@ -164,7 +165,7 @@ impl HistoryAnalysis<'_> {
                 let text = format!(
                     "the replies to T{one} and T{other} both contain a write of {} to key {key}, \
                      and a read returned that value",
-                    spell(value)
+                    format_value(value)
                 );
                 self.add_contradiction(AnomalyKind::WriteInTwoReplies, &[one, other], text);
             }

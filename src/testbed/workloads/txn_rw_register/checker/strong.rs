@@ -1,18 +1,18 @@
-//! The rules of the consistency models that are stronger than read committed.
+//! The rules for consistency models stronger than read committed.
 //!
-//! These models also forbid cycles in which a transaction overwrites a version that another one has
-//! read. The checker and Maelstrom know the same part of the order of versions, not all of it. So a
-//! run that passes may still have broken the model. `txn-list-append` finds more.
+//! These models also forbid cycles in which one transaction overwrites a version that another read.
+//! Like Maelstrom, the checker knows only part of the version order, so a run that passes may still
+//! have violated the model. `txn-list-append` finds more.
 
 use std::collections::BTreeMap;
 
-use super::{HistoryAnalysis, Outcome, Step, spell, spell_steps};
+use super::{HistoryAnalysis, Outcome, Step, format_steps, format_value};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::anomalies::Anomalies;
 use crate::workloads::transactions::cycles::{Dependencies, Describe, Kind, Span};
 use crate::workloads::transactions::models::{Cycle, Order};
 
-/// The reason for a dependency: the key and the value of the first transaction.
+/// Why one transaction depends on another, with the key and the first transaction's value.
 #[derive(Clone, Copy, Debug)]
 pub enum Reason {
     /// The first transaction wrote this value, and the second one read it.
@@ -26,7 +26,7 @@ pub enum Reason {
 }
 
 impl HistoryAnalysis<'_> {
-    /// Whether a model requires an order in time, and there are transactions that it orders.
+    /// Whether a model requires a time order that constrains some of the transactions.
     pub(super) fn has_order(&self) -> bool {
         let order = self.model.order();
         order > Order::Any && !self.time_order().is_empty(order)
@@ -52,12 +52,12 @@ impl HistoryAnalysis<'_> {
         is_complete
     }
 
-    /// Whether the transaction counts for Maelstrom: it was acknowledged, and is no final read.
+    /// Whether Maelstrom would count the transaction: it was acknowledged, and is not a final read.
     fn is_counted(&self, number: usize) -> bool {
         self.txns[number].done().is_some_and(|done| !done.is_final)
     }
 
-    /// The dependencies that follow from the order in time alone.
+    /// The dependencies implied by timing alone.
     fn time_order(&self) -> Dependencies<Reason> {
         let spans = self.txns.iter().map(|txn| {
             let ended = match &txn.outcome {
@@ -96,7 +96,7 @@ impl HistoryAnalysis<'_> {
         dependencies
     }
 
-    /// Reports transactions that read another value than they have written or read before.
+    /// Reports reads that disagree with their transaction's earlier steps.
     fn check_own_steps(&self, anomalies: &mut Anomalies) {
         for (number, txn) in self.txns.iter().enumerate() {
             if !self.is_counted(number) {
@@ -112,8 +112,8 @@ impl HistoryAnalysis<'_> {
                 if is_read && before.is_some() && before != value {
                     let text = format!(
                         "T{number} read {} from key {key}, but its own earlier steps require {}",
-                        spell(value),
-                        spell(before)
+                        format_value(value),
+                        format_value(before)
                     );
                     anomalies.add(AnomalyKind::Internal, &[number], text);
                 }
@@ -121,7 +121,7 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Reports versions that two transactions have read and overwritten.
+    /// Reports lost updates: versions that two transactions both read and overwrote.
     fn check_updates(&self, anomalies: &mut Anomalies) {
         let mut first: BTreeMap<(i64, Option<i64>), usize> = BTreeMap::new();
         for (number, reads) in self.reads.iter().enumerate() {
@@ -136,7 +136,7 @@ impl HistoryAnalysis<'_> {
                 if other != number {
                     let text = format!(
                         "T{other} and T{number} both read {} from key {key} and overwrote it",
-                        spell(value)
+                        format_value(value)
                     );
                     anomalies.add(AnomalyKind::LostUpdate, &[other, number], text);
                 }
@@ -166,7 +166,7 @@ impl Describe<Reason> for HistoryAnalysis<'_> {
         let node = txn
             .done()
             .map_or("a node that never replied", |done| &done.node);
-        format!("{} at {node}", spell_steps(&txn.steps))
+        format!("{} at {node}", format_steps(&txn.steps))
     }
 }
 
@@ -180,10 +180,10 @@ mod tests {
     use crate::workloads::transactions::Consistency;
     use crate::workloads::transactions::load::Checker;
 
-    /// Groups of transactions, one after another. The transactions of a group overlap.
+    /// Sequential groups of concurrent transactions.
     type History<'a> = &'a [&'a [&'a [Step]]];
 
-    /// The problems of a history by Maelstrom's rules.
+    /// The problems under Maelstrom's rules.
     fn problems(model: &str, history: History<'_>) -> Vec<String> {
         let mut registers = Registers::new(Consistency::parse(model).expect("a name"));
         for (at, group) in (0..).step_by(10).zip(history) {
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cycle_is_spelled_out_with_its_transactions() {
+    fn a_cycle_is_described_with_its_transactions() {
         let history: History<'_> = &[&[&[w(1, 1)]], &[&[nil(1)]]];
         assert_eq!(
             problems("strict-serializable", history),

@@ -3,23 +3,21 @@ use crate::workloads::Rule;
 
 const NONE: [&str; 0] = [];
 
-/// A read that showed this value.
 pub fn r(key: i64, value: i64) -> Step {
     Step::Read(key, Some(value))
 }
 
-/// A read that showed an empty key.
+/// A read of an empty key.
 pub fn nil(key: i64) -> Step {
     Step::Read(key, None)
 }
 
-/// A write of this value.
 pub fn w(key: i64, value: i64) -> Step {
     Step::Write(key, Some(value))
 }
 
-/// A history of transactions that begin every 10 ms, each at another node. Final reads at two nodes
-/// follow, with the result `last`.
+/// Transactions that start every 10 ms, each at a different node, followed by final reads at two
+/// nodes that return `last`.
 fn history(txns: &[&[Step]], last: &[Step]) -> Registers {
     let mut registers = Registers::new(Consistency::READ_COMMITTED);
     for (index, steps) in txns.iter().enumerate() {
@@ -38,7 +36,7 @@ fn history(txns: &[&[Step]], last: &[Step]) -> Registers {
     registers
 }
 
-/// A transaction that is answered with these steps.
+/// Runs a transaction whose reply has these steps.
 fn run(registers: &mut Registers, at: [u64; 2], node: &str, is_final: bool, steps: &[Step]) {
     let requested = steps.iter().map(|step| match *step {
         Step::Read(key, _) => Step::Read(key, None),
@@ -67,8 +65,8 @@ fn a_serial_history_is_valid() {
 }
 
 #[test]
-fn stale_reads_and_blind_writes_that_cross_are_valid() {
-    // At first, the two nodes had received nothing from each other.
+fn stale_reads_and_crossing_blind_writes_are_valid() {
+    // The two nodes start out knowing nothing of each other's writes.
     let txns: [&[Step]; 4] = [
         &[w(1, 1), nil(2)],
         &[w(2, 1), nil(1)],
@@ -111,10 +109,10 @@ fn a_transaction_must_not_read_its_own_later_write() {
 }
 
 #[test]
-fn a_value_of_a_refused_transaction_must_not_be_read() {
+fn a_rejected_write_must_not_be_read() {
     let mut registers = history(&[&[w(2, 1)]], &[nil(1), r(2, 1)]);
     let number = registers.begin_txn(0, vec![w(1, 1)]);
-    registers.handle_refusal(number, 30);
+    registers.handle_rejection(number, 30);
     assert_eq!(registers.verdict().problems.all(), NONE);
     run(&mut registers, [30, 31], "n2", false, &[r(1, 1)]);
     assert_eq!(
@@ -127,7 +125,7 @@ fn a_value_of_a_refused_transaction_must_not_be_read() {
 }
 
 #[test]
-fn a_transaction_without_an_answer_may_have_happened_or_not() {
+fn a_timed_out_transaction_may_or_may_not_have_happened() {
     let with = |steps: &[Step]| {
         let mut registers = history(&[&[w(3, 1)]], &[r(3, 1)]);
         registers.begin_txn(0, vec![w(1, 1), w(2, 1)]);
@@ -152,7 +150,7 @@ fn other_transactions_must_not_read_an_intermediate_value() {
 }
 
 #[test]
-fn two_transactions_that_overwrite_one_another_are_a_dirty_write() {
+fn overwriting_each_other_is_a_dirty_write() {
     let txns: [&[Step]; 2] = [&[w(1, 1), r(2, 2), w(2, 1)], &[r(1, 1), w(1, 2), w(2, 2)]];
     assert_eq!(
         problems(&txns, &[r(1, 2), r(2, 1)]),
@@ -164,7 +162,7 @@ fn two_transactions_that_overwrite_one_another_are_a_dirty_write() {
 }
 
 #[test]
-fn final_reads_with_one_write_of_each_of_two_transactions_are_a_dirty_write() {
+fn final_reads_that_mix_two_transactions_are_a_dirty_write() {
     assert_eq!(
         problems(
             &[&[w(1, 1), w(2, 1)], &[w(1, 2), w(2, 2)]],
@@ -176,7 +174,7 @@ fn final_reads_with_one_write_of_each_of_two_transactions_are_a_dirty_write() {
 }
 
 #[test]
-fn two_transactions_that_read_one_another_are_circular_information_flow() {
+fn reading_each_other_is_circular_information_flow() {
     assert_eq!(
         problems(
             &[&[r(2, 1), w(1, 1)], &[r(1, 1), w(2, 1)]],
@@ -206,14 +204,14 @@ fn a_cycle_of_three_transactions_is_reported_once() {
 }
 
 #[test]
-fn a_cycle_that_needs_an_antidependency_is_no_problem_under_read_committed() {
+fn read_committed_allows_cycles_with_antidependencies() {
     // Write skew: each transaction read a version that the other one overwrote.
     let txns: [&[Step]; 2] = [&[nil(2), w(1, 1)], &[nil(1), w(2, 1)]];
     assert_eq!(problems(&txns, &[r(1, 1), r(2, 1)]), NONE);
 }
 
 #[test]
-fn a_read_that_shows_one_of_two_writes_is_torn() {
+fn a_read_that_sees_one_of_two_writes_is_torn() {
     assert_eq!(
         problems(
             &[&[w(1, 1), w(2, 1)], &[r(1, 1), nil(2)]],
@@ -273,7 +271,7 @@ fn read_uncommitted_forbids_only_dirty_writes() {
 }
 
 #[test]
-fn a_read_with_a_version_that_may_be_newer_is_not_torn() {
+fn a_read_of_a_possibly_newer_version_is_not_torn() {
     let txns: [&[Step]; 4] = [
         &[w(1, 1), w(2, 1)],
         &[w(2, 2)],
@@ -284,7 +282,7 @@ fn a_read_with_a_version_that_may_be_newer_is_not_torn() {
 }
 
 #[test]
-fn a_node_that_shows_an_overwritten_value_again_goes_back() {
+fn a_node_must_not_return_to_an_overwritten_value() {
     let mut registers = history(&[], &[nil(2)]);
     let steps = [[w(1, 1)], [w(1, 2)], [r(1, 1)], [w(1, 3)]];
     for (at, steps) in (10..).step_by(10).zip(&steps) {
@@ -297,7 +295,7 @@ fn a_node_that_shows_an_overwritten_value_again_goes_back() {
 }
 
 #[test]
-fn another_node_and_an_overlapping_transaction_may_show_an_older_value() {
+fn other_nodes_and_overlapping_reads_may_be_stale() {
     let mut registers = history(&[&[w(1, 1)], &[w(1, 2)]], &[r(1, 2)]);
     run(&mut registers, [30, 31], "n0", false, &[r(1, 1)]);
     run(&mut registers, [5, 32], "n1", false, &[r(1, 1)]);
@@ -337,7 +335,7 @@ fn a_final_read_of_an_overwritten_value_breaks_only_our_own_rule() {
 }
 
 #[test]
-fn an_answer_with_other_steps_is_a_problem() {
+fn a_reply_with_different_steps_is_a_problem() {
     let mut registers = Registers::new(Consistency::READ_COMMITTED);
     let number = registers.begin_txn(0, vec![nil(1), w(2, 5)]);
     let when = [10, 11].map(Mark::at);
@@ -358,7 +356,7 @@ fn a_history_without_final_reads_is_valid() {
 }
 
 #[test]
-fn stable_latency_ends_at_the_beginning_of_the_last_read_of_an_older_version() {
+fn stable_latency_ends_when_the_last_stale_read_starts() {
     let txns: [&[Step]; 6] = [
         &[w(1, 1)],          // known at 1 ms
         &[nil(1)],           // begun at 10 ms
@@ -369,25 +367,26 @@ fn stable_latency_ends_at_the_beginning_of_the_last_read_of_an_older_version() {
     ];
     let verdict = history(&txns, &[r(1, 2)]).verdict();
     assert_eq!(verdict.problems.all(), NONE);
-    let latencies = verdict.stable.iter();
-    let latencies = latencies.map(|txn| (txn.value, txn.latency_ms()));
+    let latencies = verdict
+        .stable
+        .iter()
+        .map(|txn| (txn.value, txn.latency_ms()));
     assert!(latencies.eq([(0, 29), (2, 19)]), "{:?}", verdict.stable);
     assert_eq!((verdict.stale(), verdict.never_read), (2, 0));
 }
 
-/// The end of a transaction in a history for Elle.
+/// How a transaction ended.
 #[derive(Clone, Copy)]
 enum End {
     Acknowledged,
-    Refused,
+    Rejected,
     Unknown,
 }
 
-/// Transactions one after the other.
+/// Sequential transactions.
 type History<'a> = &'a [(End, &'a [Step])];
 
-/// Whether this history is valid by Maelstrom's rules: first under read uncommitted, then under
-/// read committed.
+/// Whether Maelstrom accepts the history under read uncommitted, and under read committed.
 fn is_valid(txns: History<'_>) -> [bool; 2] {
     ["read-uncommitted", "read-committed"].map(|model| {
         let model = Consistency::parse(model).expect("a name");
@@ -395,9 +394,9 @@ fn is_valid(txns: History<'_>) -> [bool; 2] {
         for (at, (end, steps)) in (0..).step_by(10).zip(txns) {
             match end {
                 End::Acknowledged => run(&mut registers, [at, at + 1], "n1", false, steps),
-                End::Refused => {
+                End::Rejected => {
                     let number = registers.begin_txn(0, steps.to_vec());
-                    registers.handle_refusal(number, 30);
+                    registers.handle_rejection(number, 30);
                 }
                 End::Unknown => drop(registers.begin_txn(0, steps.to_vec())),
             }
@@ -411,8 +410,8 @@ fn is_valid(txns: History<'_>) -> [bool; 2] {
 }
 
 #[test]
-fn elle_has_the_same_verdicts() {
-    use End::{Acknowledged as Ok, Refused, Unknown};
+fn verdicts_match_elle() {
+    use End::{Acknowledged as Ok, Rejected, Unknown};
     const VALID: [bool; 2] = [true, true];
     const ONLY_UNCOMMITTED: [bool; 2] = [true, false];
     const INVALID: [bool; 2] = [false, false];
@@ -439,12 +438,12 @@ fn elle_has_the_same_verdicts() {
         ),
         (
             "an aborted read",
-            &[(Refused, &[w(1, 1)]), (Ok, &[r(1, 1), w(1, 2)])],
+            &[(Rejected, &[w(1, 1)]), (Ok, &[r(1, 1), w(1, 2)])],
             ONLY_UNCOMMITTED,
         ),
         (
             "an aborted read after an own write",
-            &[(Refused, &[w(1, 1)]), (Ok, &[nil(1), w(1, 2), r(1, 1)])],
+            &[(Rejected, &[w(1, 1)]), (Ok, &[nil(1), w(1, 2), r(1, 1)])],
             ONLY_UNCOMMITTED,
         ),
         (

@@ -1,13 +1,13 @@
-//! The order of a register's versions, as far as it is known. Two rules need it: no read is torn,
-//! and the state of a node does not go back. The stable latencies need it, too.
+//! The known part of a register's version order. It is used to detect torn reads and nodes that go
+//! back in time, and to measure stable latency.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HistoryAnalysis, Reply, spell};
+use super::{HistoryAnalysis, Reply, format_value};
 use crate::workloads::Mark;
 
-/// The maximum number of older versions that the checker follows from a version. A key has a few
-/// dozen versions. The limit ends the search if a node's answers form a cycle.
+/// How many predecessors to follow from a version. A key has only a few dozen, so this just ends
+/// the search if a node's replies form a cycle.
 const MAX_CHAIN: usize = 1000;
 
 impl HistoryAnalysis<'_> {
@@ -20,8 +20,7 @@ impl HistoryAnalysis<'_> {
                 moments.push((when[1], true, number, node));
             }
         }
-        // A transaction that begins at the same moment at which another one ends does not follow
-        // it.
+        // On a tie, starts sort before ends, so the transactions count as concurrent.
         moments.sort_unstable();
         let mut has: BTreeMap<(&str, i64), Option<i64>> = BTreeMap::new();
         for (_, is_end, number, node) in moments {
@@ -46,7 +45,7 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Reports nodes whose state went back.
+    /// Reports nodes that went back in time.
     pub(super) fn check_node_states(&mut self) {
         for (number, key, had, shown) in std::mem::take(&mut self.changes) {
             let Some(version) = had.filter(|&had| self.is_older(key, shown, had)) else {
@@ -56,13 +55,13 @@ impl HistoryAnalysis<'_> {
             self.problems.add_stricter(format!(
                 "T{number} at {node} went back in time: it read {} from key {key}, but {node} \
                  already had the newer {version}",
-                spell(shown)
+                format_value(shown)
             ));
         }
     }
 
-    /// The version of `key` before `value`: the transaction that wrote `value` had read it, or its
-    /// node had it. `None` if it is unknown.
+    /// The version of `key` that preceded `value`, if known: the one that its writer read, or else
+    /// the one that the writer's node had.
     pub(super) fn version_before(&self, key: i64, value: i64) -> Option<Option<i64>> {
         let writer = self.version(key, value)?;
         let read = self.reads[writer].get(&key);
@@ -91,7 +90,7 @@ impl HistoryAnalysis<'_> {
         false
     }
 
-    /// Reports torn reads, which show only a part of another transaction.
+    /// Reports torn reads, which see only part of another transaction.
     pub(super) fn check_torn_reads(&mut self) {
         for (number, reads) in self.reads.iter().enumerate() {
             let mut reported = BTreeSet::new();
@@ -110,17 +109,16 @@ impl HistoryAnalysis<'_> {
                     self.problems.add_stricter(format!(
                         "T{number} at {node} is torn: it saw T{writer}'s write of {value} to key \
                          {key}, but in key {other} it saw {} instead of T{writer}'s {missing}",
-                        spell(shown)
+                        format_value(shown)
                     ));
                 }
             }
         }
     }
 
-    /// Measures the stable latency of each transaction with a write that a read shows.
+    /// Measures the stable latency of each transaction that had one of its writes read.
     pub(super) fn measure_latencies(&mut self) {
-        // For each version: the end of the first read that shows it, and the beginning of the last
-        // one.
+        // For each version, when its first read ended and its last read began.
         let mut shown: BTreeMap<(i64, Option<i64>), (Mark, Mark)> = BTreeMap::new();
         for (txn, reads) in self.txns.iter().zip(&self.reads) {
             let Some([begun, ended]) = txn.done().map(|done| done.when) else {
@@ -135,30 +133,35 @@ impl HistoryAnalysis<'_> {
             if writes.is_empty() || !self.committed[number] {
                 continue;
             }
-            let read = (writes.iter()).filter_map(|(&k, &v)| Some(shown.get(&(k, Some(v)))?.0));
-            let answered = self.txns[number].done().map(|done| done.when[1]);
+            let read = writes
+                .iter()
+                .filter_map(|(&k, &v)| Some(shown.get(&(k, Some(v)))?.0));
+            let replied = self.txns[number].done().map(|done| done.when[1]);
             let Some(first) = read.min() else {
                 self.verdict.never_read += 1;
                 continue;
             };
-            let known = answered.map_or(first, |answered| answered.min(first));
-            let last_absent = (writes.iter())
+            let known = replied.map_or(first, |replied| replied.min(first));
+            let last_absent = writes
+                .iter()
                 .filter(|&(&key, &value)| shown.contains_key(&(key, Some(value))))
-                .filter_map(|(&key, &value)| self.last_absent(&shown, key, value));
-            let last_absent = last_absent.max();
+                .filter_map(|(&key, &value)| self.last_absent(&shown, key, value))
+                .max();
             self.verdict.add_stable(number as i64, known, last_absent);
         }
     }
 
-    /// The beginning of the last read of `key` that shows a version older than `value`.
+    /// The start of the last read of `key` that returned a version older than `value`.
     fn last_absent(
         &self,
         shown: &BTreeMap<(i64, Option<i64>), (Mark, Mark)>,
         key: i64,
         value: i64,
     ) -> Option<Mark> {
-        let of_key = shown.range((key, None)..=(key, Some(i64::MAX)));
-        let older = of_key.filter(|((_, other), _)| self.is_older(key, *other, value));
-        older.map(|(_, (_, last))| *last).max()
+        shown
+            .range((key, None)..=(key, Some(i64::MAX)))
+            .filter(|((_, other), _)| self.is_older(key, *other, value))
+            .map(|(_, (_, last))| *last)
+            .max()
     }
 }

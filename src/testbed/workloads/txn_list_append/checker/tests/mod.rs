@@ -5,14 +5,14 @@ use crate::workloads::Rule;
 
 const NONE: [&str; 0] = [];
 
-/// The steps of a transaction from a short text: `ax1` appends 1 to the key x, and `rx12` reads the
-/// list [1, 2] from it. The keys x, y and z are 0, 1 and 2.
+/// Parses shorthand for steps: `ax1` appends 1 to key x, and `rx12` reads [1, 2] from it. The keys
+/// x, y and z are 0, 1 and 2.
 fn steps(text: &str) -> Vec<Step> {
     let step = |word: &str| {
-        let mut signs = word.bytes();
-        let kind = signs.next();
-        let key = i64::from(signs.next().expect("a key") - b'x');
-        let elements: Vec<i64> = signs.map(|sign| i64::from(sign - b'0')).collect();
+        let mut bytes = word.bytes();
+        let kind = bytes.next();
+        let key = i64::from(bytes.next().expect("a key") - b'x');
+        let elements: Vec<i64> = bytes.map(|digit| i64::from(digit - b'0')).collect();
         match kind {
             Some(b'r') => Step::Read(key, elements),
             _ => Step::Append(key, elements[0]),
@@ -21,15 +21,13 @@ fn steps(text: &str) -> Vec<Step> {
     text.split_whitespace().map(step).collect()
 }
 
-/// The verdict on a history from a short text. A semicolon separates transactions one after
-/// another, and a bar separates transactions that overlap. A transaction that ends with `!` was
-/// refused, and one that ends with `?` got no answer. Client c0 sends all transactions that begin
-/// with a colon. Each other one has a client of its own.
+/// Checks a history written in shorthand. `;` separates sequential transactions, and `|` concurrent
+/// ones. A trailing `!` means rejected, and `?` means no reply. Transactions that start with `:`
+/// come from client c0, and the rest each have their own client.
 fn verdict(models: &str, history: &str) -> Verdict {
     let mut lists = Lists::new(Consistency::parse(models).expect("names"));
     for group in history.split(';') {
-        let txns = group.split('|').map(str::trim);
-        let begun = txns.map(|txn| {
+        let begun = group.split('|').map(str::trim).map(|txn| {
             let all = steps(txn.trim_matches([':', '!', '?', ' ']));
             let client = if txn.starts_with(':') {
                 0
@@ -40,7 +38,7 @@ fn verdict(models: &str, history: &str) -> Verdict {
         });
         for (number, all, txn) in begun.collect::<Vec<_>>() {
             match txn.bytes().last() {
-                Some(b'!') => lists.handle_refusal(number, 30),
+                Some(b'!') => lists.handle_rejection(number, 30),
                 Some(b'?') => (),
                 _ => lists.handle_txn_ok("n1", number, &all),
             }
@@ -49,15 +47,14 @@ fn verdict(models: &str, history: &str) -> Verdict {
     lists.verdict()
 }
 
-/// The problems of a history by Maelstrom's rules.
+/// The problems under Maelstrom's rules.
 fn problems(models: &str, history: &str) -> Vec<String> {
     verdict(models, history).problems.select(&[Rule::Maelstrom])
 }
 
 #[test]
 fn each_model_forbids_its_anomalies_and_no_others() {
-    // Each column is a model, from weak to strong. A cross means that the model forbids the
-    // history.
+    // Each column is a model, from weak to strong. An x means that the model forbids the history.
     let models = [
         "read-uncommitted",
         "read-committed",
@@ -182,7 +179,7 @@ fn each_model_forbids_its_anomalies_and_no_others() {
 }
 
 #[test]
-fn the_problem_of_each_anomaly_names_the_transactions() {
+fn each_anomaly_names_its_transactions() {
     let cases = [
         (
             "ax1; rx11",
@@ -257,18 +254,18 @@ fn the_problem_of_each_anomaly_names_the_transactions() {
              T0 was [[\"append\",0,1]] at n1. T1 was [[\"r\",0,[]]] at n1",
         ),
     ];
-    for (history, words) in cases {
+    for (history, expected) in cases {
         let problems = problems("strict-serializable", history);
-        let is_there = problems.iter().any(|problem| problem == words);
+        let is_there = problems.iter().any(|problem| problem == expected);
         assert!(is_there, "{history}: {problems:#?}");
     }
     let session = problems("strong-session-serializable", ":ax1; :rx");
-    let words = "stale read (G-single-item-process): one client sent T0 before T1, but ";
-    assert!(session[0].starts_with(words), "{session:?}");
+    let expected = "stale read (G-single-item-process): one client sent T0 before T1, but ";
+    assert!(session[0].starts_with(expected), "{session:?}");
 }
 
 #[test]
-fn a_transaction_without_an_answer_may_have_happened_or_not() {
+fn a_timed_out_transaction_may_or_may_not_have_happened() {
     for history in [
         "ax1?; rx; rx1",
         "ax1?; rx; rx",
@@ -285,12 +282,12 @@ fn a_transaction_without_an_answer_may_have_happened_or_not() {
 }
 
 #[test]
-fn a_refused_transaction_has_not_happened() {
+fn a_rejected_transaction_has_no_effect() {
     assert_eq!(problems("strict-serializable", "ax1!; rx; ax2; rx2"), NONE);
 }
 
 #[test]
-fn a_final_read_must_not_lack_an_acknowledged_append() {
+fn a_final_read_must_include_every_acknowledged_append() {
     let mut lists = Lists::new(Consistency::STRICT_SERIALIZABLE);
     for text in ["ax1", "ax2 ay1"] {
         let all = steps(text);
@@ -306,12 +303,12 @@ fn a_final_read_must_not_lack_an_acknowledged_append() {
         NONE,
         "Maelstrom makes no final reads"
     );
-    let words = "n2's final read of key 0 is missing 2, which T1 appended";
-    assert_eq!(verdict.problems.select(&[Rule::Stricter]), [words]);
+    let expected = "n2's final read of key 0 is missing 2, which T1 appended";
+    assert_eq!(verdict.problems.select(&[Rule::Stricter]), [expected]);
 }
 
 #[test]
-fn an_answer_with_other_steps_is_a_problem() {
+fn a_reply_with_different_steps_is_a_problem() {
     let mut lists = Lists::new(Consistency::STRICT_SERIALIZABLE);
     let number = lists.begin_txn(0, steps("rx ay1"));
     lists.handle_txn_ok("n1", number, &steps("rx ay2"));

@@ -1,4 +1,4 @@
-//! Random histories: the checker and a search through all orders must agree.
+//! The checker must agree with a brute-force search on random histories.
 
 use crate::workloads::Rule;
 use std::collections::BTreeMap;
@@ -6,21 +6,21 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::world::rng::Rng;
 
-/// A transaction for the search.
+/// A transaction, as the brute-force search sees it.
 #[derive(Clone, Debug)]
-struct Small {
+struct SimpleTxn {
     steps: Vec<Step>,
-    /// The number of transactions that had begun before its beginning, and before its end.
+    /// How many transactions had begun when it started, and when it ended.
     span: [usize; 2],
     is_done: bool,
 }
 
-/// A node with one state. It makes random mistakes: it reads an old version or loses an append.
+/// A node with random bugs: it reads old versions and loses appends.
 struct Node {
     lists: BTreeMap<i64, Vec<i64>>,
     rng: Rng,
-    /// The probability of a mistake in a step.
-    mistakes: f64,
+    /// The probability of a bug in each step.
+    bug_rate: f64,
 }
 
 impl Node {
@@ -30,12 +30,12 @@ impl Node {
             match step {
                 Step::Read(key, elements) => {
                     *elements = self.lists.get(key).cloned().unwrap_or_default();
-                    if self.rng.chance(self.mistakes) && !elements.is_empty() {
+                    if self.rng.chance(self.bug_rate) && !elements.is_empty() {
                         elements.truncate(self.rng.below(elements.len() as u64) as usize);
                     }
                 }
                 Step::Append(key, element) => {
-                    if !self.rng.chance(self.mistakes) {
+                    if !self.rng.chance(self.bug_rate) {
                         self.lists.entry(*key).or_default().push(*element);
                     }
                 }
@@ -45,30 +45,32 @@ impl Node {
     }
 }
 
-/// A run of `count` transactions at this node. Up to three transactions overlap. Some are refused,
-/// and some get no answer.
-fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<Small>) {
+/// Runs `count` transactions on `node`, up to three at a time. Some are rejected, and some get no
+/// reply.
+fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<SimpleTxn>) {
     let mut lists = Lists::new(Consistency::parse(models).expect("names"));
-    let mut all: Vec<Small> = Vec::new();
+    let mut all: Vec<SimpleTxn> = Vec::new();
     let mut open: Vec<usize> = Vec::new();
     let mut appended = 0;
     while all.len() < count || !open.is_empty() {
         let begins = open.is_empty() || open.len() < 3 && node.rng.chance(0.5);
         if begins && all.len() < count {
             let length = 1 + node.rng.below(3);
-            let steps = (0..length).map(|_| {
-                let key = node.rng.below(2) as i64;
-                appended += 1;
-                match node.rng.chance(0.5) {
-                    true => Step::Read(key, Vec::new()),
-                    false => Step::Append(key, appended),
-                }
-            });
-            let steps: Vec<Step> = steps.collect();
+            let steps: Vec<Step> = (0..length)
+                .map(|_| {
+                    let key = node.rng.below(2) as i64;
+                    appended += 1;
+                    if node.rng.chance(0.5) {
+                        Step::Read(key, Vec::new())
+                    } else {
+                        Step::Append(key, appended)
+                    }
+                })
+                .collect();
             open.push(lists.begin_txn(all.len(), steps.clone()));
             let span = [all.len(), usize::MAX];
             let is_done = true;
-            all.push(Small {
+            all.push(SimpleTxn {
                 steps,
                 span,
                 is_done,
@@ -80,7 +82,7 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<Small>) {
         match node.rng.below(10) {
             0 => {
                 all[number].steps.clear();
-                lists.handle_refusal(number, 30);
+                lists.handle_rejection(number, 30);
             }
             1 => {
                 if node.rng.chance(0.5) {
@@ -99,16 +101,16 @@ fn run(count: usize, node: &mut Node, models: &str) -> (Lists, Vec<Small>) {
     (lists, all)
 }
 
-/// Whether some order of these transactions explains all reads. A transaction without an answer may
+/// Whether some order of these transactions explains all reads. A transaction without a reply may
 /// be left out.
-fn has_order(left: &[Small], lists: &BTreeMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
+fn has_order(left: &[SimpleTxn], lists: &BTreeMap<i64, Vec<i64>>, in_real_time: bool) -> bool {
     if left.iter().all(|txn| !txn.is_done) {
         return true;
     }
-    (0..left.len()).any(|place| {
+    (0..left.len()).any(|position| {
         let mut left = left.to_vec();
-        let next = left.remove(place);
-        let is_late = |txn: &Small| txn.is_done && txn.span[1] <= next.span[0];
+        let next = left.remove(position);
+        let is_late = |txn: &SimpleTxn| txn.is_done && txn.span[1] <= next.span[0];
         if in_real_time && left.iter().any(is_late) {
             return false;
         }
@@ -130,19 +132,22 @@ fn has_order(left: &[Small], lists: &BTreeMap<i64, Vec<i64>>, in_real_time: bool
 }
 
 #[test]
-fn a_history_is_serializable_exactly_if_some_order_explains_it() {
+fn serializability_verdicts_agree_with_brute_force() {
     for (models, in_real_time) in [("serializable", false), ("strict-serializable", true)] {
         let mut counts = [0; 2];
         for seed in 0..600 {
             let mut node = Node {
                 lists: BTreeMap::new(),
                 rng: Rng::new(seed, models),
-                mistakes: 0.1,
+                bug_rate: 0.1,
             };
             let (lists, all) = run(6, &mut node, models);
             let expected = has_order(&all, &BTreeMap::new(), in_real_time);
-            let problems = lists.verdict().problems.select(&[Rule::Maelstrom]);
-            let problems: Vec<_> = (problems.into_iter())
+            let problems: Vec<_> = lists
+                .verdict()
+                .problems
+                .select(&[Rule::Maelstrom])
+                .into_iter()
                 .filter(|problem| !problem.ends_with("(empty-transaction-graph)"))
                 .collect();
             assert_eq!(
@@ -158,12 +163,12 @@ fn a_history_is_serializable_exactly_if_some_order_explains_it() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_node_that_executes_one_transaction_after_the_other_has_no_problems() {
+fn long_serial_histories_are_valid() {
     for seed in 0..8 {
         let mut node = Node {
             lists: BTreeMap::new(),
             rng: Rng::new(seed, "honest"),
-            mistakes: 0.0,
+            bug_rate: 0.0,
         };
         let (lists, _) = run(1000, &mut node, "strict-serializable");
         let verdict = lists.verdict();
