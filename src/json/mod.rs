@@ -19,7 +19,7 @@ mod write;
 
 pub use limits::{MAX_DEPTH, MAX_VALUES};
 pub use numbers::{encode_int, encode_ranges};
-pub use parser::JsonError;
+pub use parser::{JsonError, JsonErrorKind};
 pub use strings::encode_str;
 pub(crate) use strings::string_length;
 pub use write::{MAX_COUNT, Object, encode_count, list, object};

@@ -41,7 +41,7 @@ impl<'a> Json<'a> {
     fn parse_within(limits: Limits, text: &'a [u8]) -> Result<Json<'a>, JsonError> {
         let text = std::str::from_utf8(text).map_err(|error| JsonError {
             at: error.valid_up_to(),
-            expected: "UTF-8",
+            expected: UTF_8,
         })?;
         let mut parser = Parser {
             text,
@@ -52,7 +52,7 @@ impl<'a> Json<'a> {
         let value = parser.parse_value(0)?;
         parser.skip_white_space();
         if parser.position < text.len() {
-            return Err(parser.error("the end of the line"));
+            return Err(parser.error(END_OF_LINE));
         }
         Ok(value)
     }
@@ -65,6 +65,36 @@ pub struct JsonError {
     pub at: usize,
     /// What the parser expected at that position.
     pub expected: &'static str,
+}
+
+const UTF_8: &str = "UTF-8";
+const END_OF_LINE: &str = "the end of the line";
+pub const SURROGATE_PAIR: &str = "a surrogate pair, not half of one";
+
+/// The errors that a more lenient reader could recover from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum JsonErrorKind {
+    /// The input is not UTF-8.
+    InvalidUtf8,
+    /// Text follows a complete value.
+    TrailingText,
+    /// A `\u` escape is half of a surrogate pair.
+    LoneSurrogate,
+    /// Any other error.
+    Other,
+}
+
+impl JsonError {
+    /// Classifies the error.
+    pub fn kind(&self) -> JsonErrorKind {
+        match self.expected {
+            UTF_8 => JsonErrorKind::InvalidUtf8,
+            END_OF_LINE => JsonErrorKind::TrailingText,
+            SURROGATE_PAIR => JsonErrorKind::LoneSurrogate,
+            _ => JsonErrorKind::Other,
+        }
+    }
 }
 
 impl fmt::Display for JsonError {

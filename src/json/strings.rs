@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 
 use super::JsonError;
-use super::parser::Parser;
+use super::parser::{Parser, SURROGATE_PAIR};
 
 impl<'a> Parser<'a> {
     pub fn parse_string(&mut self) -> Result<Cow<'a, str>, JsonError> {
@@ -67,7 +67,7 @@ impl<'a> Parser<'a> {
         }
         let character = char::decode_utf16(units).next();
         let character = character.and_then(Result::ok);
-        character.ok_or("a surrogate pair, not half of one")
+        character.ok_or(SURROGATE_PAIR)
     }
 
     /// Parses `uXXXX` and returns the number that the four digits represent.

@@ -1,19 +1,19 @@
-//! A disk in memory that can crash. After a crash it has all synced data, and any part of the data
-//! that were written and not synced.
+//! An in-memory disk that can crash. A crash keeps all synced data and an arbitrary part of the
+//! rest.
 //!
-//! | state after a crash | reason, as on a real disk |
+//! | state after a crash | why a real disk does that |
 //! |---|---|
-//! | all synced data are there | fsync guarantees it |
-//! | of the other data, some pages are there, and zeros replace the rest | the system writes pages at any time and in any order |
-//! | the length is between those of the last sync and the last write | the system stores a file's length apart from its pages |
-//! | after a rename, either the old or the new file is there | the folder is a file, too, and was not synced |
+//! | synced data survives | fsync guarantees it |
+//! | some unsynced pages survive, and the rest read as zeros | the OS writes pages at any time and in any order |
+//! | the length is between the synced and the written length | the OS stores a file's length separately from its pages |
+//! | after a rename, either the old or the new file survives | the directory is a file too, and was not synced |
 //!
-//! With [`crash_after`](Disk::crash_after) the crash happens in the middle of a write. If that is a
-//! sync, it may be only the sync that fails. Then the node ends, and the machine goes on as Linux
-//! does: it shows the data of this sync until it crashes, but never writes them to the disk.
+//! [`crash_after`](Disk::crash_after) crashes in the middle of an operation. If that is a sync, the
+//! sync alone may fail instead. The node then exits while the machine keeps running and behaves
+//! like Linux: the data stays readable until the next crash, but never reaches the disk.
 //!
-//! With [`fail_after`](Disk::fail_after) only one operation fails, and the node goes on if it can.
-//! The disk may have [too little room](Disk::limit_room) for a second file.
+//! [`fail_after`](Disk::fail_after) fails a single operation, which the node may survive. The disk
+//! can also have [too little space](Disk::limit_room) for a second file.
 
 use std::cell::{RefCell, RefMut};
 use std::io;
@@ -23,14 +23,13 @@ use hubcast::journal;
 
 use crate::world::rng::Rng;
 
-/// The sizes of the pages that are written at once. A crash leaves all of a page, or nothing.
+/// Page sizes in bytes. A crash keeps all of a page or none of it.
 ///
-/// Unit: bytes. They are a page of the system, a sector of the disk, and a smaller size for the
-/// journals of short runs: many of these are no longer than a sector.
+/// These are an OS page, a disk sector, and a smaller size for short runs, whose journals often fit
+/// in one sector.
 const PAGES: [usize; 3] = [4096, 512, 16];
 
-/// One node's disk. A clone refers to the same disk, so the disk still exists when the node is
-/// killed.
+/// One node's disk. Clones share their state, so the disk outlives the node.
 #[derive(Clone, Debug, Default)]
 pub struct Disk(Rc<RefCell<State>>);
 
@@ -38,17 +37,16 @@ pub struct Disk(Rc<RefCell<State>>);
 struct State {
     /// The journal.
     file: File,
-    /// The second file: before the rename the new journal, and after it the old one, until the
-    /// folder is synced.
+    /// The new journal before a rename, and the old one from then until the directory is synced.
     other: Option<File>,
-    /// Whether the new journal has been renamed and the folder has not been synced since.
+    /// Whether the new journal has been renamed and the directory has not been synced since.
     is_renamed: bool,
     /// Whether writes go to the second file.
     is_writing_other: bool,
-    /// The maximum length of the second file. Unit: bytes.
+    /// The maximum length of the second file, in bytes.
     room: Option<usize>,
-    /// Whether a process has opened or set aside the journal, and synced nothing since. There is room for a second
-    /// file then: without it the node does not start, so its operator makes room.
+    /// Whether the journal was opened or set aside since the last sync. A second file always fits
+    /// then: the node cannot start otherwise, so its operator would free up space.
     is_starting: bool,
     /// How many bytes of the journal were read.
     read_length: usize,
@@ -56,14 +54,14 @@ struct State {
     steps_to_crash: Option<u64>,
     /// The number of operations before the one that fails.
     steps_to_error: Option<u64>,
-    /// Whether the node has ended in a sync.
+    /// Whether the node died during a sync.
     has_failed_sync: bool,
 }
 
 #[derive(Debug, Default)]
 struct File {
     bytes: Vec<u8>,
-    /// What the disk has: the first bytes, up to the last sync.
+    /// The prefix that has reached the disk, as of the last sync.
     stored: Vec<u8>,
 }
 
@@ -73,12 +71,12 @@ impl File {
         self.stored.extend_from_slice(&self.bytes[synced..]);
     }
 
-    /// The disk rejects the data. The system takes their pages for stored from now on.
+    /// The write fails, but the OS marks the pages as clean.
     fn fail_sync(&mut self) {
         self.stored.resize(self.bytes.len(), 0);
     }
 
-    /// Replaces the content by a random state in which a crash can leave the file.
+    /// Replaces the contents with a random state that a crash could leave.
     fn crash(&mut self, rng: &mut Rng) {
         let (synced, written) = (self.stored.len(), self.bytes.len());
         let between = synced + rng.below((written - synced) as u64 + 1) as usize;
@@ -96,27 +94,32 @@ impl File {
 }
 
 impl Disk {
-    /// The content of the journal.
+    /// The journal's contents.
     pub fn journal(&self) -> Vec<u8> {
         self.0.borrow().file.bytes.clone()
     }
 
-    /// Copies the journal, as `cp` does at any moment. If the node writes meanwhile, the copy ends
-    /// somewhere in the last turn. `draw` is a random number that determines where.
+    /// Copies the journal as `cp` would. If the node is writing, the copy ends somewhere in its
+    /// last turn, as decided by the random number `draw`.
     pub fn copy_journal(&self, draw: u64) -> Vec<u8> {
         let mut bytes = self.journal();
         let rng = &mut Rng::new(draw, "what a copy has");
-        // After each sync there is a marker. The journal begins with a snapshot, which is synced as a
-        // whole before the file has its name.
+        // A marker follows each sync. The snapshot at the start is fully synced before the file is
+        // renamed into place.
         let marker = b"{\"synced\":";
-        let markers = bytes.windows(marker.len()).enumerate();
-        let markers = markers.filter(|(_, text)| text == marker);
-        let ends: Vec<usize> = markers.map(|(at, _)| at).collect();
+        let ends: Vec<usize> = bytes
+            .windows(marker.len())
+            .enumerate()
+            .filter(|(_, text)| text == marker)
+            .map(|(at, _)| at)
+            .collect();
         if let [.., before, _] = ends[..]
             && rng.chance(0.5)
         {
-            let end = bytes[before..].iter().position(|&byte| byte == b'\n');
-            let synced = end.map_or(bytes.len(), |end| before + end + 1);
+            let synced = bytes[before..]
+                .iter()
+                .position(|&byte| byte == b'\n')
+                .map_or(bytes.len(), |end| before + end + 1);
             bytes.truncate(synced + rng.below((bytes.len() - synced) as u64 + 1) as usize);
         }
         bytes
@@ -139,46 +142,45 @@ impl Disk {
         })))
     }
 
-    /// The disk will crash after this many more operations. Then each operation fails.
+    /// Crashes after this many more operations. All later ones fail.
     pub fn crash_after(&self, steps: u64) {
         self.0.borrow_mut().steps_to_crash = Some(steps);
     }
 
-    /// One operation will fail, after this many more. All others succeed.
+    /// Fails a single operation, after this many more.
     pub fn fail_after(&self, steps: u64) {
         self.0.borrow_mut().steps_to_error = Some(steps);
     }
 
-    /// Whether no operation succeeds any more.
     pub fn has_crashed(&self) -> bool {
         self.0.borrow().steps_to_crash == Some(0)
     }
 
-    /// From now on the disk has room for this many bytes of a second file.
+    /// Limits the size of a second file.
     pub fn limit_room(&self, bytes: usize) {
         self.0.borrow_mut().room = Some(bytes);
     }
 
-    /// Opens the disk for a new process of the node, which reads the journal from its beginning.
+    /// Opens the disk for a new process, which reads the journal from the start.
     pub fn open(&self) -> Disk {
         let mut state = self.0.borrow_mut();
         (state.read_length, state.is_starting) = (0, true);
         self.clone()
     }
 
-    /// Leaves the disk in the state after a crash of the node or its machine. `draw` is a random
-    /// number that determines which data that were not synced are still there.
+    /// Simulates a crash of the node or its machine. The random number `draw` decides which
+    /// unsynced data survives.
     pub fn crash(&self, draw: u64) {
         let state = &mut *self.0.borrow_mut();
         let rng = &mut Rng::new(draw, "what a crash leaves");
         (state.steps_to_crash, state.steps_to_error) = (None, None);
         if std::mem::take(&mut state.has_failed_sync) && rng.chance(0.5) {
-            // Only the sync has failed, and the machine goes on.
+            // Only the sync failed; the machine keeps running.
             state.target_file().fail_sync();
             state.is_writing_other = false;
             return;
         }
-        // Without a rename the unfinished second file is still there.
+        // Without a rename, the unfinished second file survives.
         if state.is_renamed
             && let Some(old) = state.other.take()
             && rng.chance(0.5)
@@ -189,8 +191,8 @@ impl Disk {
         (state.is_renamed, state.is_writing_other) = (false, false);
     }
 
-    /// Begins an operation, and returns the state of the disk. Returns an error if the operation
-    /// fails, or if the crash happens now or has happened.
+    /// Counts an operation and returns the disk's state, or an error if it fails or the disk has
+    /// crashed.
     fn begin_operation(&mut self) -> io::Result<RefMut<'_, State>> {
         let mut state = self.0.borrow_mut();
         if let Some(steps) = state.steps_to_error {
@@ -210,13 +212,12 @@ impl Disk {
     }
 }
 
-/// The error of each operation after a crash.
 fn crash_error() -> io::Error {
     io::Error::other("the node has crashed")
 }
 
 impl State {
-    /// The file to which the node writes now.
+    /// The file being written.
     fn target_file(&mut self) -> &mut File {
         match &mut self.other {
             Some(other) if self.is_writing_other => other,
@@ -224,13 +225,13 @@ impl State {
         }
     }
 
-    /// Whether the last write was too much for the disk.
+    /// Whether the last write ran out of space.
     fn is_full(&self) -> bool {
         match (self.room, &self.other) {
             (Some(room), Some(other)) if self.is_writing_other => {
                 other.bytes.len() > room && !self.is_starting
             }
-            // A second file that is no longer used takes the room of the first one.
+            // An abandoned second file leaves no space for the journal.
             (Some(_), Some(_)) => true,
             _ => false,
         }
@@ -241,23 +242,26 @@ impl journal::Disk for Disk {
     fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
         let state = &mut *self.0.borrow_mut();
         let rest = &state.file.bytes[state.read_length..];
-        let end = rest.iter().position(|&byte| byte == b'\n');
-        let end = end.map_or(rest.len(), |end| end + 1);
+        let end = rest
+            .iter()
+            .position(|&byte| byte == b'\n')
+            .map_or(rest.len(), |end| end + 1);
         line.extend_from_slice(&rest[..end]);
         state.read_length += end;
         Ok(end > 0)
     }
 
     fn append(&mut self, bytes: &[u8]) -> io::Result<()> {
-        // The bytes are written also if the crash happens now: it leaves a part of them.
+        // Write first, so that a crash in this operation can leave some of the bytes.
         self.0
             .borrow_mut()
             .target_file()
             .bytes
             .extend_from_slice(bytes);
-        match self.begin_operation()?.is_full() {
-            true => Err(io::ErrorKind::StorageFull.into()),
-            false => Ok(()),
+        if self.begin_operation()?.is_full() {
+            Err(io::ErrorKind::StorageFull.into())
+        } else {
+            Ok(())
         }
     }
 
@@ -269,9 +273,10 @@ impl journal::Disk for Disk {
         if result.is_err() {
             let has_crashed = self.has_crashed();
             let mut state = self.0.borrow_mut();
-            match has_crashed {
-                true => state.has_failed_sync = true,
-                false => state.target_file().fail_sync(),
+            if has_crashed {
+                state.has_failed_sync = true;
+            } else {
+                state.target_file().fail_sync();
             }
         }
         result
@@ -336,7 +341,7 @@ mod tests {
         String::from_utf8(text).expect("UTF-8")
     }
 
-    /// All contents that a crash after these steps can leave, from many random numbers.
+    /// The distinct contents that a crash after these steps can leave, over many seeds.
     fn contents_after_crash(steps: impl Fn(&mut Disk) -> io::Result<()>) -> Vec<String> {
         let mut all: Vec<String> = (0..1000)
             .map(|draw| {
@@ -379,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_rename_leaves_the_old_file_or_the_new_one_until_the_folder_is_synced() {
+    fn a_rename_is_durable_only_after_a_directory_sync() {
         let renamed = |disk: &mut Disk| {
             disk.append(b"old")?;
             disk.sync()?;
@@ -394,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_file_that_has_no_room_fills_the_disk_until_it_is_discarded() {
+    fn an_oversized_second_file_fills_the_disk_until_discarded() {
         let mut disk = Disk::default();
         disk.limit_room(3);
         disk.append(b"as long as it likes").expect("done");
@@ -408,7 +413,7 @@ mod tests {
     }
 
     #[test]
-    fn data_whose_sync_has_failed_may_be_shown_until_a_crash_although_they_are_not_stored() {
+    fn data_from_a_failed_sync_can_be_readable_until_a_crash() {
         let is_shown_and_lost = |draw| {
             let mut disk = Disk::default();
             disk.crash_after(1);
@@ -431,7 +436,6 @@ mod tests {
     }
 
     impl Process {
-        /// Starts the node n0.
         fn start(disk: &Disk) -> io::Result<Process> {
             let mut node = create_node(Config {
                 data_dir: Some("memory".into()),
@@ -445,7 +449,7 @@ mod tests {
             Ok(process)
         }
 
-        /// Ends a turn. Returns the output, which may leave the node then.
+        /// Ends a turn and returns the output, which is now safe to send.
         fn end_turn(&mut self) -> io::Result<String> {
             let (mut output, mut records) = (Vec::new(), Vec::new());
             self.node.end_turn(Instant::ZERO);
@@ -476,7 +480,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_node_acknowledges_after_a_failed_sync_and_a_restart_survives_a_power_failure() {
+    fn acks_after_a_failed_sync_and_restart_survive_power_loss() {
         for draw in 0..100 {
             let disk = Disk::default();
             let mut first = Process::start(&disk).expect("a new journal");
@@ -494,7 +498,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_in_the_middle_of_a_start_loses_nothing() {
+    fn a_crash_during_startup_loses_nothing() {
         for steps in 0..10 {
             for draw in 0..100 {
                 let disk = Disk::default();
@@ -502,8 +506,8 @@ mod tests {
                 first.broadcast(3).expect("stored");
                 disk.crash_after(steps);
                 let has_started = Process::start(&disk).is_ok();
-                // A start creates a file, writes three times, syncs it, renames it, and syncs the
-                // folder.
+                // Startup creates a file, writes three times, syncs it, renames it, and syncs the
+                // directory.
                 assert_eq!(has_started, steps >= 7, "{steps}");
                 disk.crash(draw);
                 let third = Process::start(&disk).expect("a journal");

@@ -26,7 +26,7 @@ pub fn create_cluster(program: Kind, nodes: usize) -> Option<Cluster> {
     Some(Cluster::new(nodes, start))
 }
 
-// A process writes to stderr why it ignores a line. Here the reason is dropped.
+// The real programs log why they ignore a line. Here the reason is discarded.
 impl Node for Flood {
     fn handle_line(&mut self, _now: Instant, line: &[u8], out: &mut Vec<u8>) {
         let _ = self.handle_line(line, out);

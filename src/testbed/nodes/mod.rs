@@ -2,7 +2,7 @@
 //!
 //! | module | content |
 //! |---|---|
-//! | [`processes`] | nodes of any program; [`signals`] ends them, [`stalls`] finds out whether they had a processor |
+//! | [`processes`] | nodes of any program; [`signals`] stops them, [`stalls`] detects CPU starvation |
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
 //! | [`simulation`] | both of these as the [`Host`] of a run |
@@ -39,32 +39,32 @@ pub trait Host {
     /// The time since the run began.
     fn now(&self) -> Instant;
 
-    /// Writes a line to a node's stdin. `line` has no line break.
+    /// Writes a line to a node's stdin. `line` has no newline.
     ///
     /// # Errors
     ///
-    /// [`Failure`] if too many lines wait for the node.
+    /// [`Failure`] if too much input is queued for the node.
     fn send(&mut self, node: usize, line: &[u8]) -> Result<(), Failure>;
 
     /// Waits until a node writes a line, and returns the node and the line. Returns `None` if no
-    /// node has written one by the time `until`.
+    /// node has written one by `until`.
     ///
     /// # Errors
     ///
-    /// [`Failure`] if a node has ended, or if the run was interrupted.
+    /// [`Failure`] if a node has exited, or if the run was interrupted.
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure>;
 
-    /// Learns that node `src` sends a line to another one. The message has this `id` in the recording.
-    /// The network may lose it at once.
+    /// Called when node `src` sends a line to another node. `id` is its number in the recording.
+    /// The network may drop it immediately.
     fn handle_sending(&mut self, _id: u64, _src: usize, _line: &[u8], _is_lost: bool) {}
 
-    /// Learns that a message is dropped, and why.
+    /// Called when a message is dropped.
     fn handle_drop(&mut self, _id: u64, _why: DropReason) {}
 
-    /// Learns that a message waits until its node is up again.
+    /// Called when a message is buffered for a node that is not up.
     fn handle_delay(&mut self, _id: u64) {}
 
-    /// Learns that this step of the story is carried out next.
+    /// Called before each step of a story.
     fn handle_step(&mut self, _step: &Action) {}
 
     /// The values of a node, or the messages in its log. `None` if only the node itself can tell.
@@ -72,7 +72,7 @@ pub trait Host {
         None
     }
 
-    /// Whether no node does anything before it gets another line. `false` if this is not known.
+    /// Whether all nodes are known to do nothing until they get more input.
     fn is_idle(&self) -> bool {
         false
     }
@@ -81,10 +81,10 @@ pub trait Host {
     ///
     /// # Errors
     ///
-    /// [`Failure`] if this is not possible. The same holds for the next three functions.
+    /// [`Failure`] if that is impossible. The same goes for the next three methods.
     fn kill(&mut self, node: usize) -> Result<(), Failure>;
 
-    /// Starts a node that was killed, with the same arguments.
+    /// Restarts a killed node with the same arguments.
     fn start(&mut self, node: usize) -> Result<(), Failure>;
 
     /// Pauses a node (SIGSTOP). The nodes of a story are never paused.
@@ -97,37 +97,36 @@ pub trait Host {
         Ok(())
     }
 
-    /// The times in which the machine gave the run no processor.
+    /// When the machine starved the run of CPU.
     fn stalls(&self) -> Vec<Stall> {
         Vec::new()
     }
 
-    /// Describes, for the end of a sentence, the line that a node has begun and not ended. Such a
-    /// line may be the reason why the node's answer is missing. Returns an empty text if there is
-    /// none.
+    /// A clause that describes the node's unterminated line, which may explain a missing reply.
+    /// Empty if there is none.
     fn partial_line(&self, _node: usize) -> String {
         String::new()
     }
 
-    /// Ends the input of all nodes at the end of a run, and returns what they write then: for each line
-    /// its node. Answers among them had waited in a buffer.
+    /// Closes every node's stdin after a run, and returns the lines that this flushes out, each
+    /// with its node.
     fn end_input(&mut self) -> Vec<(usize, Vec<u8>)> {
         Vec::new()
     }
 
-    /// Describes whether a node still runs or how it ended, with its last log lines. If it `owes` an
-    /// answer, the text says whether that waits in a buffer.
-    fn exit_report(&mut self, _node: usize, _owes: bool) -> String {
+    /// Describes whether a node is running or how it exited, with its last log lines. If it owes a
+    /// reply, also says whether that was stuck in a buffer.
+    fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
         "the node runs in memory".into()
     }
 }
 
-/// The reason why a run ends early.
+/// Why a run ended early.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The node that caused the failure, if there is one.
     pub node: Option<usize>,
-    /// The reason. If a node caused the failure, the text continues the node's name.
+    /// The reason, worded to follow the node's name if there is one.
     pub text: String,
     pub kind: FailureKind,
 }
@@ -158,17 +157,15 @@ impl Failure {
         }
     }
 
-    /// A failure because the command line names something that is not there.
+    /// A usage error, such as a path that does not exist.
     pub fn usage(text: impl Into<String>) -> Failure {
         Failure::new(text).with_kind(FailureKind::Usage)
     }
 
-    /// The failure of a node that has exited.
     pub fn died(node: usize) -> Failure {
         Failure::of(node, "died").with_kind(FailureKind::Died)
     }
 
-    /// The failure of the testbed to start a thread.
     pub fn no_thread(error: io::Error) -> Failure {
         Failure::new(format!(
             "cannot start a thread: {error}{}",
@@ -176,12 +173,11 @@ impl Failure {
         ))
     }
 
-    /// The same failure, of this kind.
     pub fn with_kind(self, kind: FailureKind) -> Failure {
         Failure { kind, ..self }
     }
 
-    /// A failure that a node caused. The text continues the node's name: "n3" + " wrote ...".
+    /// A failure that a node caused. The text follows the node's name: "n3" + " wrote ...".
     pub fn of(node: usize, text: impl Into<String>) -> Failure {
         Failure {
             node: Some(node),
@@ -204,23 +200,23 @@ impl From<io::Error> for Failure {
     }
 }
 
-/// A path as the user typed it. If it is relative, the text also has the folder in which it begins.
+/// Formats a path as the user typed it, adding the working directory if it is relative.
 pub fn describe_path(path: &Path) -> String {
     match std::env::current_dir() {
-        Ok(folder) if path.is_relative() => {
-            format!("{} (relative to {})", path.display(), folder.display())
+        Ok(dir) if path.is_relative() => {
+            format!("{} (relative to {})", path.display(), dir.display())
         }
         _ => path.display().to_string(),
     }
 }
 
-/// Adds the path of a file or folder to an error of the file system.
+/// Adds a path to an I/O error.
 pub fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
     let path = describe_path(path);
     move |error| io::Error::new(error.kind(), format!("{path}: {error}"))
 }
 
-/// The time before a line that the testbed prints about a running node.
+/// The timestamp for lines that the testbed prints about a running node.
 pub fn time_prefix(now: Instant) -> String {
     format!("t={:.6} ", now.as_micros() as f64 / 1e6)
 }
@@ -232,7 +228,7 @@ pub fn is_reply(message: &Json<'_>) -> bool {
         .is_some_and(|body| body.get("in_reply_to").is_some())
 }
 
-/// Locks a mutex, also if a thread has panicked while it had the lock.
+/// Locks a mutex, ignoring poisoning.
 pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

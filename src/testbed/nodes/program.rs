@@ -26,7 +26,6 @@ pub enum Kind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Program {
     path: PathBuf,
-    /// Which node it is.
     pub kind: Kind,
 }
 
@@ -34,16 +33,16 @@ pub struct Program {
 const LESSON_SIGNATURE: &str = "an escape instead of a control character";
 
 impl Program {
-    /// Resolves a path as the user typed it. A missing file is no error until it is started.
+    /// Resolves a path as the user typed it. A missing file is not an error until it is started.
     pub fn resolve(typed: impl AsRef<Path>) -> Program {
         let typed = typed.as_ref();
         // A user's Rust project has a target/release of its own, even before it is built.
-        let in_other_project = typed.starts_with("target") || typed.starts_with("./target");
-        let in_other_project = in_other_project
+        let in_other_project = (typed.starts_with("target") || typed.starts_with("./target"))
             && fs::read_to_string("Cargo.toml").is_ok_and(|text| !text.contains("\"hubcast\""));
-        let path = match in_other_project {
-            true => typed.to_owned(),
-            false => caller::find_path(typed),
+        let path = if in_other_project {
+            typed.to_owned()
+        } else {
+            caller::find_path(typed)
         };
         let is_ours = |source| match path.symlink_metadata() {
             Ok(_) => is_our_binary(&path, source),

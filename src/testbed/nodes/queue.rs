@@ -22,7 +22,6 @@ impl<T> Default for Queue<T> {
 }
 
 impl<T> Queue<T> {
-    /// Adds an item that is due at `time`.
     pub fn schedule(&mut self, time: Instant, item: T) {
         self.scheduled += 1;
         self.items.insert((time, self.scheduled), item);

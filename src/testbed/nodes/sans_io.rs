@@ -1,5 +1,5 @@
-//! Nodes without I/O, in memory on a virtual clock. The clock jumps to the next message of the
-//! network or the next deadline of a node.
+//! Nodes without I/O, in memory on a virtual clock. The clock jumps to the next delivery or
+//! deadline.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -9,7 +9,6 @@ use super::{Failure, Host};
 
 /// A node without I/O. It appends its messages to `out`.
 pub trait Node {
-    /// Handles a line that the node receives.
     fn handle_line(&mut self, now: Instant, line: &[u8], out: &mut Vec<u8>);
 
     /// Sends the messages that are due.
@@ -20,7 +19,6 @@ pub trait Node {
         None
     }
 
-    /// Whether the program has ended by itself.
     fn has_exited(&self) -> bool {
         false
     }
@@ -29,18 +27,17 @@ pub trait Node {
 /// Nodes of one program, and the clock.
 pub struct Cluster {
     now: Instant,
-    /// Starts the program of a node.
+    /// Creates a node.
     start: Box<dyn Fn() -> Box<dyn Node>>,
     /// The nodes; `None` for a node that is down.
     nodes: Vec<Option<Box<dyn Node>>>,
     /// Lines that the nodes have written, each with its node.
     output: VecDeque<(usize, Vec<u8>)>,
-    /// For each paused node the lines that wait for it, as in a pipe.
+    /// Input queued for each paused node, as in a pipe.
     paused: BTreeMap<usize, Vec<Vec<u8>>>,
 }
 
 impl Cluster {
-    /// Starts this many nodes.
     pub fn new(nodes: usize, start: impl Fn() -> Box<dyn Node> + 'static) -> Cluster {
         Cluster {
             now: Instant::ZERO,
@@ -61,24 +58,28 @@ impl Cluster {
             program.handle_line(self.now, line, &mut out);
         }
         program.end_turn(self.now, &mut out);
-        let lines = out.split_inclusive(|&byte| byte == b'\n');
-        let lines = lines.map(|line| (node, line[..line.len() - 1].to_owned()));
+        let lines = out
+            .split_inclusive(|&byte| byte == b'\n')
+            .map(|line| (node, line[..line.len() - 1].to_owned()));
         self.output.extend(lines);
-        match program.has_exited() {
-            true => Err(Failure::died(node)),
-            false => Ok(()),
+        if program.has_exited() {
+            Err(Failure::died(node))
+        } else {
+            Ok(())
         }
     }
 
-    /// The next deadline of a running node, and the node.
+    /// The earliest deadline among running nodes, and whose it is.
     fn next_deadline(&self) -> Option<(Instant, usize)> {
-        let nodes = self.nodes.iter().enumerate();
-        let running = nodes.filter(|(node, _)| !self.paused.contains_key(node));
-        let deadlines = running.filter_map(|(node, program)| {
-            let deadline = program.as_ref()?.poll_timeout()?;
-            Some((deadline, node))
-        });
-        deadlines.min()
+        self.nodes
+            .iter()
+            .enumerate()
+            .filter(|(node, _)| !self.paused.contains_key(node))
+            .filter_map(|(node, program)| {
+                let deadline = program.as_ref()?.poll_timeout()?;
+                Some((deadline, node))
+            })
+            .min()
     }
 }
 
@@ -134,7 +135,7 @@ impl Host for Cluster {
         self.run_turn(node, &lines)
     }
 
-    fn exit_report(&mut self, _node: usize, _owes: bool) -> String {
+    fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
         "the node runs in memory and has no log".into()
     }
 }

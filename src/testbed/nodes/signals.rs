@@ -1,5 +1,4 @@
-//! Signals, process groups and pipes. With signals the testbed ends its nodes whenever it ends
-//! itself.
+//! Signals, process groups and pipes. These let the testbed stop its nodes whenever it exits.
 //!
 //! This module needs `unsafe` code, because std cannot handle signals, kill a process group or look
 //! into a pipe.
@@ -28,7 +27,7 @@ unsafe extern "C" {
 /// SIGKILL, the same on every Unix.
 pub const KILL: c_int = 9;
 
-/// Whether SIGSTOP and SIGCONT have Linux's numbers. On macOS and the BSDs they have others.
+/// Signal numbers differ between Linux and macOS or the BSDs.
 const IS_LINUX: bool = cfg!(any(target_os = "linux", target_os = "android"));
 
 /// SIGSTOP.
@@ -37,7 +36,7 @@ const STOP: c_int = if IS_LINUX { 19 } else { 17 };
 /// SIGCONT.
 const CONTINUE: c_int = if IS_LINUX { 18 } else { 19 };
 
-/// FIONREAD of Linux: how many bytes a pipe has.
+/// Linux's FIONREAD, which returns the number of unread bytes in a pipe.
 const PIPE_LENGTH: c_ulong = 0x541b;
 
 /// The number of the last signal, or 0.
@@ -62,10 +61,10 @@ const OTHER_FATAL: [c_int; 8] = if IS_LINUX {
 /// SIGABRT, which is also how Rust ends a process that is out of memory.
 const ABORT: c_int = 6;
 
-/// SIG_DFL: the signal has its default effect.
+/// SIG_DFL.
 const DEFAULT: usize = 0;
 
-/// SIG_IGN: the signal is ignored.
+/// SIG_IGN.
 const IGNORED: usize = 1;
 
 /// From now on, signals that would end the process are stored for [`signal_received`] instead. After
@@ -175,7 +174,7 @@ pub fn store_signals_with_watchdog(last_words: fn(i32)) {
         }
         std::process::exit(1);
     };
-    // If there is no thread to be had, starting the nodes fails too, and says why.
+    // If no thread can be spawned, starting the nodes fails too, and says why.
     WATCHDOG.call_once(|| drop(thread::Builder::new().spawn(watch)));
 }
 
@@ -196,8 +195,8 @@ pub fn terminate_self() {
     }
 }
 
-/// How many bytes wait in this pipe until the other process reads them. `None` if the system does not
-/// tell: on macOS and the BSDs only the reader can ask.
+/// How many unread bytes are in this pipe. `None` if the OS cannot tell: on macOS and the BSDs only
+/// the reader can ask.
 pub fn pipe_length(pipe: &File) -> Option<usize> {
     let mut length: c_int = 0;
     // SAFETY: FIONREAD stores an integer at this address, and the file is open during the call.
@@ -207,10 +206,9 @@ pub fn pipe_length(pipe: &File) -> Option<usize> {
 
 /// A child process that leads its own process group.
 ///
-/// The order at the end matters: first the group is killed, *then* the leader is reaped. Until the
-/// leader is reaped, its process number belongs to it, even if it has exited. Afterwards the system
-/// may give the number to another process, and a late kill would end that one's group. No other
-/// code can reap the child, because this type owns it.
+/// The group must be killed *before* the leader is reaped. Until then the leader keeps its PID,
+/// even if it has exited. Afterwards the OS may reuse the PID, and a late kill would hit an
+/// unrelated group. This type owns the child, so nothing else can reap it.
 #[derive(Debug)]
 pub struct Group {
     leader: Child,
@@ -234,7 +232,7 @@ impl Group {
         })
     }
 
-    /// The leader's process number.
+    /// The leader's PID.
     pub fn id(&self) -> u32 {
         self.leader.id()
     }
@@ -254,7 +252,7 @@ impl Group {
     ///
     /// # Errors
     ///
-    /// If the system does not report the status.
+    /// If waiting for the leader fails.
     #[allow(dead_code)] // For the tests.
     pub fn exit_status(&mut self) -> io::Result<Option<ExitStatus>> {
         if self.status.is_none() {
@@ -283,12 +281,12 @@ impl Group {
         }
     }
 
-    /// Kills the whole group, and reaps the leader. Returns the leader's exit status: that of this
-    /// kill, or an earlier one if the leader had ended before. A second call only returns it again.
+    /// Kills the whole group, reaps the leader and returns its exit status, which may predate the
+    /// kill. Later calls return the same status.
     ///
     /// # Errors
     ///
-    /// If the system does not report the status.
+    /// If waiting for the leader fails.
     pub fn end(&mut self) -> io::Result<ExitStatus> {
         if let Some(status) = self.status {
             return Ok(status);
@@ -303,7 +301,7 @@ impl Group {
 
 impl Drop for Group {
     fn drop(&mut self) {
-        // A caller that needs the status has called `end` before.
+        // A caller that needs the status has already called `end`.
         let _ = self.end();
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! The nodes, their messages and the engine are the same as in a real run. But nothing waits: when
 //! all nodes are idle, the clock jumps to the next event. So a run is as fast as the machine, and
-//! the same seed leads to the same run, byte for byte.
+//! the same seed produces the same run, byte for byte.
 
 use std::convert::Infallible;
 use std::path::Path;
@@ -15,18 +15,18 @@ use super::{Failure, Host, NodeLog};
 use hubcast::config::Config;
 use hubcast::event::Event;
 
-/// A cluster without a queue of events, which is in the engine.
+/// A cluster whose event queue lives in the engine.
 #[derive(Debug)]
 pub struct Simulation {
     pub cluster: Cluster<Infallible>,
     names: Vec<String>,
     logs: Vec<NodeLog>,
-    /// When the present run began, on the cluster's clock.
+    /// When the current run began, on the cluster's clock.
     pub began: Duration,
 }
 
 impl Simulation {
-    /// Creates nodes with these names and settings. With a `folder`, their logs are written there.
+    /// Creates the nodes. Their logs go to `dir`, if given.
     ///
     /// # Errors
     ///
@@ -34,7 +34,7 @@ impl Simulation {
     pub fn new(
         names: Vec<String>,
         config: &Config,
-        folder: Option<&Path>,
+        dir: Option<&Path>,
     ) -> Result<Simulation, Failure> {
         let mut simulation = Simulation {
             cluster: Cluster::new(names.len(), config),
@@ -42,22 +42,21 @@ impl Simulation {
             logs: Vec::new(),
             began: Duration::ZERO,
         };
-        simulation.begin_run(folder)?;
+        simulation.begin_run(dir)?;
         Ok(simulation)
     }
 
-    /// Begins another run with the same nodes. Its clock starts at 0. With a `folder`, the nodes' logs
-    /// are written there.
+    /// Starts another run on the same nodes, with its clock at 0. Logs go to `dir`, if given.
     ///
     /// # Errors
     ///
     /// [`Failure`] if a log cannot be created.
-    pub fn begin_run(&mut self, folder: Option<&Path>) -> Result<(), Failure> {
-        let logs = self
+    pub fn begin_run(&mut self, dir: Option<&Path>) -> Result<(), Failure> {
+        self.logs = self
             .names
             .iter()
-            .filter_map(|name| Some(NodeLog::open(folder?, name)));
-        self.logs = logs.collect::<std::io::Result<_>>()?;
+            .filter_map(|name| Some(NodeLog::open(dir?, name)))
+            .collect::<std::io::Result<_>>()?;
         self.began = self.cluster.now() - Instant::ZERO;
         Ok(())
     }
@@ -80,7 +79,7 @@ impl Simulation {
     ///
     /// # Errors
     ///
-    /// [`Failure`] if the node refuses its journal, or if its log cannot be written.
+    /// [`Failure`] if the node rejects its journal, or if its log cannot be written.
     pub fn deliver(&mut self, node: usize, line: &[u8]) -> Result<Vec<Event>, Failure> {
         self.cluster.deliver(node, line);
         if let Some(error) = self.cluster.journal_error() {
@@ -89,7 +88,7 @@ impl Simulation {
         self.take_events(node)
     }
 
-    /// Moves the clock to the next step of the nodes, or to `until` if there is none before.
+    /// Moves the clock to the next step of the nodes, or to `until` if that comes first.
     pub fn next(&mut self, until: Instant) -> Option<Step<Infallible>> {
         let until = until + self.began;
         if self.cluster.due().is_some_and(|due| due <= until) {
@@ -125,7 +124,7 @@ impl Host for Simulation {
     }
 
     fn kill(&mut self, node: usize) -> Result<(), Failure> {
-        // Between two turns all data are synced, so the random number has no effect.
+        // Everything is synced between turns, so the random number has no effect.
         self.cluster.kill(node, 0);
         Ok(())
     }
@@ -145,7 +144,7 @@ impl Host for Simulation {
         self.take_events(node).map(drop)
     }
 
-    fn exit_report(&mut self, _node: usize, _owes: bool) -> String {
+    fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
         "the node runs in memory; its log is in the run's directory".into()
     }
 }

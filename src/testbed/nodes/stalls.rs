@@ -1,21 +1,19 @@
-//! Stalls: times in which the machine gave the testbed or a node no processor.
+//! Detects stalls: periods in which the testbed or a node was starved of CPU.
 //!
 //! A run on the real clock measures the nodes *and* the machine. On a busy machine, a node that is
-//! ready to run waits for a processor, and its messages are late although the node is not slow.
-//! Such a wait is a [`Stall`]. A run that exceeds a limit is inconclusive if stalls can explain it.
+//! ready to run waits for a CPU, and its messages are late although the node is not slow. Such a
+//! wait is a [`Stall`]. A run that exceeds a limit is inconclusive if stalls can explain it.
 //!
-//! **Measurement.** A thread takes a sample every `SAMPLE_INTERVAL`. The testbed's own stalls are
-//! visible on every system, because the thread wakes up late. The nodes' stalls are visible only
-//! where the system reports them. Linux does so in `/proc/PID/task/TID/schedstat`: the nanoseconds
-//! on a processor, and the nanoseconds of waiting for one.
+//! **Measurement.** A thread takes a sample every `SAMPLE_INTERVAL`. The testbed's own stalls show
+//! on any OS, because the thread wakes up late. Those of nodes show only on Linux, where
+//! `/proc/PID/task/TID/schedstat` has the nanoseconds spent running and waiting to run.
 //!
-//! **Busy nodes.** A node could hide its slowness by keeping all processors busy, which causes
-//! stalls. So a stall counts only if the nodes, with all threads and processes of their groups,
-//! used less than a quarter of the time of all processors. A node that sleeps does not wait for a
-//! processor, so there is no stall.
+//! **Busy nodes.** A node could hide its slowness by keeping all CPUs busy, which causes stalls. So
+//! a stall counts only if the nodes' process groups used less than a quarter of the total CPU time.
+//! A sleeping node is not waiting for a CPU, so it does not stall.
 //!
-//! **Suspension.** A testbed that is stopped, as by Ctrl-Z, neither runs nor waits for a processor.
-//! Nodes cannot cause that by being busy, so it is always a stall.
+//! **Suspension.** A testbed that is stopped, as by Ctrl-Z, neither runs nor waits for a CPU. Nodes
+//! cannot cause that by being busy, so it is always a stall.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,39 +24,37 @@ use std::time::{Duration, Instant as Clock};
 use super::locked;
 use hubcast::time::Instant;
 
-/// A wait for a processor is a stall if it is longer than this. The promise allows values on a real
-/// machine to be late by the same time.
+/// Longer waits for a CPU are stalls. On a real machine, values may miss the latency target by the
+/// same margin.
 pub const MARGIN: Duration = Duration::from_millis(10);
 
 /// A stall of the testbed that is at least this long is a *suspension*: the run's schedule waits for it.
 pub const SUSPENSION: Duration = Duration::from_millis(500);
 
-/// The time between two samples. It is some times the margin, so that many short waits in one
-/// sample do not add up to a stall. It is short enough to know when a stall was.
+/// Several times the margin, so that many short waits in one sample do not add up to a stall, yet
+/// short enough to tell when a stall happened.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(40);
 
-/// The time between two searches for new threads and processes of the nodes. A search reads all of
-/// `/proc`, so it is rare.
+/// How often to look for the nodes' new threads and processes. This scans all of `/proc`, so it is
+/// rare.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How many samples are kept: those of one second. For longer waits only the last second decides
-/// whether the nodes were busy.
+/// One second's worth. For longer waits, only the last second decides whether the nodes were busy.
 const SAMPLES: usize = 25;
 
-/// A time in which the testbed or a node had to wait for a processor.
+/// A period in which the testbed or a node was waiting for a CPU.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stall {
-    /// The node; `None`: the testbed.
+    /// `None` for the testbed.
     pub node: Option<usize>,
-    /// The latest time at which the stall can have ended. It ended at most one `SAMPLE_INTERVAL`
-    /// before.
+    /// When the stall was sampled, at most one `SAMPLE_INTERVAL` after it ended.
     pub end: Instant,
-    /// The length of the stall.
+    /// Its duration.
     pub time: Duration,
 }
 
 impl Stall {
-    /// The earliest time at which the stall can have begun.
+    /// The earliest that the stall can have begun.
     pub fn start(&self) -> Instant {
         Instant::ZERO + (self.end - Instant::ZERO).saturating_sub(self.time + SAMPLE_INTERVAL)
     }
@@ -73,11 +69,13 @@ pub fn suspended_time(stalls: &[Stall]) -> Duration {
         .sum()
 }
 
-/// How long a node has waited for a processor, as the end of a sentence. Empty if it was less than a
-/// second.
+/// A clause that says how long a node has waited for a CPU. Empty if under a second.
 pub fn describe_waits(stalls: &[Stall], node: usize) -> String {
-    let own = stalls.iter().filter(|stall| stall.node == Some(node));
-    let time: Duration = own.map(|stall| stall.time).sum();
+    let time: Duration = stalls
+        .iter()
+        .filter(|stall| stall.node == Some(node))
+        .map(|stall| stall.time)
+        .sum();
     match time.as_secs() {
         0 => String::new(),
         _ => format!(
@@ -105,8 +103,8 @@ struct Shared {
 }
 
 impl Watch {
-    /// Starts to watch a run that began at this time. If the system creates no thread, no stall is
-    /// found.
+    /// Starts watching a run that began at this time. Finds no stalls if the thread cannot be
+    /// spawned.
     pub fn start(began: Clock) -> Watch {
         let shared = Arc::new(Shared {
             groups: Mutex::default(),
@@ -122,7 +120,7 @@ impl Watch {
         }
     }
 
-    /// Watches this process group for the node from now on, instead of an earlier one.
+    /// Sets the process group to watch for a node.
     pub fn watch_group(&self, node: usize, group: u32) {
         let mut groups = locked(&self.shared.groups);
         if groups.len() <= node {
@@ -191,33 +189,35 @@ impl Shared {
                 late
             };
             let own = waits.get(&None).copied().unwrap_or_default().max(late);
-            let others = waits.into_iter().filter(|(node, _)| node.is_some());
-            let waits = others.chain([(None, own)]);
             let end = Instant::ZERO + (now - began);
-            let found = waits.map(|(node, time)| Stall { node, end, time });
-            let found = found.filter(|stall| {
-                (is_suspended && stall.node.is_none()) || is_stall(stall.time, &samples, processors)
-            });
+            let found = waits
+                .into_iter()
+                .filter(|(node, _)| node.is_some())
+                .chain([(None, own)])
+                .map(|(node, time)| Stall { node, end, time })
+                .filter(|stall| {
+                    (is_suspended && stall.node.is_none())
+                        || is_stall(stall.time, &samples, processors)
+                });
             locked(&self.stalls).extend(found);
             *locked(&self.sampled_at) = now;
         }
     }
 }
 
-/// The use of the processors between two samples.
+/// CPU usage between two samples.
 #[derive(Debug)]
 struct Sample {
-    /// How long the nodes were on a processor, all threads added up.
+    /// The nodes' CPU time, summed over all threads.
     used: Duration,
-    /// The time since the sample before.
+    /// The time since the previous sample.
     time: Duration,
 }
 
-/// Whether a wait for a processor is a stall: longer than the margin, and not caused by the nodes.
-/// Meanwhile they must have used less than a quarter of the time of all processors. The last sample
-/// comes first.
+/// Whether a wait is a stall: longer than the margin, while the nodes used less than a quarter of
+/// the total CPU time. `samples` is ordered newest first.
 fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool {
-    // The system reports a wait when it is over, so it may be longer than the last sample.
+    // The OS reports a wait only once it ends, so it may span several samples.
     let (mut used, mut time) = (Duration::ZERO, Duration::ZERO);
     for sample in samples {
         (used, time) = (used + sample.used, time + sample.time);
@@ -228,31 +228,32 @@ fn is_stall(wait: Duration, samples: &VecDeque<Sample>, processors: u32) -> bool
     wait > MARGIN && used < time.min(wait) * processors / 4
 }
 
-/// The threads of the testbed and of the nodes.
+/// The testbed's and the nodes' threads.
 #[derive(Debug, Default)]
 struct Threads {
-    /// For the path of each thread's `schedstat`: its node (`None` for the testbed), and the last
-    /// [`parse_times`].
+    /// Each thread's node (`None` for the testbed) and last [`parse_times`] result, by `schedstat`
+    /// path.
     threads: BTreeMap<String, (Option<usize>, [u64; 2])>,
 }
 
-/// The entries of a folder whose names are numbers.
-fn list_numbers(folder: &str) -> Vec<u32> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let numbers = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    numbers.collect()
+/// A directory's entries that have numeric names.
+fn list_numbers(dir: &str) -> Vec<u32> {
+    std::fs::read_dir(dir)
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+        .collect()
 }
 
-/// The process group of a process, from the text in its file `stat`.
+/// Extracts the process group from a `stat` file.
 fn parse_group(stat: &str) -> Option<u32> {
-    // The process name, in brackets, may have any characters. State, parent and group follow it.
+    // The name in parentheses may contain anything. State, parent and group follow it.
     let (_, rest) = stat.rsplit_once(')')?;
     rest.split_whitespace().nth(2)?.parse().ok()
 }
 
-/// How long a thread was on a processor and waited for one, from the text in its file `schedstat`.
-///
-/// Unit: nanoseconds.
+/// Parses a `schedstat` file into nanoseconds spent running and waiting to run.
 fn parse_times(schedstat: &str) -> Option<[u64; 2]> {
     let mut numbers = schedstat.split_whitespace().map(str::parse);
     Some([numbers.next()?.ok()?, numbers.next()?.ok()?])
@@ -262,15 +263,15 @@ fn read_times(path: &str) -> Option<[u64; 2]> {
     parse_times(&std::fs::read_to_string(path).ok()?)
 }
 
-/// How long this thread has been running or waiting for a processor; zero if the system does not say.
+/// How long this thread has been running or waiting for a CPU; zero if the OS does not say.
 fn active_time() -> Duration {
     let [ran, waited] = read_times("/proc/thread-self/schedstat").unwrap_or_default();
     Duration::from_nanos(ran + waited)
 }
 
 impl Threads {
-    /// Finds all threads of these process groups, one for each node. Of the testbed only the first
-    /// thread counts, which delivers the messages.
+    /// Finds all threads in these process groups, one group per node. Of the testbed's threads only
+    /// the main one counts, since it delivers the messages.
     fn search(&mut self, groups: &[u32]) {
         let own = std::process::id();
         let mut found = BTreeMap::new();
@@ -294,8 +295,8 @@ impl Threads {
         self.threads = found;
     }
 
-    /// Returns the longest wait of each node's threads and of the testbed's since the last call,
-    /// and how long the nodes' threads were on a processor.
+    /// Returns the longest thread wait of each node and of the testbed since the last call, and the
+    /// nodes' CPU time.
     fn measure(&mut self) -> (BTreeMap<Option<usize>, Duration>, Duration) {
         let (mut waits, mut used) = (BTreeMap::new(), Duration::ZERO);
         for (path, (node, before)) in &mut self.threads {
@@ -324,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_starts_slowly_on_a_busy_machine_is_told_how_long_it_waited() {
+    fn reports_how_long_a_node_was_starved() {
         let stall = |node, millis| Stall {
             node,
             end: Instant::ZERO,
@@ -342,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wait_is_a_stall_unless_the_nodes_themselves_kept_the_machine_busy() {
+    fn a_wait_is_a_stall_unless_the_nodes_were_busy() {
         let sample = |used| Sample {
             used: ms(used),
             time: ms(40),
@@ -359,16 +360,16 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_busy_if_a_process_that_it_has_started_is() {
+    fn cpu_time_includes_child_processes() {
         if read_times("/proc/self/schedstat").is_none() {
-            // This system does not report it.
+            // This OS has no scheduler statistics.
             return;
         }
         let mut command = std::process::Command::new("sh");
         command.args(["-c", "while :; do :; done & wait"]);
         let node = Group::start(&mut command).expect("sh starts");
         let (mut threads, mut used) = (Threads::default(), Duration::ZERO);
-        // On a busy machine it takes longer until the process has had a processor for this time.
+        // Accumulating that much CPU time takes longer on a busy machine.
         let is_busy = (0..60_000).any(|_| {
             threads.search(&[node.id()]);
             thread::sleep(ms(1));
@@ -379,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn the_systems_files_are_read_correctly_for_any_process_name() {
+    fn parses_proc_files_with_any_process_name() {
         let stat = "4711 (a node) of (mine)) S 1 4700 4700 0 -1";
         assert_eq!(parse_group(stat), Some(4700));
         assert_eq!(parse_group("nonsense"), None);
@@ -388,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stall_can_have_begun_one_sample_before_its_end_minus_its_length() {
+    fn a_stalls_start_allows_for_one_sample_interval() {
         let stall = |end| Stall {
             node: None,
             end: Instant::from_millis(end),

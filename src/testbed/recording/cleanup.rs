@@ -116,7 +116,7 @@ pub fn clear(directory: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// An error of the file system.
+/// If the rename fails.
 pub fn move_aside(path: &Path) -> io::Result<PathBuf> {
     let numbered = |number: u32| {
         let mut name = path.as_os_str().to_owned();
@@ -125,8 +125,8 @@ pub fn move_aside(path: &Path) -> io::Result<PathBuf> {
     };
     let free = (1..)
         .map(numbered)
-        .find(|name| name.symlink_metadata().is_err());
-    let free = free.unwrap_or_default();
+        .find(|name| name.symlink_metadata().is_err())
+        .unwrap_or_default();
     fs::rename(path, &free).map(|()| free)
 }
 
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn deleting_a_run_spares_everything_that_the_testbed_did_not_write() {
+    fn deleting_a_run_spares_the_users_files() {
         in_scratch_folder(|run| {
             let own = [
                 "report.html",

@@ -1,14 +1,14 @@
-//! Values that a node has stored as a text: JSON in a text, or in base64.
+//! Decodes JSON that a node has stored inside a string, directly or as base64.
 //!
-//! Some languages store bytes where others store JSON. Then `"WzEsMl0="` is `[1,2]`. Without this, a
-//! number would be looked for in the letters of such a text.
+//! Some languages store bytes rather than JSON, so that `[1,2]` becomes `"WzEsMl0="`. Without
+//! decoding, we would search those letters for numbers.
 
 use hubcast::json::Json;
 
-/// The shortest text that is read as base64. A shorter one may be a word.
+/// Shorter strings are not treated as base64, since they may be words.
 const MIN_BASE64: usize = 4;
 
-/// The value for which this one stands; `None` if it is no such text.
+/// The array or object encoded in this string, if any.
 pub fn decode(value: &Json<'_>) -> Option<Json<'static>> {
     let text = value.as_str()?;
     let parse = |text: &[u8]| {
@@ -19,7 +19,7 @@ pub fn decode(value: &Json<'_>) -> Option<Json<'static>> {
     parse(text.as_bytes()).or_else(|| parse(&decode_base64(text)?))
 }
 
-/// The bytes of a text in base64, with or without its padding; `None` if it is none.
+/// Decodes base64, with or without padding.
 fn decode_base64(text: &str) -> Option<Vec<u8>> {
     let digits = text.trim_end_matches('=');
     if text.len() < MIN_BASE64 {
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_list_or_an_object_in_a_text_is_decoded_and_any_other_text_stays() {
+    fn decodes_only_strings_that_hold_an_array_or_object() {
         for (text, value) in [
             ("[1,2]", Some("[1,2]")),
             ("WzEsMl0=", Some("[1,2]")),

@@ -38,21 +38,21 @@ use crate::world::network::DropReason;
 /// message keeps its exact bytes, and the parsed value when reading.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event<'a, Payload> {
-    /// A message was sent. Messages from and to clients take no time, and have no other event. A
-    /// long reply, such as broadcast's `read_ok`, has the number of values in place of the values.
+    /// A message was sent. Client messages take no time, and have no other event. A long reply,
+    /// such as broadcast's `read_ok`, has the number of values in place of the values.
     Send { id: u64, message: Payload },
     /// A message was delivered. This happens twice if the network duplicated it.
     Receive { id: u64 },
-    /// `seq-kv` has made this reply from an old state, in which the key had another value.
+    /// `seq-kv` served this reply from an old state, in which the key had a different value.
     Stale { id: u64 },
-    /// A message was dropped.
+    /// The network or a fault dropped a message.
     Drop { id: u64, why: DropReason },
     /// A partition began. It drops messages in these directions: (source, destination).
     Cut {
         kind: &'a str,
         directions: Vec<(usize, usize)>,
     },
-    /// The partition ended.
+    /// The current partition ended.
     Heal,
     /// Nodes were killed, started, paused or resumed. `kind` says how they were chosen.
     Nodes {

@@ -21,7 +21,7 @@ impl Scratch {
     ///
     /// # Errors
     ///
-    /// An error of the file system.
+    /// If an I/O operation fails.
     pub fn new() -> io::Result<Scratch> {
         static RUNS: AtomicUsize = AtomicUsize::new(0);
         let run = RUNS.fetch_add(1, Ordering::Relaxed);
@@ -33,7 +33,6 @@ impl Scratch {
         Ok(Scratch(path))
     }
 
-    /// The directory's path.
     pub fn path(&self) -> &Path {
         &self.0
     }
@@ -43,7 +42,7 @@ impl Scratch {
     pub fn remove_all() {
         let live = locked(&LIVE);
         for path in live.iter() {
-            // A run may add a file meanwhile.
+            // A run may add a file concurrently.
             let is_refilled = |error: io::Error| error.kind() == io::ErrorKind::DirectoryNotEmpty;
             while fs::remove_dir_all(path).is_err_and(is_refilled) {}
         }
@@ -53,7 +52,7 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // What cannot be removed is small, and harms nobody.
+        // Any leftovers are small and harmless.
         let _ = fs::remove_dir_all(&self.0);
         locked(&LIVE).remove(&self.0);
     }

@@ -23,7 +23,7 @@ use super::event::read_pair;
 /// A read with at most this many ranges is always recorded whole.
 const MAX_WHOLE: usize = 64;
 
-/// A value, after the number of times that it came before in the same read.
+/// How many times a value already occurred in the same read, and the value.
 type Occurrence = (usize, i64);
 
 /// Writes the reads of a run.
@@ -61,7 +61,7 @@ fn find_added(old: &[Occurrence], new: &[Occurrence]) -> Option<Vec<Occurrence>>
     let mut old = old.iter().peekable();
     let added = new
         .iter()
-        .filter(|each| old.next_if_eq(each).is_none())
+        .filter(|value| old.next_if_eq(value).is_none())
         .copied()
         .collect();
     old.peek().is_none().then_some(added)
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reads_of_a_node_that_loses_every_other_value_stay_short() {
+    fn reads_stay_short_when_every_other_value_is_lost() {
         let mut encoder = ReadEncoder::default();
         let values: Vec<i64> = (0..500).map(|value| value * 2).collect();
         encode(&mut encoder, 0, &values[..498]);
@@ -208,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn every_read_comes_back_whatever_the_node_adds_repeats_or_forgets() {
+    fn random_reads_round_trip() {
         let mut rng = Rng::new(1, "reads");
         let (mut encoder, mut decoder) = (ReadEncoder::default(), ReadDecoder::default());
         let (mut held, mut reads, mut added) = ([Vec::new(), Vec::new()], Vec::new(), 0);

@@ -16,18 +16,18 @@ use super::event::Event;
 /// The deepest nesting in a line: Maelstrom's limit for a message, and the event around it.
 const MAX_DEPTH: usize = 1001;
 
-/// How the line of an event begins. Its time follows.
+/// The prefix of an event's line, up to its time.
 const TIME: &str = "{\"t\":";
 
 /// `messages.jsonl` or `history.jsonl`, as long as it was when it was opened. It stays readable
-/// after its folder is deleted.
+/// after its directory is deleted.
 #[derive(Debug)]
 pub struct Stream {
     file: File,
     length: u64,
 }
 
-/// The position of a line in its file. Unit: bytes.
+/// A line's byte range in its file.
 #[derive(Clone, Copy, Debug)]
 pub struct Span {
     pub offset: u64,
@@ -62,7 +62,10 @@ impl Read for Cursor<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let left = self.stream.length.saturating_sub(self.offset);
         let wanted = left.min(buffer.len() as u64) as usize;
-        let count = (self.stream.file).read_at(&mut buffer[..wanted], self.offset)?;
+        let count = self
+            .stream
+            .file
+            .read_at(&mut buffer[..wanted], self.offset)?;
         self.offset += count as u64;
         Ok(count)
     }
@@ -73,19 +76,19 @@ impl Stream {
     ///
     /// # Errors
     ///
-    /// An error of the file system.
+    /// If an I/O operation fails.
     pub fn open(path: &Path) -> io::Result<Stream> {
         let file = File::open(path)?;
         let length = file.metadata()?.len();
         Ok(Stream { file, length })
     }
 
-    /// The size of the file. Unit: bytes.
+    /// The file's size in bytes.
     pub fn size(&self) -> u64 {
         self.length
     }
 
-    /// The lines from this byte on, unparsed. Pages embed them as they are.
+    /// The lines from this byte on, unparsed. Reports embed them as they are.
     pub fn lines(&self, mut offset: u64) -> impl Iterator<Item = io::Result<Line>> {
         let mut reader = BufReader::new(Cursor {
             stream: self,
@@ -108,7 +111,7 @@ impl Stream {
     ///
     /// # Errors
     ///
-    /// An error of the file system, or the first error from `handle`.
+    /// The first I/O error, or the first error from `handle`.
     pub fn for_each(&self, mut handle: impl FnMut(Entry<'_>) -> io::Result<()>) -> io::Result<()> {
         for (index, line) in (0..).zip(self.lines(0)) {
             let line = line?;
@@ -130,7 +133,7 @@ impl Stream {
     ///
     /// # Errors
     ///
-    /// An error of the file system.
+    /// If an I/O operation fails.
     pub fn line_at(&self, span: Span) -> io::Result<Line> {
         let mut text = vec![0; span.length];
         self.file.read_exact_at(&mut text, span.offset)?;

@@ -1,4 +1,4 @@
-//! Tests of the recording's format, and of what the reader makes of it.
+//! Tests the recording's format and its reader.
 
 use std::fs;
 use std::path::PathBuf;
@@ -15,18 +15,16 @@ use crate::tests::in_scratch_folder;
 use crate::world::network::DropReason;
 
 impl Stream {
-    /// A stream with this text.
     pub fn from_text(text: impl AsRef<[u8]>) -> Stream {
-        in_scratch_folder(|folder| {
-            fs::create_dir_all(folder).expect("a folder");
-            fs::write(folder.join("lines"), text).expect("a file");
-            Stream::open(&folder.join("lines")).expect("the file")
+        in_scratch_folder(|dir| {
+            fs::create_dir_all(dir).expect("a directory");
+            fs::write(dir.join("lines"), text).expect("a file");
+            Stream::open(&dir.join("lines")).expect("the file")
         })
     }
 }
 
 impl Files {
-    /// A recording with these lines.
     pub fn from_text(messages: impl AsRef<[u8]>, history: impl AsRef<[u8]>) -> Files {
         Files {
             folder: PathBuf::new(),
@@ -105,7 +103,7 @@ const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
 "#;
 
 #[test]
-fn every_event_is_written_in_its_format_and_read_back() {
+fn every_event_round_trips_in_its_format() {
     let message = br#"{"src": "n0"}"#;
     let mut written = Vec::new();
     for event in events::<&[u8]>(message, br#"{"op":"crash"}"#) {
@@ -150,11 +148,11 @@ fn a_kill_ends_an_open_pause_and_a_resume_does_not_end_the_kill() {
     let files = Files::from_text(INIT.to_owned() + &changes, "");
     let outages: Vec<_> = files.parse().outages[1]
         .iter()
-        .map(|each| {
+        .map(|span| {
             (
-                each.is_kill,
-                each.start.index,
-                each.end.map(|end| end.index),
+                span.is_kill,
+                span.start.index,
+                span.end.map(|end| end.index),
             )
         })
         .collect();
@@ -174,14 +172,17 @@ fn a_node_is_unread_until_it_restarts() {
 {"t":3,"event":"start","nodes":[1]}
 {"t":4,"event":"stop-reading","node":0,"why":"late-reply","id":1}"#;
     let files = Files::from_text(INIT.to_owned() + lines, "");
-    let unread: Vec<_> = (files.parse().unread.iter())
-        .map(|each| (each.node, each.start.index, each.end.map(|end| end.index)))
+    let unread: Vec<_> = files
+        .parse()
+        .unread
+        .iter()
+        .map(|span| (span.node, span.start.index, span.end.map(|end| end.index)))
         .collect();
     assert_eq!(unread, [(1, 1, Some(3)), (0, 4, None)]);
 }
 
 #[test]
-fn a_body_is_read_on_demand_even_after_the_folder_is_gone() {
+fn a_body_loads_on_demand_after_its_directory_is_gone() {
     let write = r#"{"t":1,"event":"send","id":2,"message":{"src":"n0","dest":"lin-kv","body":{"type":"write","msg_id":4,"value":"WzEsMl0="}}}"#;
     let files = Files::from_text(INIT.to_owned() + write, "");
     let run = files.parse();

@@ -1,4 +1,4 @@
-//! Writes the [events](super::event) of a run to its folder.
+//! Writes the [events](super::event) of a run to its directory.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -14,10 +14,9 @@ use crate::nodes::with_path;
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
 
-/// The maximum length of one file of a run.
+/// The size limit of each file, in bytes.
 ///
-/// Unit: bytes. 20 s of the standard run take about 2 MB. Later lines are left out, and the file's
-/// last line marks this.
+/// The standard 20 s run takes about 2 MB. Lines past the limit are replaced by a marker.
 pub const MAX_FILE: u64 = 1 << 30;
 
 /// A file of lines that stops growing at [`MAX_FILE`].
@@ -51,37 +50,37 @@ impl LineFile {
     }
 }
 
-/// The run's folder and its open files.
+/// The run's directory and its open files.
 #[derive(Debug)]
 pub struct Recording {
-    folder: PathBuf,
+    dir: PathBuf,
     messages: LineFile,
     history: LineFile,
     reads: ReadEncoder,
-    /// Whether the recording also has the values of each node, whenever they change.
+    /// Whether the recording also tracks changes to each node's values.
     pub has_values: bool,
     /// Set when the story begins, so that another thread can tell that the nodes are set up.
     pub has_begun: Arc<AtomicBool>,
-    /// The last values of each node.
+    /// Each node's last recorded values.
     values: BTreeMap<usize, Vec<i64>>,
 }
 
 impl Recording {
-    /// Creates the folder and its files. The files of an earlier run are deleted.
+    /// Creates the directory and its files, deleting those of an earlier run.
     ///
     /// # Errors
     ///
-    /// An error of the file system, with the folder's name.
-    pub fn create(folder: &Path) -> io::Result<Recording> {
-        let named = with_path(folder);
-        super::cleanup::clear(folder).map_err(&named)?;
+    /// If an I/O operation fails. The error names the directory.
+    pub fn create(dir: &Path) -> io::Result<Recording> {
+        let named = with_path(dir);
+        super::cleanup::clear(dir).map_err(&named)?;
         let delay = super::scratch::delay_removal();
-        fs::create_dir_all(folder.join("node-logs")).map_err(&named)?;
+        fs::create_dir_all(dir.join("node-logs")).map_err(&named)?;
         drop(delay);
         Ok(Recording {
-            folder: folder.to_owned(),
-            messages: LineFile::create(&folder.join(MESSAGES)).map_err(&named)?,
-            history: LineFile::create(&folder.join(HISTORY)).map_err(&named)?,
+            dir: dir.to_owned(),
+            messages: LineFile::create(&dir.join(MESSAGES)).map_err(&named)?,
+            history: LineFile::create(&dir.join(HISTORY)).map_err(&named)?,
             reads: ReadEncoder::default(),
             has_values: false,
             has_begun: Arc::default(),
@@ -89,7 +88,6 @@ impl Recording {
         })
     }
 
-    /// Records an event.
     pub fn record(&mut self, now: Instant, event: Event<'_, &[u8]>) -> io::Result<()> {
         match event {
             Event::Operation { .. } => self.history.write(now, &event),
@@ -97,12 +95,11 @@ impl Recording {
         }
     }
 
-    /// Records that a message is sent. `message` is its JSON, without a line break.
+    /// Records a sent message. `message` is its JSON, without a newline.
     pub fn record_send(&mut self, now: Instant, id: u64, message: &[u8]) -> io::Result<()> {
         self.record(now, Event::Send { id, message })
     }
 
-    /// Records that nodes are killed, started, paused or resumed.
     pub fn record_nodes(
         &mut self,
         now: Instant,
@@ -110,7 +107,7 @@ impl Recording {
         kind: &str,
         nodes: &[usize],
     ) -> io::Result<()> {
-        // A node that starts again has other values, even if they are equal.
+        // A restarted node's values are recorded again, even if unchanged.
         self.values.retain(|node, _| !nodes.contains(node));
         let event = Event::Nodes {
             change,
@@ -188,17 +185,15 @@ impl Recording {
         self.messages.room.is_none() || self.history.room.is_none()
     }
 
-    /// The run's folder.
     pub fn folder(&self) -> &Path {
-        &self.folder
+        &self.dir
     }
 
-    /// Writes a whole file of the run.
+    /// Writes a file into the run's directory.
     pub fn write_file(&self, name: &str, text: &str) -> io::Result<()> {
-        fs::write(self.folder.join(name), text)
+        fs::write(self.dir.join(name), text)
     }
 
-    /// Writes all lines that are still in memory.
     pub fn flush(&mut self) -> io::Result<()> {
         self.messages.out.flush()?;
         self.history.out.flush()
@@ -212,9 +207,9 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     #[test]
-    fn a_full_file_ends_with_a_marker_that_writer_and_reader_report() {
-        in_scratch_folder(|folder| {
-            let mut recording = Recording::create(folder).expect("a folder");
+    fn a_full_file_ends_with_a_truncation_marker() {
+        in_scratch_folder(|dir| {
+            let mut recording = Recording::create(dir).expect("a directory");
             recording.messages.room = Some(30);
             for is_truncated in [false, true, true] {
                 recording
@@ -223,17 +218,12 @@ mod tests {
                 assert_eq!(recording.is_truncated(), is_truncated);
             }
             recording.flush().expect("a disk");
-            let text = fs::read_to_string(folder.join(MESSAGES)).expect("a file");
+            let text = fs::read_to_string(dir.join(MESSAGES)).expect("a file");
             assert_eq!(
                 text,
                 "{\"t\":0,\"event\":\"heal\"}\n{\"event\":\"truncated\"}\n"
             );
-            assert!(
-                Files::read(folder)
-                    .expect("a recording")
-                    .parse()
-                    .is_truncated
-            );
+            assert!(Files::read(dir).expect("a recording").parse().is_truncated);
         });
     }
 }

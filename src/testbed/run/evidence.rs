@@ -1,8 +1,8 @@
 //! Whether a valid run has shown anything.
 //!
-//! A checker only finds contradictions, so it accepts a node that answers almost nothing. `test`
-//! and `workload` keep that verdict, as Maelstrom does, and warn. Challenges, `efficient`,
-//! `partition`, `crash` and any run with `--strict` fail.
+//! A checker only finds contradictions, so it accepts a node that hardly ever replies. `test` and
+//! `workload` keep that verdict, as Maelstrom does, and warn. Challenges, `efficient`, `partition`,
+//! `crash` and any run with `--strict` fail.
 
 use hubcast::workload::Name;
 
@@ -41,10 +41,10 @@ pub fn require(result: &mut RunResult) {
 
 /// The nodes whose final state was never checked.
 fn missing_final_reads(result: &RunResult) -> Option<String> {
-    let answered = result.verdict.final_readers.as_ref()?;
+    let readers = result.verdict.final_readers.as_ref()?;
     let mut silent = result.options.node_ids();
     silent.truncate(result.options.clients());
-    silent.retain(|node| !answered.contains(node));
+    silent.retain(|node| !readers.contains(node));
     let nodes = match &silent[..] {
         [] => return None,
         [node] => node.clone(),
@@ -58,7 +58,7 @@ fn missing_final_reads(result: &RunResult) -> Option<String> {
 /// The share of each kind of request that must succeed for the checks to mean something.
 fn required_share(options: &Options) -> f64 {
     match options.job {
-        // A failed cas, or a read of a missing key, is an answer that the checker uses.
+        // A failed cas, or a read of a missing key, is a result that the checker uses.
         _ if options.workload == Name::LinKv => 0.0,
         // Only successful reads can show that a value is late.
         _ if !deciding(options).is_empty() => 0.9,
@@ -108,8 +108,11 @@ fn dropped_broadcasts(result: &RunResult) -> Option<String> {
 
 /// A run that was meant to kill nodes, but ended first.
 fn missing_kills(result: &RunResult) -> Option<String> {
-    let mut faults = result.counts.faults.iter();
-    let has_killed = faults.any(|fault| fault.tool == Tool::Kill && !fault.nodes.is_empty());
+    let has_killed = result
+        .counts
+        .faults
+        .iter()
+        .any(|fault| fault.tool == Tool::Kill && !fault.nodes.is_empty());
     (result.options.nemesis.contains(&Tool::Kill) && !has_killed)
         .then(|| "no node was killed; raise --time-limit or lower --nemesis-interval".into())
 }

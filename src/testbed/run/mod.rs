@@ -1,11 +1,11 @@
-//! One run: it connects nodes with clients, a network and faults, and records the events.
+//! Runs nodes against clients, a network and faults, and records what happens.
 //!
 //! | module | content |
 //! |---|---|
-//! | [`options`] | the options of a run |
+//! | [`options`] | command-line options |
 //! | [`engine`] | the event loop |
 //! | [`observer`], [`spread`] | reads after and during a fault: how soon the nodes have all values |
-//! | [`result`] | the result |
+//! | [`result`] | counts, limits and the verdict |
 
 pub mod engine;
 mod evidence;
@@ -17,7 +17,7 @@ pub mod spread;
 use std::path::{Path, PathBuf};
 
 use crate::args::caller;
-use crate::causes::{self, Bill};
+use crate::causes::{self, MessageBreakdown};
 use crate::nodes::lesson;
 use crate::nodes::simulation::Simulation;
 use crate::nodes::{Failure, Host};
@@ -25,22 +25,21 @@ use crate::recording::reader::Files;
 use crate::recording::writer::{MAX_FILE, Recording};
 use crate::workloads::entry;
 use engine::Engine;
-use engine::orders::Orders;
+use engine::interactive_steps::InteractiveSteps;
 use options::{Job, Options};
 use result::{Check, Metric, Outcome, RunResult, Validity};
 
-/// The maximum length of a recording in which causes are searched. Unit: bytes. This takes a few
-/// seconds.
+/// The largest recording that is analysed for causes, in bytes. That much takes a few seconds.
 const MAX_EXPLAINED: u64 = 100_000_000;
 
 /// How many lines a challenge's timeline gets, so that the whole failure fits on 24.
 const CHALLENGE_ROWS: usize = 12;
 
-/// Carries out a run with the nodes of this host.
+/// Runs a test on this host's nodes.
 ///
 /// # Errors
 ///
-/// [`Failure`] for the same reasons as in [`Engine::run`].
+/// [`Failure`] as for [`Engine::run`].
 pub fn run(
     options: &Options,
     nodes: &mut dyn Host,
@@ -62,27 +61,27 @@ pub fn run(
     Ok((result, recording))
 }
 
-/// Carries out a run whose steps a person orders while it goes on.
+/// Runs a test whose steps the user enters interactively.
 ///
 /// # Errors
 ///
-/// [`Failure`] for the same reasons as in [`Engine::run`], and when the person ends the run.
+/// [`Failure`] as for [`Engine::run`], and when the user ends the run.
 pub fn run_live(
     options: &Options,
     nodes: &mut dyn Host,
     recording: Recording,
-    orders: &Orders,
+    steps: &InteractiveSteps,
 ) -> Result<(), Failure> {
     let mut engine = Engine::new(options, options.create_load(), nodes, recording, false);
-    engine.orders = Some(orders);
+    engine.interactive_steps = Some(steps);
     engine.run().map(drop)
 }
 
-/// Adds to a result what its recording shows: the causes of what is wrong, and the bill of somebody's
-/// node. A recording that is too long for that gets a note.
-fn explain(result: &mut RunResult, folder: &Path) {
-    // Without a slash at the end.
-    let path: PathBuf = folder.components().collect();
+/// Analyses the recording to find the causes of problems and, for a user's node, the message
+/// breakdown. Adds a note instead if the recording is too large.
+fn explain(result: &mut RunResult, dir: &Path) {
+    // Strip any trailing slash.
+    let path: PathBuf = dir.components().collect();
     let command = format!(
         "{} {}",
         caller::adapt_text("./run.sh trace"),
@@ -91,16 +90,16 @@ fn explain(result: &mut RunResult, folder: &Path) {
     let is_slow =
         |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
     result.trace_command = result.checks().iter().any(is_slow).then(|| command.clone());
-    // Much can follow from a request without an answer, also if the run is valid.
+    // A timeout is worth explaining even if the run is valid.
     let needs_causes = result.validity == Validity::NotValid
         || result.counts.timeouts > 0
         || !result.is_available();
-    let needs_bill =
+    let needs_breakdown =
         result.options.bin.is_some() && entry(result.options.workload).has_integer_items;
-    if !(needs_causes || needs_bill) {
+    if !(needs_causes || needs_breakdown) {
         return;
     }
-    let Ok(files) = Files::read(folder) else {
+    let Ok(files) = Files::read(dir) else {
         return;
     };
     if files.size() > MAX_EXPLAINED {
@@ -133,22 +132,22 @@ fn explain(result: &mut RunResult, folder: &Path) {
             result.causes.push(cause);
         }
     }
-    if needs_bill {
-        result.bill = Bill::new(&run);
+    if needs_breakdown {
+        result.breakdown = MessageBreakdown::new(&run);
     }
 }
 
-/// Carries out a run with nodes in memory, on a virtual clock. They are hubcast's nodes, or the
-/// lesson's own. With a `folder`, the logs of hubcast's nodes are written there.
+/// Runs hubcast's or the lesson's nodes in memory, on a virtual clock. hubcast's logs go to `dir`,
+/// if given.
 ///
 /// # Errors
 ///
-/// [`Failure`] for node options that hubcast refuses, if a log cannot be created, and for the same
-/// reasons as in [`Engine::run`].
+/// [`Failure`] if hubcast rejects the node options or a log cannot be created, and as for
+/// [`Engine::run`].
 pub fn run_virtual(
     options: &Options,
     recording: Recording,
-    folder: Option<&Path>,
+    dir: Option<&Path>,
     show_progress: bool,
 ) -> Result<(RunResult, Recording), Failure> {
     if let Some(program) = &options.bin
@@ -158,7 +157,7 @@ pub fn run_virtual(
     }
     let config =
         options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?;
-    let mut nodes = Simulation::new(options.node_ids(), &config, folder)?;
+    let mut nodes = Simulation::new(options.node_ids(), &config, dir)?;
     let stalls = [options.stall, options.stall_every];
     nodes.cluster.set_stalls(stalls, options.seed);
     run(options, &mut nodes, recording, show_progress)
@@ -170,7 +169,6 @@ mod tests {
     use crate::tests::in_scratch_folder;
     use crate::world::topology::Topology;
 
-    /// Runs the lesson's node `flood` with this topology. Returns the result and the options.
     fn run_flood(job: Job, topology: Topology) -> (RunResult, Options) {
         let options = Options {
             topology,
@@ -178,8 +176,8 @@ mod tests {
             bin: Some(crate::nodes::program::Program::resolve("flood")),
             ..Options::new(job)
         };
-        let (result, _) = in_scratch_folder(|folder| {
-            let recording = Recording::create(folder).expect("a folder for the run");
+        let (result, _) = in_scratch_folder(|dir| {
+            let recording = Recording::create(dir).expect("a directory");
             run_virtual(&options, recording, None, false).expect("a run")
         });
         (result, options)
@@ -187,12 +185,12 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn flood_sends_each_value_56_times_in_a_grid_without_faults_and_loses_none() {
+    fn flood_sends_each_value_56_times_in_a_grid() {
         let (result, _) = run_flood(Job::Efficient, Topology::Grid);
         let (counts, verdict) = (&result.counts, &result.verdict);
         assert!(verdict.lost.is_empty() && counts.problems.all().is_empty());
-        // There are 40 pairs of neighbours, with two directions each. 24 nodes receive the value
-        // from a neighbour, and do not send it back to that one.
+        // There are 40 links, each with two directions. 24 nodes get the value from a neighbour and
+        // do not send it back.
         assert_eq!(counts.server.total, counts.kinds[0].begun * (2 * 40 - 24));
     }
 
@@ -203,6 +201,9 @@ mod tests {
         let broadcasts = result.counts.kinds[0].begun as usize;
         let lost = result.verdict.lost.len();
         assert!((1..broadcasts).contains(&lost), "{lost} of {broadcasts}");
-        assert!(options.promise().is_none(), "flood has no promise");
+        assert!(
+            options.latency_target().is_none(),
+            "flood has no latency target"
+        );
     }
 }

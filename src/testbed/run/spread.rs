@@ -1,21 +1,20 @@
 //! Measures how values spread during a fault.
 //!
 //! **Components.** Two nodes are connected if both run, neither is paused, and neither direction
-//! between them is cut. A component has all nodes that are connected directly or through other
-//! nodes. A one-way cut separates two nodes completely, because no ack can arrive.
+//! between them is cut. A component is a set of nodes connected directly or indirectly. A one-way
+//! cut separates two nodes completely, because no ack can arrive.
 //!
-//! **Metrics.** Each fault has these:
+//! **Metrics.** For each fault:
 //!
 //! | metric | meaning |
 //! |---|---|
 //! | accepted | How many values were accepted by a node of a component with two or more nodes. Their `ok` was at least [`DETECTION_TIME`] after the fault's start and [`MAX_SPREAD`] before its end. The reports call this number `given`. |
-//! | reached | How many of these values all nodes of the component showed before the fault's end. |
-//! | median, maximum | The time from the `ok` until then, of the values that reached all nodes. |
+//! | reached | How many of these values every node in the component returned before the fault ended. |
+//! | median, maximum | The time from the `ok` until then, for the values that reached all nodes. |
 //!
-//! **The end.** If another fault begins or ends meanwhile, the components change. So this time
-//! counts as the fault's end, too. The values just before the end are left out, because they had no
-//! time to reach all nodes. It would be wrong to leave out only those that did not: then a short
-//! fault would have better results.
+//! **The end.** If another fault starts or ends, the components change, so the measurement ends
+//! there too. Values accepted just before the end had no time to spread, and are all excluded.
+//! Excluding only those that did not arrive would flatter short faults.
 //!
 //! The [observer](crate::run::observer) reads the values from the nodes.
 
@@ -24,27 +23,25 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-/// The time from a fault's start until values count. The nodes should have noticed the fault by
-/// then.
+/// How long after a fault starts values begin to count. The nodes should have noticed it by then.
 pub const DETECTION_TIME: Duration = Duration::from_secs(2);
 
-/// The maximum time in which a value may reach its component, in the worst kind of fault. A value
-/// counts only if it was accepted at least this long before the fault's end.
+/// The longest a value may take to reach its component, under the worst kind of fault. Values
+/// accepted closer than this to the fault's end do not count.
 pub const MAX_SPREAD: Duration = Duration::from_millis(2500);
 
-/// The minimum pause between two reads from one node.
+/// The minimum interval between reads of one node.
 ///
-/// The measured time of a value is too long by this time at most. The pause is longer than that
-/// after a fault (in the [observer](crate::run::observer)), because a fault is longer than a
-/// recovery.
+/// This bounds the measurement error. It is longer than the [observer](crate::run::observer)'s
+/// interval after a fault, because faults last longer than recoveries.
 pub const MIN_PAUSE: Duration = Duration::from_millis(20);
 
 /// The spread of the values during one fault.
 #[derive(Debug)]
 pub struct Spread {
-    /// The index of the fault in the run.
+    /// The fault's index in the run.
     pub fault: usize,
-    /// The components with two or more nodes; empty until [`DETECTION_TIME`] is over.
+    /// The components with two or more nodes; empty until [`DETECTION_TIME`] has passed.
     pub components: Vec<BTreeSet<usize>>,
     values: BTreeMap<i64, Value>,
 }
@@ -53,14 +50,13 @@ pub struct Spread {
 #[derive(Debug)]
 struct Value {
     accepted: Instant,
-    /// The nodes of the component that have not shown the value.
+    /// The nodes in its component that have not returned it yet.
     missing_at: BTreeSet<usize>,
-    /// The time until all of them have shown it; `None` if they have not.
+    /// How long it took to reach them all, if it has.
     spread_time: Option<Duration>,
 }
 
 impl Spread {
-    /// Creates the measurement for this fault, which begins now.
     pub fn new(fault: usize) -> Spread {
         Spread {
             fault,
@@ -71,8 +67,11 @@ impl Spread {
 
     /// Adds a value that `node` has accepted.
     pub fn add_value(&mut self, now: Instant, node: usize, value: i64) {
-        let mut components = self.components.iter();
-        if let Some(component) = components.find(|component| component.contains(&node)) {
+        if let Some(component) = self
+            .components
+            .iter()
+            .find(|component| component.contains(&node))
+        {
             let added = Value {
                 accepted: now,
                 missing_at: component.clone(),
@@ -82,12 +81,14 @@ impl Spread {
         }
     }
 
-    /// Whether `node` has not shown all values that should reach it.
+    /// Whether `node` still lacks a value that should reach it.
     pub fn is_missing_at(&self, node: usize) -> bool {
-        (self.values.values()).any(|value| value.missing_at.contains(&node))
+        self.values
+            .values()
+            .any(|value| value.missing_at.contains(&node))
     }
 
-    /// Handles a node's answer to a read, which shows these values in any order.
+    /// Handles a read that returned these values, in any order.
     pub fn handle_read(&mut self, now: Instant, node: usize, mut shown: Vec<i64>) {
         shown.sort_unstable();
         for (number, value) in &mut self.values {
@@ -100,8 +101,8 @@ impl Spread {
         }
     }
 
-    /// Ends the measurement at the fault's end. Returns how many values count, and for each of them
-    /// that reached all nodes the time that this took, ascending.
+    /// Returns how many values count, and the sorted spread times of those that reached their whole
+    /// component.
     pub fn end(self, now: Instant) -> (usize, Vec<Duration>) {
         let counts = |value: &Value| value.accepted + MAX_SPREAD <= now;
         let values: Vec<Value> = self.values.into_values().filter(counts).collect();
@@ -146,12 +147,12 @@ mod tests {
     use crate::world::nemesis::Kind;
     use crate::world::rng::Rng;
 
-    /// The sizes of the components among 25 nodes, while these are down and there is a partition of
-    /// this kind.
+    /// Component sizes among 25 nodes, with these nodes down and this kind of partition.
     fn sizes(down: &[usize], kind: Option<Kind>) -> Vec<usize> {
         let rng = &mut Rng::new(7, "test");
-        let cut = kind.map(|kind| kind.directions(25, rng));
-        let cut = cut.unwrap_or_default();
+        let cut = kind
+            .map(|kind| kind.directions(25, rng))
+            .unwrap_or_default();
         let up = (0..25).filter(|node| !down.contains(node)).collect();
         let components = components(up, |src, dest| !cut.contains(&(src, dest)));
         let mut sizes: Vec<usize> = components.iter().map(BTreeSet::len).collect();
@@ -193,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_of_a_value_ends_when_the_last_node_of_its_component_shows_it() {
+    fn spread_time_ends_when_the_last_node_has_the_value() {
         let mut spread = spread();
         spread.add_value(at(3000), 1, 7);
         spread.add_value(at(3000), 0, 8);
@@ -208,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn values_that_come_too_early_too_late_or_to_a_separated_node_do_not_count() {
+    fn early_late_and_isolated_values_do_not_count() {
         let mut early = Spread::new(0);
         early.add_value(at(1999), 0, 1);
         assert_eq!(early.end(at(10_000)), (0, vec![]));

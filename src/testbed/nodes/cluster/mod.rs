@@ -1,7 +1,7 @@
-//! Nodes in memory on a virtual clock. Virtual runs, the torture test, the trace and tests use them.
+//! Nodes in memory on a virtual clock. Used by virtual runs, the torture test, traces and tests.
 //!
-//! A [`Cluster`] has the nodes, the time, the nodes' timers and a queue of its owner's events. It
-//! has no network. The owner receives each line that a node sends, and can deliver it, drop it, or
+//! A [`Cluster`] holds the nodes, the clock, their timers and a queue of its owner's events. It has
+//! no network. The owner receives each line that a node sends, and can deliver it, drop it, or
 //! delay it with an event. If nothing is due now, the clock jumps to the next timer or event.
 //!
 //! ```text
@@ -9,10 +9,9 @@
 //!   owner --- schedule(time, event) -> queue --- Step::Event(event) -------> owner
 //! ```
 //!
-//! Only the [stalls](Cluster::set_stalls) are random, and they come from a seed. So the same calls
-//! lead to the same steps. Of several steps that are due at the same time, sent lines come first.
-//! Then come the nodes' timers in the order of the nodes, and then events in the order of their
-//! queue.
+//! Only [stalls](Cluster::set_stalls) are random, and they are seeded, so the same calls produce
+//! the same steps. Among simultaneous steps, sent lines come first, then timers in node order, then
+//! events in queue order.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -33,13 +32,13 @@ use crate::nodes::disk::Disk;
 use crate::nodes::queue::Queue;
 use crate::world::stalls::Processor;
 
-/// A second in the unit of epochs: microseconds.
+/// One second in epoch units (microseconds).
 const SECOND: u64 = 1_000_000;
 
-/// The maximum that a node may send in one turn.
+/// The most bytes that a node may send in one turn.
 ///
-/// Unit: bytes. A reply with a million values has 20 MB. A node that sends more than the maximum is
-/// in a loop, which would fill the machine's memory.
+/// A reply with a million values takes 20 MB. A node that exceeds the limit is in a loop, and would
+/// exhaust memory.
 const MAX_OUTPUT: usize = 1 << 30;
 
 /// A step of the simulation.
@@ -47,10 +46,10 @@ const MAX_OUTPUT: usize = 1 << 30;
 pub enum Step<E> {
     /// One of the owner's events is due.
     Event(E),
-    /// A timer of this node was due, or its stall was over. The node had a turn, or will have it at
-    /// the end of its present stall.
+    /// This node's timer fired or its stall ended. It has had a turn, or will once its current
+    /// stall ends.
     Timer(usize),
-    /// This node sends a line, here without its line break.
+    /// This node sent a line, without its newline.
     Sent(usize, Vec<u8>),
 }
 
@@ -68,7 +67,7 @@ pub struct Cluster<E> {
     paused: BTreeSet<usize>,
     /// The stalls of each node; empty if there are none.
     processors: Vec<Processor>,
-    /// The lines that wait for each paused or stalled node, as in a pipe.
+    /// Input queued for each paused or stalled node, as in a pipe.
     waiting: BTreeMap<usize, Vec<Vec<u8>>>,
     down: BTreeSet<usize>,
     /// The most bytes that each node has had ready at once.
@@ -79,27 +78,26 @@ pub struct Cluster<E> {
     disks: Vec<Disk>,
     /// Each node's journal, while it is open.
     journals: Vec<Option<Journal>>,
-    /// Journals are compacted from this length on. Unit: bytes.
+    /// Journals are compacted once they reach this many bytes.
     min_compaction_length: u64,
-    /// How often the disk had no room for the compaction of a journal.
+    /// How many compactions were skipped for lack of disk space.
     skipped_compactions: u64,
-    /// How often an operation on a disk has failed, without a crash.
+    /// How many disk operations have failed, not counting crashes.
     disk_errors: u64,
-    /// The error of a node that refuses its journal. No crash should cause it.
+    /// Why a node rejected its journal. No crash should cause that.
     journal_error: Option<String>,
 }
 
-/// The name of the node with this index.
 pub fn name(index: usize) -> String {
     format!("n{index}")
 }
 
-/// The index of the node with this name; `None` if it is not a node's name.
+/// The inverse of [`name`].
 pub fn index(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse().ok()
 }
 
-/// A message as a line, without its line break.
+/// Encodes a message, without a newline.
 pub fn line(src: &str, dest: &str, body: impl FnOnce(&mut Object<'_>)) -> Vec<u8> {
     let mut line = Vec::new();
     message::write(&mut line, src, dest, body);
@@ -113,19 +111,20 @@ pub fn write_names(body: &mut Object<'_>, node: usize, names: &[String]) {
     body.list("node_ids", names, |name, out| encode_str(name, out));
 }
 
-/// The node with its type, which gives access to its state.
+/// Recovers a node's concrete type, to inspect its state.
 pub fn downcast<W: Workload>(node: &dyn AnyNode) -> &Node<W> {
-    let node = node.as_any().downcast_ref();
-    node.expect("the caller knows the node's workload")
+    node.as_any()
+        .downcast_ref()
+        .expect("the caller knows the node's workload")
 }
 
 impl<E> Cluster<E> {
-    /// Creates a cluster of this many nodes at time zero. They have received nothing yet.
+    /// Creates uninitialised nodes at time zero.
     pub fn new(nodes: usize, config: &Config) -> Cluster<E> {
         Cluster::with_limits(nodes, config, Limits::default())
     }
 
-    /// As [`new`](Cluster::new), with other limits for the nodes.
+    /// Like [`new`](Cluster::new), with custom limits.
     pub fn with_limits(nodes: usize, config: &Config, limits: Limits) -> Cluster<E> {
         Cluster {
             now: Instant::ZERO,
@@ -155,8 +154,8 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// From now on journals are compacted at this length. With a `room`, each disk has only this
-    /// many bytes for the compacted journal.
+    /// Sets the length at which journals are compacted. `room` limits the bytes that each disk has
+    /// free for the compacted copy.
     pub fn set_compaction(&mut self, length: u64, room: Option<usize>) {
         self.min_compaction_length = length;
         for disk in &self.disks {
@@ -164,24 +163,21 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// From now on each node stalls at times: it has no processor, as if it were paused. `times`
-    /// are the longest stall and the mean gap between two stalls. If the first one is 0, there are
-    /// no stalls.
+    /// Makes each node stall now and then, as if paused. `times` holds the longest stall (0 for
+    /// none) and the mean gap between stalls.
     pub fn set_stalls(&mut self, times: [Duration; 2], seed: u64) {
         if !times[0].is_zero() {
-            let nodes = 0..self.nodes.len();
-            self.processors = nodes
+            self.processors = (0..self.nodes.len())
                 .map(|node| Processor::new(node, times, seed))
                 .collect();
         }
     }
 
-    /// How often a journal could not be compacted because the disk had no room for that.
     pub fn skipped_compactions(&self) -> u64 {
         self.skipped_compactions
     }
 
-    /// How often an operation on a disk has failed, without a crash.
+    /// How many disk operations have failed, not counting crashes.
     pub fn disk_errors(&self) -> u64 {
         self.disk_errors
     }
@@ -191,7 +187,7 @@ impl<E> Cluster<E> {
         self.disks.get(node).map_or(0, Disk::journal_length)
     }
 
-    /// The most bytes of output that a node has handed over at once.
+    /// The most bytes of output that a node has produced at once.
     pub fn largest_output(&self, node: usize) -> usize {
         self.largest_outputs[node]
     }
@@ -201,7 +197,6 @@ impl<E> Cluster<E> {
         (0..self.nodes.len()).for_each(|node| self.init_one(node));
     }
 
-    /// Sends `init` to one node.
     pub fn init_one(&mut self, node: usize) {
         let names: Vec<String> = (0..self.nodes.len()).map(name).collect();
         let init = line("c0", &names[node], |body| {
@@ -211,9 +206,9 @@ impl<E> Cluster<E> {
         self.deliver(node, &init);
     }
 
-    /// Kills a node. Its memory and all lines that wait for it are lost, and so is each line for it
-    /// until it [starts](Cluster::start) again. `draw` is a random number. It determines which data
-    /// that were not synced are still on the node's disk.
+    /// Kills a node. It loses its memory and queued input, and lines for it are dropped until it
+    /// [restarts](Cluster::start). The random number `draw` decides which unsynced data survives on
+    /// its disk.
     pub fn kill(&mut self, node: usize, draw: u64) {
         self.down.insert(node);
         self.paused.remove(&node);
@@ -225,22 +220,26 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// The node will crash by itself after this many more operations on its disk. Then it is
-    /// [down](Cluster::is_down), and the owner must [kill](Cluster::kill) it before it starts
-    /// again. Returns whether the node has a disk.
+    /// Crashes the node after this many more disk operations. It is then [down](Cluster::is_down),
+    /// and the owner must [kill](Cluster::kill) it before restarting it. Returns whether the node
+    /// has a disk.
     pub fn crash_after(&mut self, node: usize, steps: u64) -> bool {
-        let disk = self.disks.get(node);
-        disk.map(|disk| disk.crash_after(steps)).is_some()
+        self.disks
+            .get(node)
+            .map(|disk| disk.crash_after(steps))
+            .is_some()
     }
 
-    /// One operation on the node's disk will fail, after this many more. Then the node ends if the
-    /// real process does. Returns whether the node has a disk.
+    /// Fails one disk operation after this many more. The node exits if the real process would.
+    /// Returns whether the node has a disk.
     pub fn fail_disk_after(&mut self, node: usize, steps: u64) -> bool {
-        let disk = self.disks.get(node);
-        disk.map(|disk| disk.fail_after(steps)).is_some()
+        self.disks
+            .get(node)
+            .map(|disk| disk.fail_after(steps))
+            .is_some()
     }
 
-    /// Compacts the journal of a node now, however short it is. Returns whether this has happened.
+    /// Compacts a node's journal now, however short it is. Returns whether that succeeded.
     pub fn compact_journal(&mut self, node: usize) -> bool {
         let Some(journal) = &mut self.journals[node] else {
             return false;
@@ -250,29 +249,29 @@ impl<E> Cluster<E> {
         }
         let compacted = journal.compact(self.nodes[node].short_form());
         let is_done = matches!(compacted, Ok(None));
-        if !self.goes_on_after(node, compacted) {
+        if !self.survives(node, compacted) {
             self.down.insert(node);
             self.set_timer(node, None);
         }
         is_done
     }
 
-    /// Starts a node that was killed, with an empty memory. The owner must send it `init`.
+    /// Restarts a killed node with empty memory. The owner must send it `init`.
     pub fn start(&mut self, node: usize) {
         if self.disks.is_empty() {
-            // Two processes of a node never start in the same microsecond. A node with a journal stores
-            // its epoch and increases it itself, also if the clock stands still.
+            // A real node never restarts within a microsecond. A node with a journal increments its
+            // stored epoch itself, even if the clock stands still.
             self.config.epoch += SECOND;
         }
         self.start_at(node, self.config.epoch);
     }
 
-    /// As [`start`](Cluster::start), with this epoch from the node's clock. The other nodes' clocks
-    /// do not change.
+    /// Like [`start`](Cluster::start), with this epoch on the node's clock. Other nodes' clocks are
+    /// unaffected.
     pub fn start_at(&mut self, index: usize, epoch: u64) {
         self.down.remove(&index);
         if let Some(processor) = self.processors.get_mut(index) {
-            // A node that starts has a processor.
+            // A node never starts in a stall.
             processor.draw_next_stall(self.now);
         }
         self.nodes[index] = create_node_with_limits(
@@ -288,25 +287,26 @@ impl<E> Cluster<E> {
     pub fn lose_journal(&mut self, node: usize) {
         if let Some(disk) = self.disks.get_mut(node) {
             *disk = Disk::default();
-            // The clock stood still while the journal increased the epoch. Without this second the
-            // node could use an old epoch again.
+            // The journal advanced the epoch while the clock stood still, so the node could
+            // otherwise reuse an old one.
             self.config.epoch += SECOND;
         }
     }
 
-    /// Copies the journal of a node, which may be writing. `draw` is a random number that determines
-    /// where the copy ends then.
+    /// Copies a node's journal, possibly mid-write. The random number `draw` decides where the copy
+    /// ends.
     pub fn copy_journal(&self, node: usize, draw: u64) -> Vec<u8> {
-        let disk = self.disks.get(node);
-        disk.map_or(Vec::new(), |disk| disk.copy_journal(draw))
+        self.disks
+            .get(node)
+            .map_or(Vec::new(), |disk| disk.copy_journal(draw))
     }
 
-    /// Copies the journal of a node between two turns.
+    /// Copies a node's journal between turns.
     pub fn copy_whole_journal(&self, node: usize) -> Vec<u8> {
         self.disks.get(node).map_or(Vec::new(), Disk::journal)
     }
 
-    /// Replaces the journal of a node that is down by an earlier copy.
+    /// Replaces the journal of a node that is down with an earlier copy.
     pub fn restore_journal(&mut self, node: usize, copy: Vec<u8>) {
         self.lose_journal(node);
         if let Some(disk) = self.disks.get_mut(node) {
@@ -314,12 +314,12 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// The error of a node that refuses its journal.
+    /// Why a node rejected its journal, if one did.
     pub fn journal_error(&self) -> Option<&str> {
         self.journal_error.as_deref()
     }
 
-    /// Whether a node is held: it does nothing now, because it is paused or stalled.
+    /// Whether a node is paused or stalled.
     pub fn is_held(&mut self, node: usize) -> bool {
         self.paused.contains(&node) || self.stall_end(node).is_some()
     }
@@ -333,17 +333,15 @@ impl<E> Cluster<E> {
         self.down.contains(&node)
     }
 
-    /// The time on the virtual clock.
     pub fn now(&self) -> Instant {
         self.now
     }
 
-    /// The nodes.
     pub fn nodes(&self) -> &[Box<dyn AnyNode>] {
         &self.nodes
     }
 
-    /// One node with its type, which gives access to its state.
+    /// A node as its concrete type.
     pub fn node<W: Workload>(&self, node: usize) -> &Node<W> {
         downcast(&*self.nodes[node])
     }
@@ -358,7 +356,7 @@ impl<E> Cluster<E> {
         self.nodes[node].poll_cluster_error()
     }
 
-    /// Queues an event. If its time is past, it is due at once.
+    /// Queues an event. One in the past is due immediately.
     pub fn schedule(&mut self, time: Instant, event: E) {
         self.queue.schedule(time, event);
     }
@@ -403,7 +401,7 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Pauses a node. It does nothing until the owner [resumes](Cluster::resume) it.
+    /// Pauses a node until the owner [resumes](Cluster::resume) it.
     pub fn pause(&mut self, node: usize) {
         if !self.is_down(node) {
             self.paused.insert(node);
@@ -411,14 +409,14 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Resumes a paused node. It handles all lines that have waited in one turn.
+    /// Resumes a paused node, which handles all its queued input in one turn.
     pub fn resume(&mut self, node: usize) {
         self.paused.remove(&node);
         self.run_waiting(node);
     }
 
-    /// Lets a node handle all lines that have waited for it, in one turn. If the node is stalled,
-    /// this happens at the end of the stall. If it is paused, nothing happens until it is resumed.
+    /// Has a node handle its queued input in one turn, or defers that while it is stalled or
+    /// paused.
     fn run_waiting(&mut self, node: usize) {
         if self.down.contains(&node) || self.paused.contains(&node) {
             return;
@@ -457,7 +455,7 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Moves the clock forward. The caller makes sure that nothing is due before `until`.
+    /// Moves the clock forward. Nothing may be due before `until`.
     pub fn advance_clock(&mut self, until: Instant) {
         self.now = self.now.max(until);
     }
@@ -479,8 +477,9 @@ impl<E> Cluster<E> {
             self.down.insert(node);
             return self.set_timer(node, None);
         }
-        let lines = output.split_inclusive(|&byte| byte == b'\n');
-        let lines = lines.map(|line| (node, line[..line.len() - 1].to_owned()));
+        let lines = output
+            .split_inclusive(|&byte| byte == b'\n')
+            .map(|line| (node, line[..line.len() - 1].to_owned()));
         self.sent.extend(lines);
         self.set_timer(node, self.nodes[node].poll_timeout());
         if self.nodes[node].has_stale_journal() {
@@ -491,7 +490,7 @@ impl<E> Cluster<E> {
     fn set_journal_aside(&mut self, node: usize) {
         let journal = self.journals[node].as_mut().expect("an open journal");
         let result = self.nodes[node].set_journal_aside(self.now, journal);
-        if self.goes_on_after(node, result.map(|()| None)) {
+        if self.survives(node, result.map(|()| None)) {
             self.end_turn(node);
         } else {
             self.down.insert(node);
@@ -500,24 +499,24 @@ impl<E> Cluster<E> {
     }
 
     /// Stores the records on which the node's replies and acks depend. Returns whether the node
-    /// still runs: it may crash meanwhile.
+    /// survived the write.
     ///
-    /// This happens in each turn, also in one without output. So the owner knows after each turn
-    /// what a crash leaves.
+    /// This happens every turn, even without output, so that the owner always knows what would
+    /// survive a crash.
     fn store_records(&mut self, node: usize) -> bool {
         let mut records = Vec::new();
         match &mut self.journals[node] {
             Some(journal) if self.nodes[node].poll_persist(&mut records) => {
                 let stored = journal.store(&records, || self.nodes[node].short_form());
-                self.goes_on_after(node, stored)
+                self.survives(node, stored)
             }
             _ => true,
         }
     }
 
-    /// Whether a node goes on after this result of its journal. As in the real process, the error
-    /// of a compaction is only a warning.
-    fn goes_on_after(&mut self, node: usize, stored: io::Result<Option<io::Error>>) -> bool {
+    /// Whether a node survives this journal result. As in the real process, a failed compaction is
+    /// only a warning.
+    fn survives(&mut self, node: usize, stored: io::Result<Option<io::Error>>) -> bool {
         match stored {
             Ok(None) => true,
             Ok(Some(error)) if error.kind() == io::ErrorKind::StorageFull => {

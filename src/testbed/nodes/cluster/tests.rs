@@ -40,7 +40,7 @@ fn deliver_all(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant, Stri
     (sent, last, reply)
 }
 
-/// Does the same in a cluster without clients, which must not reply to any.
+/// Like [`deliver_all`], but expects no replies to clients.
 fn run_until_quiet(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant) {
     let (sent, last, reply) = deliver_all(cluster);
     assert_eq!(reply, "");
@@ -48,7 +48,7 @@ fn run_until_quiet(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant) 
 }
 
 #[test]
-fn one_value_takes_24_deltas_and_24_acks_and_four_more_end_the_watch() {
+fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
     let mut cluster = cluster(25);
     run_until_quiet(&mut cluster);
     let start = cluster.now();
@@ -63,21 +63,20 @@ fn one_value_takes_24_deltas_and_24_acks_and_four_more_end_the_watch() {
             .eq([42])
     };
     assert!((0..25).all(holds));
-    // Up: one delta, acknowledged alone. Down: 23 deltas and 23 acks. The sender of the value and
-    // three others have watched over the hub.
+    // Up: one delta and its ack. Down: 23 deltas and 23 acks. The value's sender and three other
+    // nodes were monitoring the hub.
     assert_eq!(sent, 2 * 24 + 4);
     assert_eq!(
         last - start,
         Duration::from_millis(400 - 10 + 1400 + 100 + 1400),
-        "the value arrived 10 ms before the promised time; its acks, and those that ended the \
+        "the value arrived 10 ms before the latency target; its acks, and those that ended the \
          watch after them, waited for 1.4 s"
     );
     let mut links = cluster.nodes().iter().flat_map(|node| node.links());
     assert!(links.all(|(_, link)| link.is_quiet));
 }
 
-/// Two nodes of which node 0 is stalled, with two values that wait for it. Returns them and the end
-/// of the stall.
+/// A two-node cluster in which node 0 is stalled with two values queued, and the end of the stall.
 fn cluster_with_a_stall() -> (Cluster<()>, Instant) {
     let mut cluster = Cluster::new(2, &Config::default());
     cluster.init();
@@ -93,7 +92,7 @@ fn cluster_with_a_stall() -> (Cluster<()>, Instant) {
 }
 
 #[test]
-fn lines_for_a_stalled_node_wait_for_the_end_of_the_stall() {
+fn input_is_queued_until_a_stall_ends() {
     let (mut cluster, end) = cluster_with_a_stall();
     cluster.advance_clock(end);
     cluster.deliver(0, &broadcast(0, 9));
@@ -104,7 +103,7 @@ fn lines_for_a_stalled_node_wait_for_the_end_of_the_stall() {
 }
 
 #[test]
-fn the_timer_of_a_stalled_node_waits_for_the_end_of_the_stall() {
+fn timers_are_deferred_until_a_stall_ends() {
     let (mut cluster, end) = cluster_with_a_stall();
     cluster.waiting.clear();
     cluster.set_timer(0, Some(cluster.now()));
@@ -114,23 +113,23 @@ fn the_timer_of_a_stalled_node_waits_for_the_end_of_the_stall() {
 }
 
 #[test]
-fn at_the_end_of_a_stall_a_paused_or_killed_node_has_no_turn() {
+fn a_paused_or_killed_node_gets_no_turn_when_its_stall_ends() {
     let (mut cluster, end) = cluster_with_a_stall();
     cluster.pause(0);
     assert_eq!(cluster.timer_of[0], None);
     cluster.resume(0);
-    assert_eq!(cluster.timer_of[0], Some(end), "it is stalled still");
+    assert_eq!(cluster.timer_of[0], Some(end), "still stalled");
     cluster.kill(0, 0);
     cluster.advance_clock(end);
     assert_eq!(cluster.timer_of[0], None);
     cluster.start(0);
-    assert!(!cluster.is_held(0), "a node that starts has a processor");
+    assert!(!cluster.is_held(0), "never starts in a stall");
     cluster.init_one(0);
     assert!(cluster.waiting.is_empty() && cluster.node::<Broadcast>(0).items() == 0);
 }
 
 #[test]
-fn lines_and_timers_of_a_paused_node_wait_until_it_is_resumed() {
+fn a_pause_defers_input_and_timers() {
     let mut cluster = cluster(2);
     cluster.deliver(0, &broadcast(0, 0));
     run_until_quiet(&mut cluster);
@@ -151,7 +150,7 @@ fn lines_and_timers_of_a_paused_node_wait_until_it_is_resumed() {
 }
 
 #[test]
-fn a_node_ends_when_its_journal_fails_but_not_when_a_compaction_does() {
+fn a_journal_error_is_fatal_but_a_compaction_error_is_not() {
     let config = Config {
         data_dir: Some("memory".into()),
         ..Config::default()
@@ -161,9 +160,10 @@ fn a_node_ends_when_its_journal_fails_but_not_when_a_compaction_does() {
         let mut cluster = Cluster::<()>::new(1, &config);
         cluster.init();
         cluster.fail_disk_after(0, step);
-        match is_compacted {
-            true => assert!(!cluster.compact_journal(0)),
-            false => cluster.deliver(0, &broadcast(0, 7)),
+        if is_compacted {
+            assert!(!cluster.compact_journal(0));
+        } else {
+            cluster.deliver(0, &broadcast(0, 7));
         }
         assert_eq!(cluster.disk_errors(), 1);
         cluster.is_down(0)
@@ -183,7 +183,7 @@ fn ask(cluster: &mut Cluster<(usize, Vec<u8>)>, node: usize, body: &str) -> Stri
 }
 
 #[test]
-fn a_voter_that_loses_its_journal_while_all_nodes_restart_gets_the_log_back_at_once() {
+fn a_wiped_voter_recovers_the_log_when_all_nodes_restart() {
     let config = Config {
         workload: hubcast::workload::Name::LinKv,
         data_dir: Some("memory".into()),
@@ -193,7 +193,7 @@ fn a_voter_that_loses_its_journal_while_all_nodes_restart_gets_the_log_back_at_o
     cluster.init();
     let written = ask(&mut cluster, 1, r#""type":"write","key":1,"value":5"#);
     assert!(written.contains("write_ok"), "{written}");
-    // Only the first restart leaves a copy on disks. After the second one, node 0 alone has it.
+    // Only the first restart leaves a copy on disk. After the second, only node 0 has it.
     for (restarted, lost) in [(0..3, 0..1), (1..3, 1..3)] {
         restarted.clone().for_each(|node| cluster.kill(node, 0));
         lost.for_each(|node| cluster.lose_journal(node));

@@ -15,11 +15,10 @@ use std::path::{Path, PathBuf};
 use hubcast::time::Instant;
 pub use reader::{log_warnings, read_log, read_log_since};
 
-/// The most that a log and its index may take together. Unit: bytes.
+/// The size limit of a log and its index together, in bytes.
 const MAX_LOG: u64 = 16 << 20;
 
-/// A line that grows past this length gets another entry, so that it can be read and truncated in
-/// parts. Unit: bytes.
+/// A line gets another entry after this many bytes, so that it can be read and truncated in parts.
 const MAX_LINE: u64 = 64 << 10;
 
 /// Whether a log line merely repeats a message, as Maelstrom's libraries do for every one.
@@ -44,15 +43,15 @@ pub fn is_echo(line: &str) -> bool {
         && words.all(|word| word.is_empty() || is_verb(word))
 }
 
-/// The path of a node's log, in the folder of its run.
-pub fn log_path(folder: &Path, node: &str) -> PathBuf {
-    folder.join("node-logs").join(format!("{node}.log"))
+/// The path of a node's log in a run's directory.
+pub fn log_path(dir: &Path, node: &str) -> PathBuf {
+    dir.join("node-logs").join(format!("{node}.log"))
 }
 
-/// The time of all lines of a log from one position up to the next entry.
+/// The timestamp for all lines from one offset up to the next entry.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
-    /// The position in the log. Unit: bytes.
+    /// The byte offset in the log.
     start: u64,
     /// The time since the run began, written in microseconds.
     at: Instant,
@@ -100,22 +99,22 @@ pub struct NodeLog {
     path: PathBuf,
     text: BufWriter<File>,
     times: BufWriter<File>,
-    /// The lengths of the two files. Unit: bytes.
+    /// The sizes of the two files, in bytes.
     text_length: u64,
     times_length: u64,
-    /// How much text has followed the last entry. Unit: bytes.
+    /// Bytes written since the last entry.
     since_entry: u64,
     limit: u64,
 }
 
 impl NodeLog {
-    /// Opens the log of a node. If it exists, new lines are appended.
+    /// Opens a node's log for appending.
     ///
     /// # Errors
     ///
-    /// An error of the file system.
-    pub fn open(folder: &Path, node: &str) -> io::Result<NodeLog> {
-        let path = log_path(folder, node);
+    /// If an I/O operation fails.
+    pub fn open(dir: &Path, node: &str) -> io::Result<NodeLog> {
+        let path = log_path(dir, node);
         let open = |path: &Path| File::options().append(true).create(true).open(path);
         let (text, times) = (open(&path)?, open(&path.with_extension("times"))?);
         Ok(NodeLog {
@@ -133,7 +132,7 @@ impl NodeLog {
     ///
     /// # Errors
     ///
-    /// An error of the file system.
+    /// If an I/O operation fails.
     pub fn write(&mut self, now: Instant, piece: &[u8], is_new: bool) -> io::Result<()> {
         let first_line = if is_new || self.since_entry >= MAX_LINE {
             Some(0)
@@ -164,11 +163,11 @@ impl NodeLog {
         Ok(())
     }
 
-    /// Writes everything that is still in memory.
+    /// Flushes the log and its index.
     ///
     /// # Errors
     ///
-    /// An error of the file system.
+    /// If an I/O operation fails.
     pub fn flush(&mut self) -> io::Result<()> {
         self.times.flush()?;
         self.text.flush()

@@ -10,13 +10,13 @@ use crate::terminal::strip_controls;
 use crate::workloads::{name_some, plural};
 use hubcast::time::Instant;
 
-/// The memory for the logs of all nodes of a run, which share it equally. Unit: bytes.
+/// The memory budget in bytes, split equally among a run's logs.
 const MAX_LOADED: usize = 16 << 20;
 
-/// A share is never smaller than this, so that a stack trace fits. Unit: bytes.
+/// The smallest share in bytes, enough for a stack trace.
 const MIN_SHARE: usize = 16 << 10;
 
-/// The memory that a line takes besides its text. Unit: bytes.
+/// Bytes per line in addition to its text.
 const LINE_OVERHEAD: usize = 48;
 
 /// The start and the end of a log.
@@ -93,7 +93,7 @@ fn for_each_line(
     Some(())
 }
 
-/// The memory for this log. Unit: bytes.
+/// This log's share of the budget, in bytes.
 fn share_of(log: &Path) -> usize {
     // Counting the logs is slow in a large cluster, and makes no difference to a short one.
     let length = fs::metadata(log).map_or(0, |file| file.len()) as usize;
@@ -102,28 +102,28 @@ fn share_of(log: &Path) -> usize {
     }
     let files = log
         .parent()
-        .and_then(|folder| fs::read_dir(folder).ok())
+        .and_then(|dir| fs::read_dir(dir).ok())
         .map_or(0, Iterator::count);
     (MAX_LOADED / (files / 2).max(1)).max(MIN_SHARE)
 }
 
-/// Reads the log of a node: the time and the text of each line. A node that did not start has none.
-/// A long log has a note in place of its middle.
-pub fn read_log(folder: &Path, node: &str) -> Vec<(Instant, String)> {
-    let log = log_path(folder, node);
+/// Reads a node's log lines with their times. A node that never started has none. A long log has a
+/// note in place of its middle.
+pub fn read_log(dir: &Path, node: &str) -> Vec<(Instant, String)> {
+    let log = log_path(dir, node);
     Excerpt::read(&log, Instant::ZERO, share_of(&log)).into_lines()
 }
 
 /// Like [`read_log`], but only the lines from `since` on, and few enough for a page that polls.
-pub fn read_log_since(folder: &Path, node: &str, since: Instant) -> Vec<(Instant, String)> {
-    Excerpt::read(&log_path(folder, node), since, 16 * MIN_SHARE).into_lines()
+pub fn read_log_since(dir: &Path, node: &str, since: Instant) -> Vec<(Instant, String)> {
+    Excerpt::read(&log_path(dir, node), since, 16 * MIN_SHARE).into_lines()
 }
 
 /// Warnings about the logs of these nodes that are incomplete on disk.
-pub fn log_warnings(folder: &Path, nodes: &[String]) -> Vec<String> {
+pub fn log_warnings(dir: &Path, nodes: &[String]) -> Vec<String> {
     let (mut truncated, mut omitted) = (Vec::new(), 0);
     for node in nodes {
-        let log = log_path(folder, node);
+        let log = log_path(dir, node);
         if let Some((_, gap)) = read_entries(&log).find(|(_, entry)| entry.omitted > 0) {
             omitted += gap.omitted;
             truncated.push(node);

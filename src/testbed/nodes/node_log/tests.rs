@@ -5,12 +5,12 @@ use super::*;
 use crate::tests::in_scratch_folder;
 
 #[test]
-fn a_log_has_only_the_nodes_text_and_each_line_keeps_its_time_after_a_restart() {
-    in_scratch_folder(|folder| {
-        fs::create_dir_all(folder.join("node-logs")).expect("a folder");
+fn a_log_keeps_raw_text_and_timestamps_across_restarts() {
+    in_scratch_folder(|dir| {
+        fs::create_dir_all(dir.join("node-logs")).expect("a directory");
         let at = Instant::from_micros;
         let write = |pieces: &[(u64, &str, bool)]| {
-            let mut log = NodeLog::open(folder, "n0").expect("a log");
+            let mut log = NodeLog::open(dir, "n0").expect("a log");
             for (time, piece, is_new) in pieces {
                 log.write(at(*time), piece.as_bytes(), *is_new)
                     .expect("a disk");
@@ -23,7 +23,7 @@ fn a_log_has_only_the_nodes_text_and_each_line_keeps_its_time_after_a_restart() 
             (7, "killed in a", true),
         ]);
         write(&[(9, "again\n", true)]);
-        let text = fs::read_to_string(log_path(folder, "n0")).expect("text");
+        let text = fs::read_to_string(log_path(dir, "n0")).expect("text");
         assert_eq!(text, "{\"a\":1}\ntwo\nkilled in aagain\n");
         let expected = [
             (5, "{\"a\":1}"),
@@ -32,20 +32,20 @@ fn a_log_has_only_the_nodes_text_and_each_line_keeps_its_time_after_a_restart() 
             (9, "again"),
         ];
         let expected = expected.map(|(time, line)| (at(time), line.to_owned()));
-        assert_eq!(read_log(folder, "n0"), expected);
-        assert_eq!(read_log(folder, "n1"), []);
+        assert_eq!(read_log(dir, "n0"), expected);
+        assert_eq!(read_log(dir, "n1"), []);
     });
 }
 
 /// Writes each piece a microsecond after the last, and restarts the node now and then.
-fn write_pieces(folder: &Path, limit: u64, pieces: &[String]) {
-    fs::create_dir_all(folder.join("node-logs")).expect("a folder");
+fn write_pieces(dir: &Path, limit: u64, pieces: &[String]) {
+    fs::create_dir_all(dir.join("node-logs")).expect("a directory");
     let mut times = (0..).map(Instant::from_micros);
     let mut is_new = true;
     for pieces in pieces.chunks(700) {
         let mut log = NodeLog {
             limit,
-            ..NodeLog::open(folder, "n0").expect("a log")
+            ..NodeLog::open(dir, "n0").expect("a log")
         };
         for (piece, at) in pieces.iter().zip(&mut times) {
             log.write(at, piece.as_bytes(), is_new).expect("a disk");
@@ -60,14 +60,14 @@ fn numbered_lines(count: usize) -> Vec<String> {
 }
 
 #[test]
-fn a_truncated_log_keeps_its_start_and_its_end_and_counts_the_rest() {
-    in_scratch_folder(|folder| {
+fn truncation_keeps_both_ends_and_counts_the_rest() {
+    in_scratch_folder(|dir| {
         let pieces = numbered_lines(5000);
-        write_pieces(folder, 4000, &pieces);
-        let path = log_path(folder, "n0");
+        write_pieces(dir, 4000, &pieces);
+        let path = log_path(dir, "n0");
         let size = |path: &Path| fs::metadata(path).expect("a file").len();
         assert!(size(&path) + size(&path.with_extension("times")) <= 4000);
-        let (gaps, lines): (Vec<_>, Vec<_>) = read_log(folder, "n0")
+        let (gaps, lines): (Vec<_>, Vec<_>) = read_log(dir, "n0")
             .into_iter()
             .partition(|(_, line)| line.starts_with('['));
         assert!(
@@ -83,7 +83,7 @@ fn a_truncated_log_keeps_its_start_and_its_end_and_counts_the_rest() {
             gaps[0].1,
             format!("[log truncated: {omitted} bytes omitted here]")
         );
-        let warnings = log_warnings(folder, &["n0".into(), "n1".into()]);
+        let warnings = log_warnings(dir, &["n0".into(), "n1".into()]);
         assert!(
             warnings[0].starts_with("the stderr of n0 was truncated"),
             "{warnings:?}"
@@ -92,21 +92,21 @@ fn a_truncated_log_keeps_its_start_and_its_end_and_counts_the_rest() {
 }
 
 #[test]
-fn a_line_without_an_end_is_truncated_too() {
-    in_scratch_folder(|folder| {
+fn an_unterminated_line_is_truncated_too() {
+    in_scratch_folder(|dir| {
         let mut pieces = vec!["x".repeat(50_000); 100];
         pieces.push("\npanic: the end\n".into());
-        write_pieces(folder, 1 << 20, &pieces);
-        let text = fs::read_to_string(log_path(folder, "n0")).expect("text");
+        write_pieces(dir, 1 << 20, &pieces);
+        let text = fs::read_to_string(log_path(dir, "n0")).expect("text");
         assert!(text.len() <= 1 << 20 && text.ends_with("x\npanic: the end\n"));
     });
 }
 
 #[test]
 fn an_excerpt_has_the_first_and_the_last_lines_since_a_time() {
-    in_scratch_folder(|folder| {
-        write_pieces(folder, MAX_LOG, &numbered_lines(100));
-        let excerpt = Excerpt::read(&log_path(folder, "n0"), Instant::from_micros(10), 200);
+    in_scratch_folder(|dir| {
+        write_pieces(dir, MAX_LOG, &numbered_lines(100));
+        let excerpt = Excerpt::read(&log_path(dir, "n0"), Instant::from_micros(10), 200);
         let lines: Vec<String> = excerpt
             .into_lines()
             .into_iter()
@@ -122,7 +122,7 @@ fn an_excerpt_has_the_first_and_the_last_lines_since_a_time() {
                 "99"
             ]
         );
-        assert!(log_warnings(folder, &["n0".into()]).is_empty());
+        assert!(log_warnings(dir, &["n0".into()]).is_empty());
     });
 }
 

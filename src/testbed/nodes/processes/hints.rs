@@ -1,4 +1,4 @@
-//! Explanations for a program that the system does not start, and for one that has crashed.
+//! Hints for programs that crash or fail to start.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -6,21 +6,18 @@ use std::path::Path;
 
 use crate::nodes::memory_limit;
 
-/// How much of a program is read to recognise a script in a wrong form. Unit: bytes. Hardly any
-/// first line is longer.
+/// How many bytes to read when looking for a broken script. Few first lines are longer.
 const MAX_START: u64 = 200;
 
-/// The beginning of a program; empty if the testbed may not read it. The system can start it
-/// nevertheless.
+/// The program's first bytes; empty if it is unreadable, though it may still be executable.
 fn read_start(program: &Path) -> Vec<u8> {
     let mut start = Vec::new();
-    let file = File::open(program).map(|file| file.take(MAX_START));
-    let _ = file.and_then(|mut file| file.read_to_end(&mut start));
+    let _ = File::open(program).and_then(|file| file.take(MAX_START).read_to_end(&mut start));
     start
 }
 
-/// Whether a program is a text without `#!` in its first line. Linux does not start it, but each shell
-/// runs it with sh, and so does Maelstrom.
+/// Whether a program is a text file with no `#!` line. Linux will not execute it, but shells fall
+/// back to sh, and so does Maelstrom.
 pub fn is_plain_script(program: &Path) -> bool {
     let start = read_start(program);
     let is_text = !start.is_empty() && !start.contains(&0);
@@ -71,7 +68,7 @@ pub fn script_hint(program: &Path) -> String {
     hint.to_owned()
 }
 
-/// Explains, for the end of a sentence, why the system cannot start a program.
+/// A clause that explains why a program failed to start.
 pub fn error_hint(error: &io::Error) -> String {
     let hint = match error.raw_os_error() {
         Some(ENOENT) => "; the interpreter in its #! line does not exist",
@@ -84,7 +81,7 @@ pub fn error_hint(error: &io::Error) -> String {
         }
         // EMFILE is the limit of this process, ENFILE that of the whole system.
         Some(EMFILE | ENFILE) => "; each node needs 4 open files: see ulimit -n",
-        // A thread without room for its stack gets the same error as one thread too many.
+        // Failing to allocate a thread's stack gives the same error as having too many threads.
         Some(EAGAIN) => match memory_limit::describe() {
             Some(limit) => &format!("; {limit}; otherwise see ulimit -u"),
             None => "; each node needs a process and 3 threads: see ulimit -u",
@@ -95,10 +92,10 @@ pub fn error_hint(error: &io::Error) -> String {
     hint.to_owned()
 }
 
-/// Whether a line of stderr names the error that ended the program: `panic: ...` of Go, `TypeError:
-/// ...` of JavaScript and Python, `Exception in thread ...` of Java, and the like.
+/// Whether a line of stderr names the error that ended the program: `panic: ...` in Go, `TypeError:
+/// ...` in JavaScript and Python, `Exception in thread ...` in Java, and the like.
 pub fn is_error(line: &str) -> bool {
-    /// The beginnings of such lines in languages that do not name a type of error.
+    /// Prefixes used by languages that do not name an error type.
     const STARTS: [&str; 6] = [
         "panic: ",
         "fatal error: ",
@@ -121,7 +118,7 @@ pub fn is_error(line: &str) -> bool {
     is_rust || is_ruby || is_named || STARTS.iter().any(|start| line.starts_with(start))
 }
 
-// The numbers are from <errno.h>. Linux, macOS and the BSDs have the same ones, except the last.
+// From <errno.h>. All but the last are the same on Linux, macOS and the BSDs.
 const ENOENT: i32 = 2;
 const ENOEXEC: i32 = 8;
 const ENOMEM: i32 = 12;
@@ -135,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_error_of_a_crash_is_recognised_in_many_languages() {
+    fn recognises_crash_messages_in_many_languages() {
         for line in [
             "panic: assignment to entry in nil map",
             "fatal error: all goroutines are asleep - deadlock!",

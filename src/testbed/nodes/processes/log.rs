@@ -7,22 +7,21 @@ use crate::nodes::{NodeLog, locked};
 use crate::terminal::strip_controls;
 use hubcast::time::Instant;
 
-/// How much of a node's stderr is read at once. Unit: bytes. It is the size of a Linux pipe.
+/// Bytes per read: the capacity of a Linux pipe.
 const READ_SIZE: usize = 64 << 10;
 
-/// How much of the end of a node's stderr is kept in memory for that. Unit: bytes. Ten lines of a
-/// stack trace take 1 kB.
+/// How many trailing bytes of stderr are kept for error reports. Ten lines of a stack trace take 1
+/// kB.
 pub const MAX_LAST: usize = 16 << 10;
 
-/// The maximum length of a line on the testbed's stderr. A longer one is divided. Unit: bytes.
+/// Lines longer than this many bytes are split on the testbed's stderr.
 const MAX_LINE: usize = 64 << 10;
 
-/// The log of a node: a copy of its stderr.
 #[derive(Debug)]
 pub struct Log {
     pub file: NodeLog,
-    pub run_began: std::time::Instant,
-    /// The node's name if its lines also go to the testbed's stderr, with this name before each.
+    pub run_start: std::time::Instant,
+    /// If set, lines also go to the testbed's stderr, prefixed with this name.
     pub shown_as: Option<String>,
 }
 
@@ -30,19 +29,19 @@ impl Log {
     /// Copies a node's stderr to the log until it is closed.
     /// `stderr_end` always has the last [`MAX_LAST`] bytes.
     pub fn copy_from(&mut self, mut stderr: impl Read, stderr_end: &Mutex<Vec<u8>>) {
-        let mut piece = vec![0; READ_SIZE];
+        let mut chunk = vec![0; READ_SIZE];
         let mut is_new = true;
         let mut shown = self.shown_as.take().map(|name| Lines::new(&name));
         loop {
-            let count = match stderr.read(&mut piece) {
+            let count = match stderr.read(&mut chunk) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,
                 Ok(0) | Err(_) => break,
                 Ok(count) => count,
             };
-            let text = &piece[..count];
+            let text = &chunk[..count];
             // Errors are ignored: a full disk, or the testbed's closed stderr, must not stop the
             // node.
-            let now = Instant::ZERO + self.run_began.elapsed();
+            let now = Instant::ZERO + self.run_start.elapsed();
             let _ = self.file.write(now, text, is_new);
             let _ = self.file.flush();
             if let Some(shown) = &mut shown {
@@ -60,44 +59,44 @@ impl Log {
     }
 }
 
-/// The lines of a node for a reader who sees those of all nodes. Each has the node's name before it,
-/// and is written as a whole, because the other nodes write at the same time.
+/// Prefixes a node's lines with its name, and buffers partial ones so that they do not interleave
+/// with other nodes' output.
 #[derive(Debug)]
 struct Lines {
-    head: String,
-    /// The beginning of a line whose end is still missing.
-    begun: Vec<u8>,
+    prefix: String,
+    partial: Vec<u8>,
 }
 
 impl Lines {
     fn new(name: &str) -> Lines {
         Lines {
-            head: format!("{name}: "),
-            begun: Vec::new(),
+            prefix: format!("{name}: "),
+            partial: Vec::new(),
         }
     }
 
-    /// Adds a piece of the node's text. Returns the lines that are complete now.
-    fn add(&mut self, piece: &[u8]) -> Vec<u8> {
-        let mut complete = Vec::with_capacity(2 * piece.len());
-        for part in piece.split_inclusive(|&byte| byte == b'\n') {
-            self.begun.extend_from_slice(part);
+    /// Adds a chunk of output and returns the lines that it completes.
+    fn add(&mut self, chunk: &[u8]) -> Vec<u8> {
+        let mut complete = Vec::with_capacity(2 * chunk.len());
+        for part in chunk.split_inclusive(|&byte| byte == b'\n') {
+            self.partial.extend_from_slice(part);
             if part.ends_with(b"\n") {
-                complete.extend_from_slice(self.head.as_bytes());
-                complete.extend(strip_controls(&String::from_utf8_lossy(&self.begun)).bytes());
-                self.begun.clear();
-            } else if self.begun.len() > MAX_LINE {
+                complete.extend_from_slice(self.prefix.as_bytes());
+                complete.extend(strip_controls(&String::from_utf8_lossy(&self.partial)).bytes());
+                self.partial.clear();
+            } else if self.partial.len() > MAX_LINE {
                 complete.append(&mut self.end());
             }
         }
         complete
     }
 
-    /// Ends the line that has begun, and returns it.
+    /// Terminates and returns the partial line, if any.
     fn end(&mut self) -> Vec<u8> {
-        match self.begun.is_empty() {
-            true => Vec::new(),
-            false => self.add(b"\n"),
+        if self.partial.is_empty() {
+            Vec::new()
+        } else {
+            self.add(b"\n")
         }
     }
 }
@@ -112,17 +111,17 @@ mod tests {
 
     #[test]
     fn a_flood_keeps_its_end_on_disk_and_in_memory() {
-        in_scratch_folder(|folder| {
-            fs::create_dir_all(folder.join("node-logs")).expect("a folder");
+        in_scratch_folder(|dir| {
+            fs::create_dir_all(dir.join("node-logs")).expect("a directory");
             let mut log = Log {
-                file: NodeLog::open(folder, "n0").expect("a log"),
-                run_began: std::time::Instant::now(),
+                file: NodeLog::open(dir, "n0").expect("a log"),
+                run_start: std::time::Instant::now(),
                 shown_as: None,
             };
             let flood = "many words\n".repeat(3 << 20) + "panic: the end\n";
             let last = Mutex::default();
             log.copy_from(flood.as_bytes(), &last);
-            let text = fs::read(log_path(folder, "n0")).expect("a log");
+            let text = fs::read(log_path(dir, "n0")).expect("a log");
             assert!(text.len() <= 16 << 20);
             let end = &flood.as_bytes()[flood.len() - MAX_LAST..];
             assert!(text.ends_with(end) && *locked(&last) == end);
@@ -130,9 +129,9 @@ mod tests {
     }
 
     #[test]
-    fn the_lines_of_several_nodes_are_shown_as_a_whole_with_the_nodes_name() {
+    fn forwarded_lines_are_whole_and_prefixed_with_the_node() {
         let mut lines = Lines::new("n0");
-        let mut add = |piece: &str| String::from_utf8(lines.add(piece.as_bytes())).expect("text");
+        let mut add = |chunk: &str| String::from_utf8(lines.add(chunk.as_bytes())).expect("text");
         assert_eq!(add("one"), "");
         assert_eq!(add("\n\x1b[32mtwo\x1b[0m\nthr"), "n0: one\nn0: two\n");
         let long = "x".repeat(MAX_LINE);

@@ -4,17 +4,16 @@
 //! node's stdout into the run's channel. One writes lines to its stdin. One copies its stderr to
 //! the log. All decisions are made in the engine, on one thread.
 //!
-//! **Limits.** Every buffer has a limit. Lines from the nodes wait in a channel of `MAX_EVENTS`
-//! lines (each of 16 MiB at most), and then in the nodes' pipes. So a testbed that cannot keep up
-//! slows the nodes down. Lines that a node does not read wait in memory, up to `MAX_UNREAD`; more
-//! of them end the run. The log has at most `MAX_LOG` of the node's stderr. It is read in pieces of
-//! up to `READ_SIZE`, because a node that floods its stderr must not take the processor from the
-//! run.
+//! **Limits.** Every buffer is bounded. Output queues in a channel of `MAX_EVENTS` lines (of up to
+//! 16 MiB each), and then in the pipes, so a testbed that cannot keep up slows the nodes down.
+//! Unread input queues in memory, and exceeding `MAX_UNREAD` ends the run. A log keeps at most
+//! `MAX_LOG` of stderr, which is read in chunks of up to `READ_SIZE` so that a flood cannot starve
+//! the run of CPU.
 //!
-//! **The end.** The nodes always end with the testbed. Dropping [`Processes`] kills and reaps them,
-//! also after errors and panics. A signal is stored by [`signals`], and ends the run as an error
-//! does. Each node has its own process group, so Ctrl-C reaches the testbed alone. If the testbed
-//! itself is killed, the nodes see the end of their input.
+//! **Shutdown.** The testbed always stops its nodes. Dropping [`Processes`] kills and reaps them,
+//! even after an error or a panic. [`signals`] catches signals, which end the run like an error.
+//! Each node has its own process group, so Ctrl-C reaches only the testbed. If the testbed itself
+//! is killed, the nodes see EOF on stdin.
 
 mod hints;
 mod log;
@@ -40,31 +39,31 @@ use hubcast::time::Instant;
 use log::Log;
 use process::{End, Event, EventKind, OpenLine, Process};
 
-/// The maximum number of lines of all nodes that wait for the engine.
+/// How many lines from all nodes may be queued for the engine.
 const MAX_EVENTS: usize = 256;
 
-/// The maximum length of all lines that wait until one node reads them. Unit: bytes. A healthy node
-/// reads at once. A node with more unread lines will never read again.
+/// How many bytes may be queued for one node. A healthy node reads immediately, so one this far
+/// behind has stopped reading.
 const MAX_UNREAD: usize = 64 << 20;
 
-/// How long a node may take to exit once its input has ended, before it is killed. An interpreter on
-/// a busy machine needs some tenths of a second.
+/// How long a node has to exit after EOF before it is killed. An interpreter on a busy machine
+/// needs a few hundred milliseconds.
 const EXIT_TIME: Duration = Duration::from_secs(2);
 
-/// The maximum number of lines that are kept of those that nodes write when their input has ended.
+/// How many lines to keep of those that nodes write after EOF.
 const MAX_LATE_LINES: usize = 10_000;
 
-/// How long a node that has closed its outputs may take to exit. The system closes the files of a
-/// process first, and ends it then.
+/// How long a node that has closed its outputs may take to exit. The OS closes a process's files
+/// before it terminates.
 const EXITING_TIME: Duration = Duration::from_millis(20);
 
-/// While the testbed waits for a node's end, it checks for that at this interval.
+/// How often to check whether a node has exited.
 const END_INTERVAL: Duration = Duration::from_millis(2);
 
-/// While the testbed waits, it checks for signals at this interval.
+/// How often to check for signals while waiting.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The node's option that names the folder of its journal.
+/// hubcast's option for its journal directory.
 pub const DATA_DIR: &str = "--data-dir";
 
 /// Running nodes. Each one leads its own process group.
@@ -74,12 +73,12 @@ pub struct Processes {
     events: Receiver<Event>,
     started: std::time::Instant,
     watch: Watch,
-    // The fields from here on are needed to start a node again.
+    // The remaining fields are for restarting nodes.
     sender: SyncSender<Event>,
     program: PathBuf,
     args: Vec<String>,
-    /// The run's folder, in which the nodes run.
-    folder: PathBuf,
+    /// The run's directory, which is the nodes' working directory.
+    dir: PathBuf,
     names: Vec<String>,
     /// The paths of the nodes' logs, as the user sees them.
     logs: Vec<PathBuf>,
@@ -87,11 +86,11 @@ pub struct Processes {
 }
 
 impl Processes {
-    /// Starts one process for each node. Its stderr is written to a log in the run's folder, and
+    /// Starts one process for each node. Its stderr is written to a log in the run's directory, and
     /// with `log_stderr` also to the testbed's stderr.
     ///
-    /// The nodes run in that folder, so the files that they write to a relative path are there.
-    /// (Maelstrom's nodes run in /tmp.) Arguments that name a file still name the same file.
+    /// The nodes run in that directory (Maelstrom's run in /tmp), so relative path arguments are
+    /// made absolute.
     ///
     /// # Errors
     ///
@@ -100,7 +99,7 @@ impl Processes {
         nodes: &[String],
         program: &Path,
         args: Vec<String>,
-        folder: &Path,
+        dir: &Path,
         log_stderr: bool,
     ) -> Result<Processes, Failure> {
         let (sender, events) = mpsc::sync_channel(MAX_EVENTS);
@@ -113,9 +112,9 @@ impl Processes {
             sender,
             program: program.to_owned(),
             args: with_absolute_paths(args),
-            folder: std::fs::canonicalize(folder)?,
+            dir: std::fs::canonicalize(dir)?,
             names: nodes.to_vec(),
-            logs: nodes.iter().map(|name| log_path(folder, name)).collect(),
+            logs: nodes.iter().map(|name| log_path(dir, name)).collect(),
             log_stderr,
         };
         for index in 0..nodes.len() {
@@ -127,13 +126,13 @@ impl Processes {
 
     fn start_one(&self, index: usize, incarnation: u64) -> Result<Process, Failure> {
         let name = &self.names[index];
-        let log = NodeLog::open(&self.folder, name).map_err(|error| {
-            let path = log_path(&self.folder, name);
+        let log = NodeLog::open(&self.dir, name).map_err(|error| {
+            let path = log_path(&self.dir, name);
             Failure::new(format!("{}: {error}", describe_path(&path)))
         })?;
         let log = Log {
             file: log,
-            run_began: self.started,
+            run_start: self.started,
             shown_as: self.log_stderr.then(|| name.clone()),
         };
         let mut command = Command::new(&self.program);
@@ -141,24 +140,24 @@ impl Processes {
             command = Command::new("/bin/sh");
             command.arg(&self.program);
         }
-        command.args(&self.args).current_dir(&self.folder);
-        let process = Process::start((index, incarnation), command, log, self.sender.clone());
-        let process = process.map_err(|error| {
-            let mut hint = script_hint(&self.program);
-            if hint.is_empty() {
-                hint = error_hint(&error);
-            }
-            Failure::new(format!(
-                "cannot start {}: {error}{hint}",
-                self.program.display()
-            ))
-        })?;
+        command.args(&self.args).current_dir(&self.dir);
+        let process = Process::start((index, incarnation), command, log, self.sender.clone())
+            .map_err(|error| {
+                let mut hint = script_hint(&self.program);
+                if hint.is_empty() {
+                    hint = error_hint(&error);
+                }
+                Failure::new(format!(
+                    "cannot start {}: {error}{hint}",
+                    self.program.display()
+                ))
+            })?;
         self.watch.watch_group(index, process.group.id());
         Ok(process)
     }
 
-    /// Ends the nodes' input, waits for them to exit, and kills the nodes that do not. Their exit
-    /// status does not matter, because the run is over.
+    /// Closes the nodes' stdin, waits for them to exit, and kills any that do not. The run is over,
+    /// so exit statuses are ignored.
     pub fn stop(mut self) {
         self.end_input();
         // Nodes that have closed their outputs may still be exiting. The others get no more time.
@@ -179,7 +178,7 @@ impl Host for Processes {
             let text = format!("is not reading its stdin: more than {MAX_UNREAD} bytes are queued");
             return Err(Failure::of(index, text));
         }
-        // If the writing thread has ended, the node has ended, too. `wait` reports that.
+        // If the writer thread is gone, so is the node, which `wait` will report.
         if let Some(input) = &node.input {
             let _ = input.send(line);
         }
@@ -251,7 +250,7 @@ impl Host for Processes {
                 let bytes = plural(*length, "byte");
                 format!("; it wrote {bytes} with no trailing newline: {text}")
             }
-            // If the node has ended, its exit status is the better explanation.
+            // If the node has exited, its exit status is the better explanation.
             None if self.nodes[index].pipes.is_stdout_open() => {
                 "; it wrote nothing to stdout".into()
             }
@@ -260,18 +259,18 @@ impl Host for Processes {
     }
 
     fn end_input(&mut self) -> Vec<(usize, Vec<u8>)> {
-        // These lines were written before.
+        // Discard earlier output.
         while self.events.try_recv().is_ok() {}
-        self.end_input_of(0..self.nodes.len())
+        self.close_stdin_of(0..self.nodes.len())
     }
 
-    fn exit_report(&mut self, index: usize, owes: bool) -> String {
+    fn exit_report(&mut self, index: usize, owes_reply: bool) -> String {
         let partial_line = self.partial_line(index);
         let node = &mut self.nodes[index];
         let has_output = locked(&node.pipes.open_line).is_some();
         if !has_output && node.pipes.is_stdout_open() {
-            // The testbed reads these lines before it ends the input: an error after that is not
-            // the cause.
+            // Capture these lines before closing stdin, since any error after that is not the
+            // cause.
             let last_lines = node.last_log_lines(false) + &self.log_hint(index);
             if self.nodes[index].ignores_input() {
                 let waits = describe_waits(&self.watch.stalls(), index);
@@ -280,7 +279,7 @@ impl Host for Processes {
                      (build it before the run) or never reads{waits}{last_lines}"
                 );
             }
-            let cause = if self.has_output_after_input_ends(index) {
+            let cause = if self.writes_after_eof(index) {
                 " until its stdin was closed: read line by line, and flush each line"
             } else {
                 ", even after its stdin was closed"
@@ -288,14 +287,14 @@ impl Host for Processes {
             return format!("the process is still running{partial_line}{cause}{last_lines}");
         }
         let last_lines = node.last_log_lines(false);
-        if owes && node.pipes.is_stdout_open() {
-            let answer = if self.has_late_answer(index) {
+        if owes_reply && node.pipes.is_stdout_open() {
+            let reply = if self.has_late_reply(index) {
                 " and replied only after its stdin was closed: flush each line"
             } else {
                 ""
             };
             let log = self.log_hint(index);
-            return format!("the process is still running{answer}{partial_line}{last_lines}{log}");
+            return format!("the process is still running{reply}{partial_line}{last_lines}{log}");
         }
         let (mut end, has_ended) = match self.nodes[index].end() {
             End::Exited(status) => (status, true),
@@ -305,7 +304,7 @@ impl Host for Processes {
         if has_ended && !has_output {
             // Perhaps the node could not find a file.
             end += &script_hint(&self.program);
-            hints += &format!("\nits working directory was {}", self.folder.display());
+            hints += &format!("\nits working directory was {}", self.dir.display());
         }
         if has_ended && let Some(limit) = memory_limit::describe() {
             // The runtimes of Go, Java and JavaScript reserve gigabytes when they start.
@@ -316,44 +315,44 @@ impl Host for Processes {
 }
 
 impl Processes {
-    /// The path of a node's log, for the end of a text; empty if the log is empty.
+    /// A suffix that points to the node's log; empty if the log is.
     fn log_hint(&self, index: usize) -> String {
         let log = &self.logs[index];
         let has_lines = std::fs::metadata(log).is_ok_and(|file| file.len() > 0);
         if !has_lines {
             return String::new();
         }
-        match log_warnings(&self.folder, &self.names[index..=index]).first() {
+        match log_warnings(&self.dir, &self.names[index..=index]).first() {
             Some(warning) => format!("\nlog: {}\n{warning}", log.display()),
             None => format!("\nfull log: {}", log.display()),
         }
     }
 
-    /// Ends the input of a node that has written nothing. Returns whether the node writes then. If
-    /// it does, its output or its input was waiting in a buffer.
-    fn has_output_after_input_ends(&mut self, index: usize) -> bool {
-        self.end_input_of(index..index + 1);
+    /// Closes a silent node's stdin and returns whether it then writes anything, which means that
+    /// it buffers its input or output.
+    fn writes_after_eof(&mut self, index: usize) -> bool {
+        self.close_stdin_of(index..index + 1);
         locked(&self.nodes[index].pipes.open_line).is_some()
     }
 
-    /// Ends the input of a node. Returns whether it writes an answer then.
-    fn has_late_answer(&mut self, index: usize) -> bool {
-        self.end_input_of(index..index + 1)
+    /// Closes a node's stdin and returns whether it then writes a reply.
+    fn has_late_reply(&mut self, index: usize) -> bool {
+        self.close_stdin_of(index..index + 1)
             .iter()
             .any(|(node, line)| {
                 *node == index && Json::parse(line).is_ok_and(|json| is_reply(&json))
             })
     }
 
-    /// Ends the input of these nodes, and waits until they have ended, too. Returns the lines that all
-    /// nodes write meanwhile, each with its node.
-    fn end_input_of(&mut self, nodes: Range<usize>) -> Vec<(usize, Vec<u8>)> {
+    /// Closes these nodes' stdin and waits for them to exit. Returns the lines that any node writes
+    /// in the meantime, each with its node.
+    fn close_stdin_of(&mut self, nodes: Range<usize>) -> Vec<(usize, Vec<u8>)> {
         let mut lines = Vec::new();
         for node in &mut self.nodes[nodes.clone()] {
             node.input = None;
         }
         wait_for(EXIT_TIME, || {
-            // Without this the nodes' last lines would fill their pipes, and the nodes would block.
+            // Keep draining, or the nodes would block on full pipes.
             while let Ok(event) = self.events.try_recv() {
                 if let EventKind::Line(line) = event.kind {
                     lines.push((event.node, line));
@@ -368,7 +367,7 @@ impl Processes {
     }
 }
 
-/// Waits until something has happened, or until this time is over.
+/// Polls a condition until it holds or `time` has passed.
 fn wait_for(time: Duration, mut has_happened: impl FnMut() -> bool) {
     let deadline = std::time::Instant::now() + time;
     while !has_happened() && std::time::Instant::now() < deadline {
@@ -376,11 +375,10 @@ fn wait_for(time: Duration, mut has_happened: impl FnMut() -> bool) {
     }
 }
 
-/// Returns the arguments with absolute paths, for a node that runs in another folder.
+/// Makes path arguments absolute, for a node that runs in another directory.
 ///
-/// An argument is a path if it has a dot or a slash and names an existing file or folder. So is
-/// hubcast's data folder, which may not exist yet. A plain word is no path, also if a folder has
-/// this name.
+/// An argument is a path if it exists and contains a dot or a slash. So is hubcast's data
+/// directory, which may not exist yet. A plain word is not, even if a directory has that name.
 pub fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
     let absolute = |text: &str, is_data_dir: bool| {
         let is_path = is_data_dir || text.contains(['.', '/']) && Path::new(text).exists();
@@ -390,7 +388,7 @@ pub fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
         }
     };
     let mut is_data_dir = false;
-    let mut adapt = |arg: String| {
+    let adapt = |arg: String| {
         let is_data_dir = std::mem::replace(&mut is_data_dir, arg == DATA_DIR);
         match arg.split_once('=') {
             Some((name, value)) if name.starts_with("--") && !is_data_dir => {
@@ -399,7 +397,7 @@ pub fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
             _ => absolute(&arg, is_data_dir),
         }
     };
-    args.into_iter().map(&mut adapt).collect()
+    args.into_iter().map(adapt).collect()
 }
 
 #[cfg(test)]
@@ -407,7 +405,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn arguments_that_name_a_file_still_name_it_in_another_folder() {
+    fn path_arguments_become_absolute() {
         let args = [
             "./src",
             "Cargo.toml",
@@ -418,7 +416,7 @@ mod tests {
             "--data-dir=journals",
             "--config=./src",
         ];
-        let here = std::env::current_dir().expect("a folder");
+        let here = std::env::current_dir().expect("a directory");
         let path = |name: &str| here.join(name).display().to_string();
         let expected = [
             path("src"),

@@ -1,4 +1,4 @@
-//! One node as a process: its pipes, the threads for them, and its end.
+//! A node's process: its pipes, their threads, and its termination.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -23,33 +23,32 @@ use hubcast::stdio::{self, Line, Lines};
 /// How many of the last stderr lines of a failed node are shown.
 const LAST_LINES: usize = 10;
 
-/// How much of a line without a line break is shown. Unit: bytes. This is enough to recognise it.
+/// How many bytes of an unterminated line are shown; enough to recognise it.
 const MAX_SHOWN: usize = 200;
 
-/// How long the testbed waits until a node that made the run fail has exited and its stderr is
-/// read.
+/// How long to wait for a failed node to exit and its stderr to drain.
 const FAILED_NODE_TIME: Duration = Duration::from_millis(200);
 
 #[derive(Debug)]
 pub struct Process {
-    /// The incarnation of the node, from 0 on.
+    /// Counts from 0.
     pub incarnation: u64,
     pub group: Group,
-    /// Lines for the node's stdin; `None` once the testbed has ended its input.
+    /// Lines for the node's stdin; `None` once the testbed has closed it.
     pub input: Option<Sender<Vec<u8>>>,
-    /// The node's stdin. The thread that writes to it owns it.
+    /// Owned by the writer thread.
     stdin: Weak<File>,
     pub pipes: Arc<Pipes>,
     /// Whether the node's stderr was open when it was killed; `None` until then.
     was_running: Option<bool>,
 }
 
-/// A line that a node has begun and not ended.
+/// A line that has no newline yet.
 #[derive(Debug, Default, PartialEq)]
 pub struct OpenLine {
-    /// How many bytes it has; 0 if the last line is complete.
+    /// In bytes; 0 if the last line is complete.
     pub length: usize,
-    /// Its beginning, or of a long line a later part.
+    /// Its start, or a later part if it is long.
     pub text: String,
 }
 
@@ -83,7 +82,7 @@ impl Pipes {
     }
 }
 
-/// An event on the stdout of a node.
+/// An event on a node's stdout.
 #[derive(Debug)]
 pub struct Event {
     pub node: usize,
@@ -96,15 +95,14 @@ pub enum EventKind {
     Line(Vec<u8>),
     /// A line is longer than [`stdio::MAX_LINE`].
     TooLong,
-    /// The node has closed its stdout.
     Closed,
 }
 
-/// How a node ended that made the run fail.
+/// How a failed node terminated.
 pub enum End {
-    /// The node ended before the testbed killed it. The text is its exit status.
+    /// It exited by itself, with this status.
     Exited(String),
-    /// The node ran until the testbed killed it.
+    /// The testbed killed it.
     Killed,
 }
 
@@ -135,7 +133,7 @@ impl Process {
             pipes: Arc::default(),
             was_running: None,
         };
-        // The threads end with the pipes.
+        // The threads exit when their pipes close.
         let thread = thread::Builder::new;
         let pipes = Arc::clone(&node.pipes);
         thread().spawn(move || write_lines(&*stdin, &lines, &pipes.unread, &pipes.written))?;
@@ -151,7 +149,7 @@ impl Process {
             };
             read_lines(stdout, &pipes.open_line, send);
             pipes.is_stdout_closed.store(true, Ordering::Relaxed);
-            // The event comes after the line above, because its receiver reads that flag.
+            // The receiver reads that flag, so set it first.
             send(EventKind::Closed);
         })?;
         let pipes = Arc::clone(&node.pipes);
@@ -162,22 +160,20 @@ impl Process {
         Ok(node)
     }
 
-    /// Ends a node that made the run fail. Returns how it ended.
+    /// Terminates a failed node and reports how it ended.
     ///
-    /// The system reports whether the node still runs only by reaping it, and the node must not be
-    /// reaped before its group is killed. So the testbed waits some time, in which the node may
-    /// exit and its stderr is read. Then it kills the node, and reads its status. A process that
-    /// had exited before still has its old status. If the status is SIGKILL, there are two cases.
-    /// If the node's stderr was open until now, the testbed has killed it; otherwise another
-    /// process has done so before.
+    /// The only way to learn whether the node has exited is to reap it, which must not happen
+    /// before its group is killed. So this gives it time to exit, kills it, and reads its status,
+    /// which is unchanged if it had already exited. SIGKILL is ambiguous: it was ours if stderr was
+    /// still open, and someone else's otherwise.
     pub fn end(&mut self) -> End {
         wait_for(FAILED_NODE_TIME, || !self.pipes.is_any_output_open());
         thread::sleep(EXITING_TIME);
         let is_stderr_open = || self.pipes.is_stderr_open();
         let was_running = *self.was_running.get_or_insert_with(is_stderr_open);
         let status = self.group.end();
-        // The whole group has ended, so its last log lines are in the pipe. They are read soon,
-        // unless a process that has left the group still has the pipe.
+        // The group is dead, so its last log lines are in the pipe. They drain quickly, unless a
+        // process that left the group holds it open.
         wait_for(EXIT_TIME, || !is_stderr_open());
         match status {
             Ok(status) if was_running && status.signal() == Some(signals::KILL) => End::Killed,
@@ -186,8 +182,7 @@ impl Process {
         }
     }
 
-    /// Whether the node has read nothing from its stdin although there is something. It is `false`,
-    /// too, if the system does not tell.
+    /// Whether the node has input but has read none of it. `false` if the OS cannot tell.
     pub fn ignores_input(&self) -> bool {
         let written = || self.pipes.written.load(Ordering::Relaxed);
         self.stdin
@@ -196,8 +191,8 @@ impl Process {
             .is_some_and(|length| length > 0 && length == written())
     }
 
-    /// The last stderr lines, for the end of a sentence. If the node has crashed, the text begins
-    /// with the error, and has the lines from there on.
+    /// A clause with the last lines of stderr. After a crash, it leads with the error and quotes
+    /// from there.
     pub fn last_log_lines(&self, has_ended: bool) -> String {
         let text = locked(&self.pipes.stderr_end);
         let is_partial = text.len() >= MAX_LAST;
@@ -206,10 +201,12 @@ impl Process {
             return "; it wrote nothing to stderr".into();
         }
         // The buffer may begin in the middle of a long line.
-        let lines = text
+        let lines: Vec<String> = text
             .lines()
-            .skip(usize::from(is_partial && text.contains('\n')));
-        let lines: Vec<String> = lines.filter(|line| !is_echo(line)).map(clip).collect();
+            .skip(usize::from(is_partial && text.contains('\n')))
+            .filter(|line| !is_echo(line))
+            .map(clip)
+            .collect();
         if lines.is_empty() {
             return "; its stderr ends with copies of messages only".into();
         }
@@ -221,7 +218,7 @@ impl Process {
                 let shown = &lines[from..lines.len().min(from + LAST_LINES)];
                 let mut error = lines[crash].trim().to_owned();
                 if let Some(next) = lines.get(crash + 1).filter(|_| error.ends_with(':')) {
-                    // Rust has the place in the first line, and the reason in the second one.
+                    // Rust prints the location first, and the reason on the next line.
                     error += &format!(" {}", next.trim());
                 }
                 format!("; {error}; from its stderr:\n  {}", shown.join("\n  "))
@@ -249,15 +246,15 @@ fn write_lines(
     }
 }
 
-/// Reads a node's stdout, and sends its lines to the engine until one of the two has ended. `send`
-/// returns whether the engine still receives.
+/// Forwards a node's stdout to the engine until either closes. `send` returns whether the engine is
+/// still listening.
 fn read_lines(
     mut stdout: impl Read,
     open_line: &Mutex<Option<OpenLine>>,
     send: impl Fn(EventKind) -> bool,
 ) {
     let mut lines = Lines::default();
-    // The number of bytes since the last line break. A line is reported as soon as it is too long,
+    // The number of bytes since the last newline. A line is reported as soon as it is too long,
     // because its end may never come.
     let mut open = 0;
     while let Ok(count @ 1..) = lines.read_from(&mut stdout) {
@@ -268,13 +265,13 @@ fn read_lines(
                 Line::Complete(line) => EventKind::Line(line.to_vec()),
                 Line::TooLong => EventKind::TooLong,
             };
-            // This comes before the event, because the engine may read `open_line` at once.
+            // Update this first, because the engine may read it as soon as it gets the event.
             *locked(open_line) = Some(OpenLine::default());
             if !send(event) {
                 return;
             }
         }
-        // If a line comes in many reads, this is a later part of it, which is as useful.
+        // If a line takes many reads, this is a later part of it, which is just as useful.
         let start = lines.partial_line();
         // The next line may have begun in the same read in which the last one ended.
         open = open.max(start.len());
@@ -298,7 +295,7 @@ mod tests {
 
     #[test]
     fn a_line_is_complete_before_the_engine_sees_it() {
-        // A program without a buffer writes the line break separately.
+        // An unbuffered program writes the newline separately.
         let pieces = b"Starting".chain(&b"\n"[..]);
         let open_line = Mutex::default();
         let was_sent = std::cell::Cell::new(false);
@@ -311,7 +308,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_without_an_end_is_counted_also_if_it_arrives_with_the_line_before() {
+    fn counts_a_partial_line_that_arrives_with_a_complete_one() {
         let open_line = Mutex::<Option<OpenLine>>::default();
         let at_the_end = std::cell::RefCell::default();
         let output = b"{}\n{\"src\"".chain(Watched(|| {
@@ -325,7 +322,7 @@ mod tests {
         assert_eq!(at_the_end.into_inner(), Some(expected));
     }
 
-    /// An output that ends at once, and calls a function then.
+    /// An empty reader that calls a function when it is read.
     struct Watched<F>(F);
 
     impl<F: Fn()> Read for Watched<F> {

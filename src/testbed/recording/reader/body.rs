@@ -1,4 +1,4 @@
-//! The body of a recorded message. It stays on disk until somebody needs it, because bodies make up
+//! The body of a recorded message. It stays on disk until it is needed, because bodies make up
 //! most of a recording, and parsing makes them up to 16 times larger.
 
 use std::cell::OnceCell;
@@ -49,12 +49,11 @@ impl<'a> Body<'a> {
         &self.kind
     }
 
-    /// The position of the message in `messages.jsonl`. Unit: bytes.
+    /// The message's offset in `messages.jsonl`, in bytes.
     pub fn offset(&self) -> u64 {
         self.span.offset
     }
 
-    /// The member with this name.
     pub fn get(&self, name: &str) -> Option<&Json<'static>> {
         match name {
             "msg_id" => self.msg_id.as_ref(),

@@ -19,40 +19,40 @@ use crate::recording::stream::{Span, Stream};
 use crate::recording::{HISTORY, MESSAGES};
 use crate::workloads::Mark;
 
-/// Lines above this length are not parsed in the search for [`Event::Begin`]. Unit: bytes.
+/// Lines longer than this many bytes are skipped when searching for [`Event::Begin`].
 const MAX_BEGIN_LINE: usize = 40;
 
 /// The open files of a run.
 #[derive(Debug)]
 pub struct Files {
-    /// The run's folder, which also has the nodes' logs.
+    /// The run's directory, which also has the nodes' logs.
     pub folder: PathBuf,
     pub messages: Stream,
     pub history: Stream,
 }
 
 impl Files {
-    /// Opens the recording in this folder.
+    /// Opens the recording in this directory.
     ///
     /// # Errors
     ///
-    /// If there is no recording, or if it cannot be read. The text names the file.
-    pub fn read(folder: &Path) -> Result<Files, String> {
+    /// If there is no recording, or if it cannot be read. The error names the file.
+    pub fn read(dir: &Path) -> Result<Files, String> {
         let open = |name: &str| {
-            let path = folder.join(name);
+            let path = dir.join(name);
             Stream::open(&path).map_err(|error| {
                 let path = describe_path(&path);
                 format!("cannot read the recording {path}: {error}")
             })
         };
         Ok(Files {
-            folder: folder.to_owned(),
+            folder: dir.to_owned(),
             messages: open(MESSAGES)?,
             history: open(HISTORY)?,
         })
     }
 
-    /// The size of both files. Unit: bytes.
+    /// The size of both files, in bytes.
     pub fn size(&self) -> u64 {
         self.messages.size() + self.history.size()
     }
@@ -64,7 +64,8 @@ impl Files {
             .map_while(Result::ok)
             .filter(|line| line.text.len() <= MAX_BEGIN_LINE)
             .find(|line| {
-                (line.parse()).is_some_and(|json| Event::decode(&json) == Some(Event::Begin))
+                line.parse()
+                    .is_some_and(|json| Event::decode(&json) == Some(Event::Begin))
             })
             .and_then(|line| line.time())
             .unwrap_or(Instant::ZERO)
@@ -100,7 +101,7 @@ impl Files {
     }
 }
 
-/// The text in this field; empty if there is none.
+/// The string in this field, or an empty one.
 fn text_of<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
     json.get(name).and_then(Json::as_str).unwrap_or_default()
 }
@@ -204,7 +205,7 @@ impl<'a> Recorded<'a> {
             (NodeChange::Resume, Some(pause)) if !pause.is_kill => pause.end = Some(now),
             (NodeChange::Start, Some(kill)) if kill.is_kill => {
                 kill.end = Some(now);
-                if let Some(unread) = self.unread.iter_mut().rfind(|each| each.node == node) {
+                if let Some(unread) = self.unread.iter_mut().rfind(|unread| unread.node == node) {
                     unread.end.get_or_insert(now);
                 }
             }
@@ -224,8 +225,13 @@ impl<'a> Recorded<'a> {
         let body = envelope.get("body").unwrap_or(&Json::Null);
         let kind = text_of(body, "type");
         if self.nodes.is_empty() && kind == "init" {
-            let nodes = body.get("node_ids")?.as_array()?.iter();
-            self.nodes = nodes.filter_map(Json::as_str).map(String::from).collect();
+            self.nodes = body
+                .get("node_ids")?
+                .as_array()?
+                .iter()
+                .filter_map(Json::as_str)
+                .map(String::from)
+                .collect();
             self.outages = vec![Vec::new(); self.nodes.len()];
             self.logs = vec![OnceCell::new(); self.nodes.len()];
         }
@@ -298,15 +304,15 @@ impl<'a> Recorded<'a> {
         })
     }
 
-    /// Finds the messages of each operation: the requests of its client, and the answers to them. An
-    /// operation begins at the time of its first request.
+    /// Matches each operation with its requests and replies. An operation begins at the time of its
+    /// first request.
     fn join_requests(&mut self) {
         let mut waiting: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for (index, operation) in self.operations.iter().enumerate().rev() {
             waiting.entry(operation.client).or_default().push(index);
         }
-        // For each client, its present operation.
-        let mut present: BTreeMap<usize, usize> = BTreeMap::new();
+        // Each client's current operation.
+        let mut current: BTreeMap<usize, usize> = BTreeMap::new();
         for message in &self.messages {
             let Mark { index, time } = message.sent;
             match (message.src, message.dest) {
@@ -317,23 +323,24 @@ impl<'a> Recorded<'a> {
                         continue;
                     };
                     // Several operations may begin at one instant, and not all send a request.
-                    let due = waiting.iter().rev().map(|next| &self.operations[*next]);
-                    let due = due.take_while(|each| each.begun.time <= time);
-                    let earlier = due.clone().filter(|each| each.begun.time < time).count();
-                    let own = due
-                        .skip(earlier)
-                        .position(|each| each.kind == message.kind());
+                    let due = waiting
+                        .iter()
+                        .rev()
+                        .map(|next| &self.operations[*next])
+                        .take_while(|op| op.begun.time <= time);
+                    let earlier = due.clone().filter(|op| op.begun.time < time).count();
+                    let own = due.skip(earlier).position(|op| op.kind == message.kind());
                     let count = earlier + own.map_or(0, |own| own + 1);
                     for next in waiting.drain(waiting.len() - count..).rev() {
-                        present.insert(client, next);
+                        current.insert(client, next);
                         self.operations[next].begun.index = index;
                     }
                     if own.is_some() {
-                        self.operations[present[&client]].node = Some(node);
+                        self.operations[current[&client]].node = Some(node);
                     }
                 }
                 (Party::Node(_), Party::Client(client)) => {
-                    let Some(operation) = present.get(&client) else {
+                    let Some(operation) = current.get(&client) else {
                         continue;
                     };
                     let end = self.operations[*operation].ended.as_mut();
@@ -345,9 +352,12 @@ impl<'a> Recorded<'a> {
             }
         }
         let line_at = |time: Instant| {
-            let later = self.messages.partition_point(|each| each.sent.time <= time);
-            let last = later.checked_sub(1).map(|last| self.messages[last].sent);
-            last.map_or(0, |last| last.index)
+            let later = self
+                .messages
+                .partition_point(|message| message.sent.time <= time);
+            later
+                .checked_sub(1)
+                .map_or(0, |last| self.messages[last].sent.index)
         };
         for operation in &mut self.operations {
             if let Some(end) = operation.ended.as_mut().filter(|end| end.index == 0) {

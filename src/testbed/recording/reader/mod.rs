@@ -26,47 +26,46 @@ use crate::world::services;
 pub use body::Body;
 pub use files::Files;
 
-/// A process of a run.
+/// The sender or receiver of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Party {
     /// A node: its index in [`Recorded::nodes`].
     Node(usize),
     /// One of Maelstrom's services: its index in [`services::NAMES`].
     Service(usize),
-    /// The client `c` with this number.
+    /// A client: the number after its `c`.
     Client(usize),
 }
 
-/// The recording of a run.
 #[derive(Debug, Default)]
 pub struct Recorded<'a> {
-    /// The names of the nodes.
+    /// Node names.
     pub nodes: Vec<String>,
-    /// All messages, in the order in which they were sent.
+    /// All messages, in send order.
     pub messages: Vec<Message<'a>>,
-    /// The operations of the clients, in the order in which they began.
+    /// Client operations, in order of invocation.
     pub operations: Vec<Operation<'a>>,
-    /// The partitions, the earliest first.
+    /// In chronological order.
     pub partitions: Vec<Partition>,
     /// For each node, when it was killed or paused.
     pub outages: Vec<Vec<Outage>>,
-    /// When the testbed stopped reading a node's output, the earliest first.
+    /// When the testbed stopped reading a node's output, in chronological order.
     pub unread: Vec<Unread>,
     /// When the machine starved a node or the testbed.
     pub stalls: Vec<Stall>,
     /// The entries of [`Recorded::operations`] in which the testbed replaced a client.
     pub replaced_clients: Vec<usize>,
-    /// When the input of all nodes ended. What they write after that had waited in a buffer.
+    /// When the nodes' stdin was closed. Any later output had been stuck in a buffer.
     pub input_ended: Option<Mark>,
-    /// The models that the transactions had to follow, if whoever has read the recording knows them.
+    /// The consistency models for transactions, if the caller knows them.
     pub consistency: Option<Consistency>,
-    /// How many lines the rows of a timeline should fit, if space is short.
+    /// The line budget for a timeline, if space is short.
     pub timeline_lines: Option<usize>,
-    /// Whether the end is missing, because the run was longer than its files may be.
+    /// Whether the end is missing because a file reached its size limit.
     pub is_truncated: bool,
     pub folder: PathBuf,
     begin: Duration,
-    /// The nodes' logs, as far as they have been read.
+    /// Node logs, loaded on demand.
     logs: Vec<OnceCell<Vec<LogLine>>>,
 }
 
@@ -78,39 +77,38 @@ pub struct Message<'a> {
     pub src: Party,
     pub dest: Party,
     pub body: Body<'a>,
-    /// When it was sent. The index of each [`Mark`] here is a line of `messages.jsonl`, so that it
-    /// tells which of two events was first.
+    /// When it was sent. Each [`Mark`]'s index is a line number in `messages.jsonl`, which orders
+    /// simultaneous events.
     pub sent: Mark,
-    /// When it arrived for the first time. Messages from and to clients take no time.
+    /// When it first arrived. Client messages take no time.
     pub arrived: Option<Mark>,
     /// When and why the network dropped it.
     pub dropped: Option<(Mark, DropReason)>,
-    /// Whether it is a reply of `seq-kv` from an old state.
+    /// Whether it is a stale reply from `seq-kv`.
     pub is_stale: bool,
 }
 
-/// An operation of a client.
+/// A client's operation.
 #[derive(Debug)]
 pub struct Operation<'a> {
-    /// The client's number.
     pub client: usize,
     /// The type of its request, such as `broadcast`.
     pub kind: String,
     /// The node that got the request; `None` if there was no request.
     pub node: Option<usize>,
     pub begun: Mark,
-    /// When the client got the answer, or gave up; `None` if the recording ends before.
+    /// When the client got the reply, or gave up; `None` if the recording ends first.
     pub ended: Option<Mark>,
     pub outcome: Outcome,
     /// The details of the request, from `history.jsonl`.
     pub request: Json<'a>,
-    /// The details of the answer; `null` if there is none.
+    /// The details of the reply; `null` if there is none.
     pub answer: Json<'a>,
     /// The values that a successful read of a set returned.
     pub shown: Option<Shown>,
 }
 
-/// The outcome of an operation, for its client.
+/// An operation's outcome, as its client saw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
     Ok,
@@ -120,7 +118,6 @@ pub enum Outcome {
     Unknown,
 }
 
-/// A partition of the network.
 #[derive(Clone, Copy, Debug)]
 pub struct Partition {
     pub start: Instant,
@@ -128,7 +125,7 @@ pub struct Partition {
     pub end: Option<Instant>,
 }
 
-/// The time in which a node did not run.
+/// A period in which a node did not run.
 #[derive(Clone, Copy, Debug)]
 pub struct Outage {
     pub start: Mark,
@@ -138,7 +135,7 @@ pub struct Outage {
     pub is_kill: bool,
 }
 
-/// The time in which the testbed ignored a node's output, as Maelstrom would. The node's silence
+/// A period in which the testbed ignored a node's output, as Maelstrom would. The node's silence
 /// during that time says nothing about the node.
 #[derive(Clone, Debug)]
 pub struct Unread {
@@ -149,7 +146,6 @@ pub struct Unread {
     pub trigger: Trigger,
 }
 
-/// A line of a node's log.
 #[derive(Clone, Debug, PartialEq)]
 pub struct LogLine {
     pub at: Instant,
@@ -157,7 +153,7 @@ pub struct LogLine {
 }
 
 impl Operation<'_> {
-    /// The time until its client got the answer, or gave up.
+    /// The time until its client got the reply, or gave up.
     pub fn duration(&self) -> Option<Duration> {
         Some(self.ended?.time - self.begun.time)
     }
@@ -169,7 +165,7 @@ impl Message<'_> {
         self.body.kind()
     }
 
-    /// The node that it reached and when, unless it was for somebody else or never arrived.
+    /// The node that it reached and when, unless it was not for a node or never arrived.
     pub fn delivery(&self) -> Option<(usize, Mark)> {
         match self.dest {
             Party::Node(node) => Some((node, self.arrived?)),
@@ -185,7 +181,7 @@ impl Message<'_> {
         }
     }
 
-    /// Whether it is a message between nodes and services, and not one from or to a client.
+    /// Whether neither end is a client.
     pub fn is_between_servers(&self) -> bool {
         let is_client = |party| matches!(party, Party::Client(_));
         !is_client(self.src) && !is_client(self.dest)
@@ -194,14 +190,16 @@ impl Message<'_> {
 
 /// The members of a body, without its type and its ids.
 pub fn content<'a, 'b>(body: &'a Json<'b>) -> impl Iterator<Item = &'a (Cow<'b, str>, Json<'b>)> {
-    let members = body.as_object().unwrap_or_default().iter();
-    members.filter(|(name, _)| !["type", "msg_id", "in_reply_to"].contains(&&**name))
+    body.as_object()
+        .unwrap_or_default()
+        .iter()
+        .filter(|(name, _)| !["type", "msg_id", "in_reply_to"].contains(&&**name))
 }
 
 impl<'a> Recorded<'a> {
     /// The messages that were sent after this moment.
     pub fn messages_after(&self, at: Mark) -> &[Message<'a>] {
-        &self.messages[self.messages.partition_point(|each| each.sent <= at)..]
+        &self.messages[self.messages.partition_point(|message| message.sent <= at)..]
     }
 
     /// Whether any node sent a message to a node or service.
@@ -209,29 +207,31 @@ impl<'a> Recorded<'a> {
         self.messages.iter().any(Message::is_between_servers)
     }
 
-    /// The answer to a message, if its receiver has sent one.
+    /// The reply to a message, if there was one.
     pub fn find_answer(&self, request: &Message<'_>) -> Option<&Message<'a>> {
         let id = request.body.get("msg_id")?;
-        let mut later = self.messages_after(request.arrived?).iter();
-        later.find(|each| {
-            let is_back = each.src == request.dest && each.dest == request.src;
-            is_back
-                && match each.body.get("in_reply_to") {
-                    Some(wanted) => wanted == id,
-                    None => each.kind().strip_suffix("_ok") == Some(request.kind()),
-                }
-        })
+        self.messages_after(request.arrived?)
+            .iter()
+            .find(|message| {
+                let is_back = message.src == request.dest && message.dest == request.src;
+                is_back
+                    && match message.body.get("in_reply_to") {
+                        Some(wanted) => wanted == id,
+                        None => message.kind().strip_suffix("_ok") == Some(request.kind()),
+                    }
+            })
     }
 
-    /// When a node was killed for the first time after this moment.
+    /// When the node was first killed after this moment.
     pub fn next_kill(&self, node: usize, after: Mark) -> Option<Mark> {
-        let outages = self.outages[node].iter();
-        let mut kills = outages.filter(|outage| outage.is_kill && outage.start > after);
-        kills.next().map(|kill| kill.start)
+        self.outages[node]
+            .iter()
+            .find(|outage| outage.is_kill && outage.start > after)
+            .map(|kill| kill.start)
     }
 
-    /// The workload, by the requests that change something. Both counters have the same ones, and
-    /// count as `g-counter`.
+    /// Infers the workload from its write requests. Both counters look the same, and count as
+    /// `g-counter`.
     pub fn workload(&self) -> Option<Name> {
         self.operations.iter().find_map(|operation| {
             let request = &operation.request;
@@ -250,13 +250,13 @@ impl<'a> Recorded<'a> {
         })
     }
 
-    /// Whether a transaction appends something to a list.
+    /// Whether any transaction appends to a list.
     fn has_append(&self) -> bool {
-        let mut transactions = self.operations.iter();
-        transactions.any(|each| each.request.to_string().contains("\"append\""))
+        self.operations
+            .iter()
+            .any(|op| op.request.to_string().contains("\"append\""))
     }
 
-    /// The name of a process.
     pub fn name(&self, party: Party) -> String {
         match party {
             Party::Node(node) => self.nodes[node].clone(),
@@ -281,12 +281,14 @@ impl<'a> Recorded<'a> {
     /// The lines of a node's log. A node that did not start has none.
     pub fn read_log(&self, node: usize) -> &[LogLine] {
         self.logs[node].get_or_init(|| {
-            let lines = read_log(&self.folder, &self.nodes[node]).into_iter();
             let line = |(at, text)| LogLine {
                 at: self.since_begin(at),
                 text,
             };
-            lines.map(line).collect()
+            read_log(&self.folder, &self.nodes[node])
+                .into_iter()
+                .map(line)
+                .collect()
         })
     }
 }

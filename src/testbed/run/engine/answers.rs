@@ -1,4 +1,4 @@
-//! The answers of the nodes to the clients.
+//! Handles replies to clients.
 
 use super::clients::Request;
 use super::requests::write_fields;
@@ -50,7 +50,7 @@ impl Engine<'_> {
             return Ok(());
         }
         if client == self.clients.restarter_of(src) {
-            return self.handle_second_init_ok(now, src, in_reply_to, body);
+            return self.handle_init_ok_after_restart(now, src, in_reply_to, body);
         }
         if client >= self.clients.len() {
             self.counts.problems.add_stricter(format!(
@@ -60,7 +60,7 @@ impl Engine<'_> {
         }
         let expected = self.clients.node_of(client);
         if expected != src {
-            // Maelstrom's clients look at the number alone, not at the sender.
+            // Maelstrom's clients check only `in_reply_to`, not the sender.
             let expected = &self.node_ids[expected];
             let text = format!("{name} replied to c{client}, whose request went to {expected}");
             self.counts.problems.add_stricter(text);
@@ -72,11 +72,11 @@ impl Engine<'_> {
             return Ok(());
         }
         if let Some(request) = self.clients.end_request(client, in_reply_to) {
-            return self.handle_answer(now, client, request, body);
+            return self.complete_request(now, client, request, body);
         }
-        // The client has abandoned the request, or this is a second answer.
+        // The client has abandoned the request, or this is a second reply.
         if let Some(&request_time) = self.clients[client].abandoned.get(&in_reply_to) {
-            self.handle_late_answer(now, src, client, request_time, body)?;
+            self.handle_late_reply(now, src, client, request_time, body)?;
         }
         Ok(())
     }
@@ -90,10 +90,10 @@ impl Engine<'_> {
         self.counts.problems.add_useless_reply(text);
     }
 
-    /// Notes a reply that a node has sent to a server, although a client waits for it.
+    /// Notes a reply that was sent to a server instead of the waiting client.
     ///
     /// Nodes may send each other requests of the same types, with any `msg_id`. So only a reply to
-    /// the node itself is certainly a mistake, and an `init_ok` or `topology_ok` to any server.
+    /// the node itself is certainly a bug, as is an `init_ok` or `topology_ok` to any server.
     pub(super) fn note_misdirected_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
         let kind = body.get("type").and_then(Json::as_str);
         let Some(kind) = kind.and_then(|kind| kind.strip_suffix("_ok")) else {
@@ -119,9 +119,9 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles an answer to a client that Maelstrom has closed. In Maelstrom the thread that reads
-    /// the node's output ends with an error, so all later messages from the node are lost.
-    fn handle_late_answer(
+    /// Handles a reply to a client that Maelstrom has closed. This kills Maelstrom's reader thread
+    /// for the node, so all its later messages are dropped.
+    fn handle_late_reply(
         &mut self,
         now: Instant,
         node: usize,
@@ -149,7 +149,7 @@ impl Engine<'_> {
             "{name} sent c{client} its {kind} for a request made {after:.1} s earlier, when the client had \
              already given up{excuse}"
         );
-        if self.options.has_accidents() {
+        if self.options.has_quirks() {
             let id = self.transport.last_id();
             self.ignore_node(now, node, &text, Trigger::LateReply { id })?;
         } else {
@@ -161,7 +161,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Adds the counters of a node's links, if the message is the answer to `stats`.
+    /// Accumulates a node's link counters if this is its reply to `stats`.
     fn add_link_counters(&mut self, src: usize, body: &Json<'_>) {
         let in_reply_to = body.get("in_reply_to").and_then(Json::as_int);
         let request = in_reply_to.and_then(|id| self.clients.end_request(src, id));
@@ -175,8 +175,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles the answer to a request.
-    fn handle_answer(
+    fn complete_request(
         &mut self,
         now: Instant,
         client: usize,
@@ -188,28 +187,28 @@ impl Engine<'_> {
         let is_ok = kind.and_then(|kind| kind.strip_suffix("_ok")) == Some(request_kind);
         match request {
             Request::Operation(operation) if is_ok => {
-                self.handle_first_answer(now, operation, body)?;
+                self.handle_first_reply(now, operation, body)?;
             }
-            Request::Further(request, first, answer) if is_ok => {
+            Request::FollowUp(request, first, reply) if is_ok => {
                 let counts = &mut self.counts.kinds[request.kind];
-                if let Some(why) = refusal(body, self.load.answer_fields(request.kind)) {
+                if let Some(why) = find_schema_error(body, self.load.reply_fields(request.kind)) {
                     counts.outcomes.indeterminate += 1;
                     let reason = || format!("{} {why}", first.node);
                     counts.refused.get_or_insert_with(reason);
                     self.load.handle_replacement(client);
-                    self.handle_refused_reply(now, &first, &why, body)?;
+                    self.handle_rejected_reply(now, &first, &why, body)?;
                     self.end_if_final(&first)?;
                 } else {
                     counts.outcomes.ok += 1;
                     counts.latency.push(now - request.begun.time);
-                    self.complete(now, first, &answer)?;
+                    self.complete(now, first, &reply)?;
                 }
             }
             Request::Operation(operation) => {
                 self.handle_error(now, &operation, body)?;
                 self.end_if_final(&operation)?;
             }
-            Request::Further(request, first, _) => {
+            Request::FollowUp(request, first, _) => {
                 let counts = &mut self.counts.kinds[request.kind];
                 counts.outcomes.failed += 1;
                 let error = || format!("{} replied with {}", first.node, clip(&body.to_string()));
@@ -217,9 +216,9 @@ impl Engine<'_> {
                 self.handle_error(now, &first, body)?;
                 self.end_if_final(&first)?;
             }
-            Request::Extra(operation) => self.handle_extra_answer(now, operation, body, is_ok),
+            Request::Extra(operation) => self.handle_extra_reply(now, operation, body, is_ok),
             Request::Topology if is_ok => {
-                if let Some(why) = refusal(body, &[]) {
+                if let Some(why) = find_schema_error(body, &[]) {
                     let text = format!("{why}: {body}; Maelstrom rejects this and aborts the run");
                     return Err(Failure::of(self.clients.node_of(client), text));
                 }
@@ -234,16 +233,16 @@ impl Engine<'_> {
         self.begin_waiting_operation()
     }
 
-    /// Handles the end of a failed operation if it was a final request.
     fn end_if_final(&mut self, operation: &Operation) -> Result<(), Failure> {
-        match operation.is_final {
-            true => self.end_final_request(operation, false),
-            false => Ok(()),
+        if operation.is_final {
+            self.end_final_request(operation, false)
+        } else {
+            Ok(())
         }
     }
 
-    /// Handles the answer to a request that Maelstrom does not send.
-    fn handle_extra_answer(
+    /// Handles the reply to a request that Maelstrom does not send.
+    fn handle_extra_reply(
         &mut self,
         now: Instant,
         mut operation: Operation,
@@ -252,37 +251,37 @@ impl Engine<'_> {
     ) {
         operation.ended = self.clients.create_mark(now);
         let kind = self.load.kinds()[operation.kind];
-        let taken = match is_ok {
-            true => self.load.handle_ok(&operation, body),
-            false => Err(format!("sent an unexpected reply to its final {kind}")),
+        let result = if is_ok {
+            self.load.handle_ok(&operation, body)
+        } else {
+            Err(format!("sent an unexpected reply to its final {kind}"))
         };
-        if let Err(why) = taken {
+        if let Err(why) = result {
             let text = format!("{} {why}: {body}", operation.node);
             self.counts.problems.add_stricter(text);
         }
     }
 
-    /// Handles the successful answer to the first request of an operation. Sends the next request,
-    /// or completes the operation if there is none.
-    fn handle_first_answer(
+    /// Handles the ok to an operation's first request by sending the next one, if there is one.
+    fn handle_first_reply(
         &mut self,
         now: Instant,
         operation: Operation,
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         // A poll in a story advances its client's offsets, but does not commit them.
-        if refusal(body, self.load.answer_fields(operation.kind)).is_none()
+        if find_schema_error(body, self.load.reply_fields(operation.kind)).is_none()
             && let Some(request) = self.load.next_request(&operation, body)
             && !self.is_story()
         {
             let client = operation.client;
-            let further = Request::Further(request, operation, body.to_static());
-            return self.send_request(client, further);
+            let follow_up = Request::FollowUp(request, operation, body.to_static());
+            return self.send_request(client, follow_up);
         }
         self.complete(now, operation, body)
     }
 
-    /// Completes an operation after the successful answers to all its requests.
+    /// Completes an operation once all its requests have succeeded.
     fn complete(
         &mut self,
         now: Instant,
@@ -290,15 +289,15 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         operation.ended = self.clients.create_mark(now);
-        let taken = match refusal(body, self.load.answer_fields(operation.kind)) {
+        let result = match find_schema_error(body, self.load.reply_fields(operation.kind)) {
             Some(why) => Err(why),
             None => self.load.handle_ok(&operation, body),
         };
-        match taken {
+        match result {
             Ok(()) => self.record_success(now, &operation, body)?,
             Err(why) => {
                 self.load.handle_replacement(operation.client);
-                self.handle_refused_reply(now, &operation, &why, body)?;
+                self.handle_rejected_reply(now, &operation, &why, body)?;
             }
         }
         if operation.is_final {
@@ -327,19 +326,19 @@ impl Engine<'_> {
         self.recording.record_success(now, client, shown, |line| {
             line.word("op", counts.name);
             write_fields(operation.recorded_fields(), line);
-            self.load.write_answer(body, line);
+            self.load.write_reply(body, line);
         })?;
         // Built-in nodes are recorded after every message anyway, until they hold too many values.
-        match self.is_story() && (!self.options.virtual_time || self.observations.is_unpolled) {
-            true => self.record_snapshot(now, self.clients.node_of(client), body),
-            false => Ok(()),
+        if self.is_story() && (!self.options.virtual_time || self.observations.is_unpolled) {
+            self.record_snapshot(now, self.clients.node_of(client), body)
+        } else {
+            Ok(())
         }
     }
 
-    /// Handles a reply that Maelstrom refuses. The operation may have happened, but its client does
-    /// not know.
+    /// Handles a reply that Maelstrom would reject, which leaves the operation's outcome unknown.
     #[track_caller]
-    fn handle_refused_reply(
+    fn handle_rejected_reply(
         &mut self,
         now: Instant,
         operation: &Operation,
@@ -353,10 +352,12 @@ impl Engine<'_> {
         counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
         self.counts.problems.add_useless_reply(text);
-        Ok((self.recording).record_operation(now, operation.client, Step::Info, |_| ())?)
+        Ok(self
+            .recording
+            .record_operation(now, operation.client, Step::Info, |_| ())?)
     }
 
-    /// Handles the answer to an operation if it is an error or has a wrong type.
+    /// Handles an error, or a reply of the wrong type.
     fn handle_error(
         &mut self,
         now: Instant,
@@ -368,12 +369,12 @@ impl Engine<'_> {
         let is_error = body.get("type").and_then(Json::as_str) == Some("error");
         if !is_error {
             self.abandon(operation);
-            return self.handle_refused_reply(now, operation, &wrong_type(kind, body), body);
+            return self.handle_rejected_reply(now, operation, &wrong_type(kind, body), body);
         }
         let code = body.get("code").and_then(Json::as_int);
         let definite = code.filter(|code| find_error(*code).is_some_and(|error| error.is_definite));
         if let Some(code) = definite {
-            self.load.handle_refusal(operation, code);
+            self.load.handle_rejection(operation, code);
         }
         let definite = definite.filter(|_| self.load.has_definite_errors());
         let counts = &mut self.counts.kinds[operation.kind];
@@ -417,23 +418,22 @@ fn wrong_type(kind: &str, body: &Json<'_>) -> String {
     format!("sent {sent} where {kind}_ok was expected")
 }
 
-/// Whether a value is an integer of any length, as Maelstrom's schema wants it (`s/Int`). Some nodes
-/// number their messages from a hash of 64 bits on.
+/// Whether a value is an integer of any size, like Maelstrom's `s/Int`. Some nodes start their
+/// message IDs at a 64-bit hash.
 pub(super) fn is_integer(value: &Json<'_>) -> bool {
     match value {
         Json::Int(_) => true,
         Json::Number(text) => text
             .trim_start_matches('-')
             .bytes()
-            .all(|each| each.is_ascii_digit()),
+            .all(|byte| byte.is_ascii_digit()),
         _ => false,
     }
 }
 
-/// The reason why Maelstrom refuses a reply with this body; `None` if it accepts the reply. Its
-/// replies are closed schemas (`defrpc` in its client.clj): they may have only the usual fields and
-/// these `fields`.
-fn refusal(body: &Json<'_>, fields: &[&str]) -> Option<String> {
+/// Why Maelstrom would reject this reply, if it would. Its reply schemas are closed (`defrpc` in
+/// client.clj), so only the standard fields and `fields` are allowed.
+fn find_schema_error(body: &Json<'_>, fields: &[&str]) -> Option<String> {
     let Json::Object(members) = body else {
         return None;
     };

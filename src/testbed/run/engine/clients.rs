@@ -10,19 +10,17 @@ use crate::world::rng::Rng;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-/// A client's request.
 #[derive(Clone, Debug)]
 pub enum Request {
     Init,
     Topology,
-    /// An operation of the load, or the first request of it.
+    /// A workload operation, or its first request.
     Operation(Operation),
-    /// A further request of an operation. Behind it are the operation itself, and the answer to its
-    /// first request.
-    Further(Operation, Operation, Json<'static>),
-    /// A request for the checks of this testbed, which Maelstrom does not send.
+    /// A follow-up request, with the operation it belongs to and the reply to its first request.
+    FollowUp(Operation, Operation, Json<'static>),
+    /// A request that only the testbed's own checks need. Maelstrom does not send it.
     Extra(Operation),
-    /// A request for the links' counters, which the report shows. It belongs to no workload.
+    /// Fetches link counters for the report. It is not part of any workload.
     Stats,
 }
 
@@ -31,27 +29,27 @@ pub enum Request {
 pub struct Client {
     /// The `msg_id` of the last request.
     pub last_msg_id: i64,
-    /// How many final requests of the load the client has begun.
+    /// How many final requests the client has sent.
     pub final_requests: usize,
     /// The last reply that did not match the pending request, with the reason.
     pub unmatched: Option<String>,
-    /// When each request was sent that Maelstrom's client would have abandoned, by `msg_id`.
+    /// The send time of each request that Maelstrom's client would have abandoned, by `msg_id`.
     pub abandoned: BTreeMap<i64, Instant>,
 }
 
 /// All clients of a run. Every node has at least one, to send it `init` and `topology`.
 ///
-/// Two more names per node follow theirs: one for the observer, and one that sends `init` after a
-/// restart.
+/// Each node also has two special clients, numbered after these: one for the observer, and one that
+/// sends `init` after a restart.
 #[derive(Debug)]
 pub struct Clients {
     all: Vec<Client>,
     nodes: usize,
     /// How many of the clients run operations: `--concurrency`.
     workers: usize,
-    /// Each client's request, until it is answered or abandoned.
+    /// Each client's request, until it completes or is abandoned.
     pending: BTreeMap<usize, Request>,
-    /// The clients that are waiting to repeat their final request.
+    /// The clients that are waiting to retry their final request.
     paused: BTreeSet<usize>,
     /// Whose turn it is to start an operation. The nemesis comes after the last worker.
     turn: usize,
@@ -89,7 +87,6 @@ impl Clients {
         self.all.len()
     }
 
-    /// The node to which a client sends its requests.
     pub fn node_of(&self, client: usize) -> usize {
         client % self.nodes
     }
@@ -104,7 +101,7 @@ impl Clients {
         self.len() + self.nodes + node
     }
 
-    /// The index of the client with this name, of any kind.
+    /// Looks up an ordinary or special client by name.
     pub fn find(&self, name: &str) -> Option<usize> {
         let index = name.strip_prefix('c')?.parse().ok()?;
         (index < self.len() + 2 * self.nodes).then_some(index)
@@ -119,7 +116,6 @@ impl Clients {
         }
     }
 
-    /// Notes that a client has sent a request and is waiting for the reply.
     pub fn begin_request(&mut self, client: usize, msg_id: i64, request: Request) {
         self[client].last_msg_id = msg_id;
         self[client].unmatched = None;
@@ -139,7 +135,6 @@ impl Clients {
         self.pending.retain(|&client, _| !selected(client));
     }
 
-    /// The pending requests to a node, with their clients.
     pub fn pending_at(&self, node: usize) -> impl Iterator<Item = (usize, &Request)> {
         self.pending
             .iter()
@@ -158,13 +153,13 @@ impl Clients {
         !self.pending.contains_key(&client)
     }
 
-    /// Whether no client is waiting for a reply, or to repeat its final request.
+    /// Whether no client is waiting for a reply, or to retry its final request.
     pub fn is_idle(&self) -> bool {
         self.pending.is_empty() && self.paused.is_empty()
     }
 
-    /// Pauses the client of a final request, and returns when it may repeat the request. Returns
-    /// `None` if that would be past the limit.
+    /// Pauses the client of a final request, and returns when it may retry. Returns `None` if that
+    /// would be past the limit.
     pub fn pause(
         &mut self,
         request: &Operation,
@@ -202,7 +197,7 @@ impl Clients {
         Some(crashes.kind)
     }
 
-    /// Draws the time from one operation to the next. With a rate of 0 it is longer than the load.
+    /// Picks the delay until the next operation. At rate 0 it outlasts the load.
     pub fn draw_pause(&mut self, options: &Options) -> Duration {
         let seconds = self.rng.fraction() * 2.0 / options.rate;
         let never = options.time_limit * 2;
@@ -212,9 +207,9 @@ impl Clients {
     /// Chooses the worker that starts the next operation. At least one must be free.
     ///
     /// Normally the choice is random, so all nodes get the same load. `test` follows Jepsen 0.3.7,
-    /// where clients take turns. If everyone from the current position on is busy, the first free
-    /// client goes, so client 0 and its node do more than their share. With few clients this changes
-    /// the number of messages.
+    /// where clients take turns. If all the remaining clients are busy, the first free client goes,
+    /// so client 0 and its node do more than their share. With few clients this changes the number
+    /// of messages.
     pub fn choose(&mut self, job: Job, load: &dyn Load) -> usize {
         let mut free: Vec<usize> = (0..self.workers)
             .filter(|&client| self.is_free(client))

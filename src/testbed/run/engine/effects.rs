@@ -41,7 +41,7 @@ impl Effects {
             Action::CutLink(one, other) => format!("cut n{one} n{other} both"),
             // Only a heal has any directions.
             _ => {
-                for cut in self.0.iter_mut().filter(|each| each.countdown.is_none()) {
+                for cut in self.0.iter_mut().filter(|event| event.countdown.is_none()) {
                     cut.links.retain(|link| !links.contains(link));
                 }
                 return;
@@ -56,29 +56,30 @@ impl Effects {
 
     /// Counts a message that is being sent. Returns whether a `lose` drops it.
     pub fn loses(&mut self, src: usize, dest: usize) -> bool {
-        let applies = |each: &Pending| each.links.contains(&(src, dest));
-        let is_due = |each: &Pending| applies(each) && each.countdown == Some(1);
+        let applies = |event: &Pending| event.links.contains(&(src, dest));
+        let is_due = |event: &Pending| applies(event) && event.countdown == Some(1);
         let due = self.0.iter().position(is_due);
         due.map(|index| self.0.remove(index));
-        for each in self.0.iter_mut().filter(|each| applies(each)) {
-            each.countdown = each.countdown.map(|number| (number - 1).max(1));
+        for event in self.0.iter_mut().filter(|event| applies(event)) {
+            event.countdown = event.countdown.map(|number| (number - 1).max(1));
         }
         due.is_some()
     }
 
     /// Notes that a message has reached the end of its link, where any cut drops it.
     pub fn handle_arrival(&mut self, src: usize, dest: usize) {
-        (self.0).retain(|each| each.countdown.is_some() || !each.links.contains(&(src, dest)));
+        self.0
+            .retain(|event| event.countdown.is_some() || !event.links.contains(&(src, dest)));
     }
 
     /// One sentence for each event that dropped nothing.
     pub fn warnings(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(|each| {
-            let reason = match each.countdown {
+        self.0.iter().map(|event| {
+            let reason = match event.countdown {
                 Some(_) => "no such message was sent",
                 None => "no message tried to cross the cut",
             };
-            format!("'{}' had no effect: {reason}", each.line)
+            format!("'{}' had no effect: {reason}", event.line)
         })
     }
 }

@@ -5,46 +5,45 @@ use crate::nodes::Failure;
 use crate::story::Action;
 use hubcast::time::Instant;
 
-/// An event in the queue.
 #[derive(Debug)]
 pub enum Event {
     /// A packet reaches its destination.
     Deliver(Packet),
     /// The node's inbox has handled the packets before this one.
     LeaveInbox(Packet),
-    /// The inbox of this node or service delivers the message for which it has waited.
+    /// This server's inbox delivers the message it was sleeping on.
     WakeInbox(usize),
-    /// The next operation of the load is due.
+    /// The load's next operation is due.
     NextOperation,
-    /// The time for the answer to this request is over.
+    /// A request times out, unless it has completed.
     ClientTimeout { client: usize, msg_id: i64 },
     /// A fault begins or ends.
     Nemesis,
-    /// The story begins.
-    BeginOfStory,
-    /// A step of the story is due.
+    /// The warm-up is over.
+    StartOfStory,
+    /// A story step is due.
     Step(Action),
     /// `play` polls the nodes.
     Poll,
-    /// The observer reads from the nodes after the end of this fault.
+    /// The observer reads from the nodes once this fault has ended.
     ObserveRecovery { fault: usize },
     /// The observer reads from the nodes during this fault.
     ObserveSpread { fault: usize },
     /// A restarted node gets its `init`.
     Init { node: usize, incarnation: i64 },
-    /// A restarted node should have answered its `init`.
+    /// A restarted node should have replied to `init` by now.
     InitTimeout { node: usize, incarnation: i64 },
-    /// The load ends.
+    /// The time limit is reached.
     EndOfLoad,
-    /// The final requests begin.
+    /// The quiet period is over.
     FinalRequests,
-    /// This client may repeat its final request.
+    /// This client may retry its final request.
     NextFinalRequest(usize),
-    /// The progress line is redrawn.
+    /// Wakes the loop to redraw the progress line.
     Progress,
 }
 
-/// A message in transit between two servers. The indices of the services follow those of the nodes.
+/// A message in transit between two servers. Services are numbered after the nodes.
 #[derive(Clone, Debug)]
 pub struct Packet {
     /// The message's `id` in the recording.
@@ -55,7 +54,6 @@ pub struct Packet {
 }
 
 impl Engine<'_> {
-    /// Handles all events that are due.
     pub(super) fn handle_due_events(&mut self) -> Result<(), Failure> {
         loop {
             self.allow_for_suspension();
@@ -66,7 +64,6 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles the first event of the queue.
     pub(super) fn handle_next_event(&mut self) -> Result<(), Failure> {
         match self.queue.pop() {
             Some((due, event)) => self.handle_event(due, event),
@@ -74,8 +71,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles an event that was due at `due`. The times of the next operation and the next fault
-    /// depend on `due`, not on the present time. Otherwise a late machine would reduce the load.
+    /// The next operation and fault are scheduled relative to `due` rather than the current time,
+    /// so that a lagging machine does not reduce the load.
     fn handle_event(&mut self, due: Instant, event: Event) -> Result<(), Failure> {
         let now = self.host.now();
         match event {
@@ -103,7 +100,7 @@ impl Engine<'_> {
                     self.handle_fault_step(now)?;
                 }
             }
-            Event::BeginOfStory => self.recording.record_begin(now)?,
+            Event::StartOfStory => self.recording.record_begin(now)?,
             Event::Step(action) => {
                 self.host.handle_step(&action);
                 let at = self.load_time(due).saturating_sub(self.options.warm_up);
@@ -117,7 +114,9 @@ impl Engine<'_> {
             }
             Event::ObserveRecovery { fault } => self.observe_recovery(now, fault)?,
             Event::ObserveSpread { fault } => self.observe_spread(now, fault)?,
-            Event::Init { node, incarnation } => self.send_second_init(now, node, incarnation)?,
+            Event::Init { node, incarnation } => {
+                self.send_init_after_restart(now, node, incarnation)?
+            }
             Event::InitTimeout { node, incarnation } => {
                 self.handle_init_timeout(node, incarnation)?;
             }
@@ -129,7 +128,6 @@ impl Engine<'_> {
                 self.begin_final_request(client)?;
             }
             Event::Progress => {
-                // This event only wakes the loop, which draws the line.
                 self.queue
                     .schedule(now + PROGRESS_INTERVAL, Event::Progress);
             }

@@ -11,18 +11,18 @@ use crate::world::services::key_in_words;
 use hubcast::json::Json;
 use hubcast::message::clip;
 
-/// The default limit of Go's `bufio.Scanner` and Python's `asyncio.StreamReader`. Unit: bytes.
+/// The default limit of Go's `bufio.Scanner` and Python's `asyncio.StreamReader`, in bytes.
 const COMMON_LINE_LIMIT: usize = 64 << 10;
 
 impl Engine<'_> {
-    /// Adds the details to a node's failure: how the node ended, the consequence in Maelstrom, and
-    /// the first problem before the failure.
+    /// Adds context to a node's failure: how it exited, what Maelstrom would do, and the first
+    /// problem that preceded it.
     pub(super) fn explain_failure(&mut self, failure: Failure) -> Failure {
         let Some(node) = failure.node else {
             return failure;
         };
-        let owes = failure.kind == FailureKind::NoReply;
-        let end = self.host.exit_report(node, owes);
+        let owes_reply = failure.kind == FailureKind::NoReply;
+        let end = self.host.exit_report(node, owes_reply);
         // Nothing may follow a quoted line, or it would look like part of the node's output.
         let has_quote = failure.text.contains('\n');
         let separator = if has_quote { "\n" } else { "; " };
@@ -94,9 +94,9 @@ impl Engine<'_> {
         }
     }
 
-    /// Ends the input of the nodes, and records the answers that they send only then. They had waited in
-    /// a buffer. A run in which each request was answered needs no such search.
-    pub(super) fn record_late_answers(&mut self) -> io::Result<()> {
+    /// If any request timed out, closes the nodes' stdin and records the buffered replies that this
+    /// flushes out.
+    pub(super) fn record_late_replies(&mut self) -> io::Result<()> {
         if self.counts.timeouts == 0 {
             return Ok(());
         }
@@ -114,13 +114,13 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Lists the stale replies of seq-kv to nodes that gave a wrong answer. The others become notes.
-    pub(super) fn explain_old_answers(&self, verdict: &mut Verdict) {
+    /// Lists the stale seq-kv reads of nodes that returned a wrong result. The rest become notes.
+    pub(super) fn explain_stale_reads(&self, verdict: &mut Verdict) {
         let text_of = |value: &Option<Json<'_>>| match value {
             Some(value) => value.to_string(),
             None => "nothing".into(),
         };
-        for (name, key, old) in self.transport.services.old_answers().take(MAX_NAMED) {
+        for (name, key, old) in self.transport.services.stale_reads().take(MAX_NAMED) {
             let cause = format!(
                 "seq-kv may return stale values: {name} last saw {} as {} when the latest value \
                  was {}",
@@ -131,7 +131,7 @@ impl Engine<'_> {
             let is_asked_by = |client| self.node_ids[self.clients.node_of(client)] == name;
             if verdict.problems.concerns(is_asked_by) {
                 let request = old.request.as_int().map(|id| (name.to_owned(), id));
-                verdict.old_answers.extend(request);
+                verdict.stale_reads.extend(request);
             } else {
                 verdict.notes.push(cause);
             }

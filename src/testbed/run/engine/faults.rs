@@ -1,10 +1,9 @@
-//! The start, the end and the effects of faults, and the measurement of the recovery.
+//! Injects and ends faults, and measures recovery.
 //!
-//! As in Maelstrom, a killed node is started again with the same arguments. It gets `init` again,
-//! but no `topology`. While a node is down or paused, the oldest messages for it are kept, and are
-//! delivered when it runs again. A client's request may arrive before the `init`, and the node's
-//! answer to it counts. If a node is killed before it has answered a client, the client waits until
-//! its timeout.
+//! As in Maelstrom, a killed node is restarted with the same arguments and gets `init` again, but
+//! no `topology`. While a node is down or paused, its oldest incoming messages are buffered until
+//! it runs again. A client's request may arrive before `init`, and the reply to it counts. If a
+//! node is killed before it replies, the client times out.
 
 use std::time::Duration;
 
@@ -23,33 +22,29 @@ use crate::world::rng::Rng;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-/// How many messages are kept for a node that is down or paused, as in Maelstrom.
-const MAX_KEPT: usize = 10;
+/// How many messages are buffered for a node that is down or paused, as in Maelstrom.
+const MAX_BUFFERED: usize = 10;
 
-/// The maximum time until a restarted node gets its `init`.
+/// The longest delay between a restart and its `init`.
 ///
-/// It is long enough for some client to send a request before, and short compared to the recovery
-/// from a crash.
+/// Long enough for a client request to get in first, but short compared to crash recovery.
 const INIT_DELAY: Duration = Duration::from_millis(50);
 
-/// The state of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum State {
     #[default]
     Up,
     Paused,
     Down,
-    /// The node was restarted, and has not answered its `init` yet.
+    /// The node was restarted, and has not replied to `init` yet.
     Starting,
 }
 
-/// The place of a node in the run. It stays the same when the node is restarted.
+/// Per-node state that survives restarts.
 #[derive(Debug, Default)]
 pub struct NodeSlot {
     pub state: State,
-    /// How often the node was restarted.
     restarts: i64,
-    /// When the node was last restarted.
     started_at: Instant,
     /// When the node was last started or resumed.
     up_since: Instant,
@@ -57,12 +52,12 @@ pub struct NodeSlot {
     needs_init: bool,
     /// How many requests it got before its `init`.
     pub early_requests: usize,
-    /// The last line that it was sent.
+    /// The last line sent to it.
     pub last_line: Vec<u8>,
-    /// The length of the longest line that it was sent. Unit: bytes.
+    /// The length of the longest line sent to it, in bytes.
     pub longest_line: usize,
-    /// The oldest messages for the node while it is not up.
-    kept: Vec<KeptLine>,
+    /// Messages buffered while the node is not up.
+    buffered: Vec<BufferedLine>,
     /// The type of the node's last message to a peer that had no `msg_id`.
     pub kind_without_id: String,
     /// The type of the first reply to such a message, and a sentence about it.
@@ -71,15 +66,15 @@ pub struct NodeSlot {
 
 /// A message for a node that is down or paused.
 #[derive(Debug)]
-struct KeptLine {
-    /// The message's `id` in the recording if another server has sent it; `None` for a client's
+struct BufferedLine {
+    /// The message's `id` in the recording if it came from another server; `None` for a client's
     /// request.
     packet: Option<u64>,
     line: Vec<u8>,
 }
 
 impl NodeSlot {
-    /// The number of the current incarnation, starting at 1.
+    /// Incarnations are numbered from 1.
     fn incarnation(&self) -> i64 {
         self.restarts + 1
     }
@@ -99,7 +94,7 @@ impl NodeSlot {
         self.state == State::Starting && self.incarnation() == incarnation
     }
 
-    /// Notes that the node was restarted. Returns its new incarnation.
+    /// Returns the new incarnation.
     fn restart(&mut self, now: Instant) -> i64 {
         (self.state, self.started_at) = (State::Starting, now);
         (self.needs_init, self.early_requests) = (true, 0);
@@ -107,14 +102,14 @@ impl NodeSlot {
         self.incarnation()
     }
 
-    /// Notes that the node is up again. Returns the messages that were kept for it.
-    fn come_up(&mut self, now: Instant) -> Vec<KeptLine> {
+    /// Marks the node as up and returns its buffered messages.
+    fn come_up(&mut self, now: Instant) -> Vec<BufferedLine> {
         (self.state, self.up_since) = (State::Up, now);
-        std::mem::take(&mut self.kept)
+        std::mem::take(&mut self.buffered)
     }
 }
 
-/// The nemesis, and the state in which it has left each node.
+/// The nemesis, and the state of each node.
 #[derive(Debug)]
 pub struct Faults {
     pub nemesis: Nemesis,
@@ -139,14 +134,13 @@ impl Faults {
         self.slots[node].state == State::Down
     }
 
-    /// Draws the time from a node's restart to its `init`.
     fn draw_init_delay(&mut self) -> Duration {
         INIT_DELAY.mul_f64(self.start_rng.fraction())
     }
 }
 
 impl Engine<'_> {
-    /// Begins or ends a fault, whichever is the nemesis' next step.
+    /// Runs the nemesis's next step, which starts or ends a fault.
     pub(super) fn handle_fault_step(&mut self, now: Instant) -> Result<(), Failure> {
         self.clients.end_turn();
         match self.faults.nemesis.next_step(self.options.nodes) {
@@ -155,7 +149,6 @@ impl Engine<'_> {
         }
     }
 
-    /// Ends all faults.
     pub(super) fn end_faults(&mut self, now: Instant) -> Result<(), Failure> {
         while let Some(tool) = self.faults.nemesis.end_oldest() {
             self.end_fault(now, tool)?;
@@ -221,8 +214,11 @@ impl Engine<'_> {
 
     pub(super) fn end_fault(&mut self, now: Instant, tool: Tool) -> Result<(), Failure> {
         self.observations.end_spread(now, &mut self.counts.faults);
-        let mut faults = self.counts.faults.iter();
-        let open = faults.rposition(|fault| fault.tool == tool && fault.end.is_none());
+        let open = self
+            .counts
+            .faults
+            .iter()
+            .rposition(|fault| fault.tool == tool && fault.end.is_none());
         let Some(index) = open else {
             return Ok(());
         };
@@ -245,10 +241,10 @@ impl Engine<'_> {
                 self.recording
                     .record_nodes(now, NodeChange::Resume, kind, &nodes)?;
                 for &node in &nodes {
-                    // The node may have been killed meanwhile.
+                    // The node may have been killed in the meantime.
                     if self.faults.slots[node].state == State::Paused {
                         self.host.resume(node)?;
-                        self.deliver_kept(now, node)?;
+                        self.deliver_buffered(now, node)?;
                     }
                 }
             }
@@ -271,7 +267,7 @@ impl Engine<'_> {
         self.outputs.ignored.remove(&node);
         let incarnation = self.faults.slots[node].restart(now);
         if self.is_described {
-            return self.send_second_init(now, node, incarnation);
+            return self.send_init_after_restart(now, node, incarnation);
         }
         let delay = self.faults.draw_init_delay();
         self.queue
@@ -279,8 +275,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Sends `init` to a restarted node.
-    pub(super) fn send_second_init(
+    pub(super) fn send_init_after_restart(
         &mut self,
         now: Instant,
         node: usize,
@@ -303,18 +298,17 @@ impl Engine<'_> {
         self.write_to(node, &line)
     }
 
-    /// Returns the failure of a restarted node that has not answered its `init` in time.
+    /// Fails if a restarted node has not replied to `init`.
     pub(super) fn handle_init_timeout(&self, node: usize, incarnation: i64) -> Result<(), Failure> {
         if self.faults.slots[node].awaits_init_ok(incarnation) {
-            // The node may have answered when its output was no longer read.
+            // The node may have replied after the testbed stopped reading its output.
             let reason = self.outputs.ignored.get(&node);
             return Err(no_reply(node, "its second init", INIT_TIMEOUT, reason));
         }
         Ok(())
     }
 
-    /// Handles the answer of a restarted node to its `init`.
-    pub(super) fn handle_second_init_ok(
+    pub(super) fn handle_init_ok_after_restart(
         &mut self,
         now: Instant,
         node: usize,
@@ -327,19 +321,19 @@ impl Engine<'_> {
         if body.get("type").and_then(Json::as_str) != Some("init_ok") {
             return Err(Failure::of(node, unexpected(body, "init")));
         }
-        self.deliver_kept(now, node)
+        self.deliver_buffered(now, node)
     }
 
-    /// A node is up again, and gets the messages that were kept for it.
-    fn deliver_kept(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
-        for KeptLine { packet, line } in self.faults.slots[node].come_up(now) {
+    /// Marks a node as up and delivers its buffered messages.
+    fn deliver_buffered(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
+        for BufferedLine { packet, line } in self.faults.slots[node].come_up(now) {
             self.deliver_line(now, node, packet, line)?;
         }
         Ok(())
     }
 
-    /// Delivers a line to a node, or keeps it until the node is up. `packet` is the message's `id`
-    /// in the recording if another server has sent it.
+    /// Delivers a line to a node, or buffers it until the node is up. `packet` is the message's
+    /// `id` in the recording if it came from another server.
     pub(super) fn deliver_line(
         &mut self,
         now: Instant,
@@ -356,8 +350,8 @@ impl Engine<'_> {
             }
             return self.write_to(node, &line);
         }
-        if slot.kept.len() < MAX_KEPT {
-            slot.kept.push(KeptLine { packet, line });
+        if slot.buffered.len() < MAX_BUFFERED {
+            slot.buffered.push(BufferedLine { packet, line });
             packet.inspect(|id| self.host.handle_delay(*id));
         } else if let Some(id) = packet {
             self.drop_message(now, id, DropReason::Down)?;
@@ -365,7 +359,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Counts and records that a message is dropped.
+    /// Counts and records a dropped message.
     pub(super) fn drop_message(
         &mut self,
         now: Instant,
@@ -384,28 +378,27 @@ impl Engine<'_> {
         self.handle_arrival(now, packet)
     }
 
-    /// A partition drops a packet.
+    /// Drops a packet because of a partition.
     pub(super) fn drop_packet(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         self.transport.release(&packet);
         self.drop_message(now, packet.id, DropReason::Partition)
     }
 
-    /// A packet has reached its destination: a service, or the inbox of a node.
+    /// Hands a packet to a service, or to a node's inbox.
     pub(super) fn handle_arrival(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         if self.transport.is_service(packet.dest) {
             self.transport.release(&packet);
-            return self.answer_as_service(now, packet);
+            return self.reply_as_service(now, packet);
         }
         match self.transport.network.take_inbox_turn(now, packet.dest) {
-            // The packet goes through the queue even if its turn is now. If the real clock is late,
-            // other events may be due before it.
+            // The packet goes through the queue even if its turn is now. If the engine is running
+            // late, other events may be due before it.
             Some(turn) => self.queue.schedule(turn, Event::LeaveInbox(packet)),
             None => self.leave_inbox(now, packet)?,
         }
         Ok(())
     }
 
-    /// The inbox of a node delivers a packet.
     pub(super) fn leave_inbox(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {
         self.transport.release(&packet);
         self.deliver_line(now, packet.dest, Some(packet.id), packet.line)

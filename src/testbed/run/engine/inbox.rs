@@ -1,12 +1,10 @@
-//! The inbox of a node as in Maelstrom, in which one message can delay others. This is one of
-//! Maelstrom's accidents.
+//! Imitates a quirk of Maelstrom: head-of-line blocking in a node's inbox.
 //!
-//! One thread delivers all messages to a node. It takes the message that is due first, and sleeps
-//! until then. A client's request that arrives meanwhile has no latency, but it must wait: on
-//! average for half of the network's latency. So a client learns later that its value is accepted.
-//! This makes the stable latencies shorter than in a network that delays each message separately.
-//! With a busy hub and the latency of the challenges, the median is some tens of milliseconds
-//! shorter.
+//! One thread delivers all of a node's messages. It takes the message that is due first and sleeps
+//! until then. Client requests have no latency, but one that arrives during that sleep must wait,
+//! on average for half the network latency. Clients therefore learn later that their values were
+//! accepted, which makes stable latencies shorter than if each message were delayed independently.
+//! With a busy hub at the challenges' latency, the median drops by tens of milliseconds.
 
 use super::Engine;
 use super::events::{Event, Packet};
@@ -14,7 +12,6 @@ use crate::nodes::Failure;
 use crate::nodes::queue::Queue;
 use hubcast::time::Instant;
 
-/// A message for a node or a service.
 #[derive(Clone, Debug)]
 pub enum Arrival {
     /// A message from a client.
@@ -32,7 +29,6 @@ pub struct Inbox {
 }
 
 impl Engine<'_> {
-    /// Puts a message that is due at `due` into an inbox.
     pub(super) fn put_in_inbox(
         &mut self,
         now: Instant,
@@ -45,7 +41,7 @@ impl Engine<'_> {
         self.take_next(now, server)
     }
 
-    /// Lets the thread of an idle inbox take the next message.
+    /// If the inbox's thread is idle, has it take the next message.
     fn take_next(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
         while self.transport.inboxes[server].next.is_none()
             && let Some((due, arrival)) = self.transport.inboxes[server].waiting.pop()
@@ -62,7 +58,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// The thread of an inbox wakes up and delivers its message.
+    /// Wakes the inbox's thread, which delivers its message.
     pub(super) fn wake_inbox(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
         match self.transport.inboxes[server].next.take() {
             Some(Arrival::Request(line)) => self.deliver_line(now, server, None, line)?,

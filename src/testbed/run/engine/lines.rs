@@ -1,10 +1,9 @@
 //! Reads the lines that nodes write, as Maelstrom does.
 //!
-//! Maelstrom reads one JSON value from each line, and ignores the rest of the line. It also takes
-//! some texts that the [node's own parser](hubcast::json) refuses. A line that is no message ends the
-//! thread that reads the node's output. Then the run goes on without this node, and may even be
-//! valid. The command `test` does the same. All others end the run, because the reason helps more
-//! than the verdict.
+//! Maelstrom reads one JSON value per line and ignores the rest. It also accepts some input that
+//! [our parser](hubcast::json) rejects. A malformed line kills the thread that reads the node's
+//! output; the run continues without that node, and may even be valid. `test` does the same. Other
+//! commands abort, because the reason is more useful than the verdict.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,21 +13,21 @@ use super::{Engine, Phase};
 use crate::nodes::{Failure, FailureKind};
 use crate::recording::event::{Event, Trigger};
 use crate::run::options::Job;
-use hubcast::json::{Json, JsonError};
+use hubcast::json::{Json, JsonError, JsonErrorKind};
 use hubcast::message::{clip, likely_cause};
 use hubcast::time::Instant;
 
-/// The maximum depth of nested arrays and objects in Maelstrom's parser. Unit: levels.
+/// The nesting limit of Maelstrom's JSON parser.
 const MAX_DEPTH: usize = 1000;
 
-/// What a node has written that matters for its next line.
+/// Earlier output that affects how a node's next line is read.
 #[derive(Debug, Default)]
 pub struct Outputs {
     /// The nodes whose last line was blank.
     blank: BTreeSet<usize>,
     /// The nodes that have written two messages on one line.
     doubled: BTreeSet<usize>,
-    /// The nodes whose output Maelstrom would no longer read, each with a sentence that says why.
+    /// The nodes whose output Maelstrom would no longer read, each with the reason.
     pub ignored: BTreeMap<usize, String>,
 }
 
@@ -48,14 +47,13 @@ pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
 }
 
 impl Engine<'_> {
-    /// Handles a line that a node has written.
     pub(super) fn handle_line(&mut self, src: usize, line: &[u8]) -> Result<(), Failure> {
         if self.outputs.ignored.contains_key(&src) {
             return Ok(());
         }
         let now = self.host.now();
         match self.read_line(now, src, line) {
-            Err(failure) if self.goes_on_without(&failure) => {
+            Err(failure) if self.can_continue_after(&failure) => {
                 let name = &self.node_ids[src];
                 let reason = format!("{name} {failure}");
                 let trigger = Trigger::Malformed {
@@ -68,11 +66,11 @@ impl Engine<'_> {
         }
     }
 
-    /// Whether the run goes on as in Maelstrom, without the node that has written this.
-    fn goes_on_without(&self, failure: &Failure) -> bool {
+    /// Whether to continue without the failed node, as Maelstrom would.
+    fn can_continue_after(&self, failure: &Failure) -> bool {
         let has_begun = !matches!(self.phase, Phase::Init | Phase::Topology);
         let is_malformed = failure.kind == FailureKind::MalformedLine;
-        is_malformed && has_begun && self.options.job == Job::Test && self.options.has_accidents()
+        is_malformed && has_begun && self.options.job == Job::Test && self.options.has_quirks()
     }
 
     /// Ignores all further output of a node, as Maelstrom would. `reason` is a sentence.
@@ -104,7 +102,7 @@ impl Engine<'_> {
                             its newline in one call";
                 return Err(malformed(src, what, line));
             }
-            // Some loggers begin with a line end. Then the next line has the reason.
+            // Some loggers start with a newline, in which case the next line is more informative.
             self.outputs.blank.insert(src);
             return Ok(());
         }
@@ -114,7 +112,7 @@ impl Engine<'_> {
                 let Some(repaired) = repair(line, &error) else {
                     return Err(malformed(src, &explain(line, &error), line));
                 };
-                self.note_rest(src, line, &repaired);
+                self.note_trailing_text(src, line, &repaired);
                 return self.read_line(now, src, &repaired);
             }
         };
@@ -134,8 +132,8 @@ impl Engine<'_> {
         self.handle_message(now, src, line, &json)
     }
 
-    /// Notes the text behind a message, which Maelstrom ignores.
-    fn note_rest(&mut self, src: usize, line: &[u8], read: &[u8]) {
+    /// Notes any text after a message, which Maelstrom ignores.
+    fn note_trailing_text(&mut self, src: usize, line: &[u8], read: &[u8]) {
         let rest = line.get(read.len()..).unwrap_or_default().trim_ascii();
         if rest.is_empty() || !line.starts_with(read) {
             return;
@@ -149,8 +147,9 @@ impl Engine<'_> {
                  second: {text}"
             ));
         } else {
-            let problems = &mut self.counts.problems;
-            problems.add_stricter(format!("{name} wrote {text:?} after a message"));
+            self.counts
+                .problems
+                .add_stricter(format!("{name} wrote {text:?} after a message"));
         }
     }
 }
@@ -158,22 +157,21 @@ impl Engine<'_> {
 /// What is wrong with a line that is not JSON, and the likely cause.
 fn explain(line: &[u8], error: &JsonError) -> String {
     let is_log = !line.trim_ascii_start().starts_with(b"{");
-    let cause = likely_cause(line, error);
-    let log = "stdout is for messages only, so log to stderr";
-    let cause = cause.or(is_log.then_some(log));
-    let cause = cause.map_or(String::new(), |cause| format!("; {cause}"));
+    let cause = likely_cause(line, error)
+        .or(is_log.then_some("stdout is for messages only, so log to stderr"))
+        .map_or(String::new(), |cause| format!("; {cause}"));
     format!("{error}{cause}")
 }
 
-/// The line as Maelstrom's parser takes it, if it goes on after this error. Repeated calls end, as
-/// each one removes a kind of error.
+/// Rewrites the line the way Maelstrom's parser reads it, if it tolerates this error. Each call
+/// removes one kind of error, so repeated calls terminate.
 fn repair(line: &[u8], error: &JsonError) -> Option<Vec<u8>> {
     let is_object = line.trim_ascii_start().starts_with(b"{");
-    match error.expected {
-        "UTF-8" => Some(String::from_utf8_lossy(line).into_owned().into_bytes()),
-        // The first value of a log line may be a number, which is no message either.
-        "the end of the line" if is_object => Some(line[..error.at].to_vec()),
-        "a surrogate pair, not half of one" => match replace_half_pairs(line) {
+    match error.kind() {
+        JsonErrorKind::InvalidUtf8 => Some(String::from_utf8_lossy(line).into_owned().into_bytes()),
+        // A log line may start with a number, which is not a message.
+        JsonErrorKind::TrailingText if is_object => Some(line[..error.at].to_vec()),
+        JsonErrorKind::LoneSurrogate => match replace_lone_surrogates(line) {
             Cow::Owned(repaired) => Some(repaired),
             Cow::Borrowed(_) => None,
         },
@@ -181,8 +179,8 @@ fn repair(line: &[u8], error: &JsonError) -> Option<Vec<u8>> {
     }
 }
 
-/// Replaces each escape that is half a surrogate pair by that of the replacement character.
-fn replace_half_pairs(line: &[u8]) -> Cow<'_, [u8]> {
+/// Replaces each escaped lone surrogate with U+FFFD.
+fn replace_lone_surrogates(line: &[u8]) -> Cow<'_, [u8]> {
     let unit = |at: usize| -> Option<u16> {
         let digits = line.get(at..at + 6)?.strip_prefix(b"\\u")?;
         u16::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()
@@ -191,13 +189,13 @@ fn replace_half_pairs(line: &[u8]) -> Cow<'_, [u8]> {
     while let Some(offset) = line[at..].iter().position(|&byte| byte == b'\\') {
         at += offset;
         at += match (unit(at), unit(at + 6)) {
-            // A high surrogate and a low one make a pair.
+            // A valid pair.
             (Some(0xd800..0xdc00), Some(0xdc00..0xe000)) => 12,
             (Some(0xd800..0xe000), _) => {
                 repaired.to_mut()[at..at + 6].copy_from_slice(b"\\ufffd");
                 6
             }
-            // The character behind a backslash belongs to it, also if it is another backslash.
+            // Skip the escaped character, which may be another backslash.
             _ => 2.min(line.len() - at),
         };
     }
@@ -208,7 +206,7 @@ fn replace_half_pairs(line: &[u8]) -> Cow<'_, [u8]> {
 mod tests {
     use super::*;
 
-    /// The text of `field` in the message that Maelstrom reads from this line.
+    /// The JSON that Maelstrom reads from this line.
     fn read(line: &[u8]) -> Result<String, JsonError> {
         let mut line = line.to_vec();
         loop {
@@ -221,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_read_up_to_the_end_of_its_first_value() {
+    fn text_after_the_first_value_is_ignored() {
         for line in [
             &b"{\"a\":1};"[..],
             b"{\"a\":1}\0",
@@ -233,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_are_no_text_become_the_replacement_character() {
+    fn invalid_unicode_becomes_the_replacement_character() {
         for (line, text) in [
             (&b"[\"a\xffb\"]"[..], "a\u{fffd}b"),
             (br#"["\ud800"]"#, "\u{fffd}"),
@@ -245,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_message_may_have_a_thousand_levels() {
+    fn messages_may_nest_a_thousand_levels_deep() {
         let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
         assert!(read(nested(MAX_DEPTH).as_bytes()).is_ok());
         assert!(read(nested(MAX_DEPTH + 1).as_bytes()).is_err());

@@ -1,16 +1,15 @@
 //! The event loop of a run. It connects the nodes with the network, the clients and the nemesis.
 //!
 //! **Nodes and clock.** A [`Host`] owns both. The nodes are real processes on the real clock, or
-//! [`Node`](hubcast::node::Node)s in memory on a virtual clock. The loop has only lines to the
-//! nodes, lines from the nodes, and a queue of events. So a virtual run is the same as a real one,
-//! without the waiting.
+//! [`Node`](hubcast::node::Node)s in memory on a virtual clock. The loop sees only lines and a
+//! queue of events, so a virtual run is a real one without the waiting.
 //!
 //! **Services.** Maelstrom's services are servers like the nodes, but they run in the engine. Their
 //! messages have the same latency and loss, and are counted in the same way. Faults do not affect
 //! them.
 //!
-//! **Phases.** A run begins with the `init` of all nodes. Then come the load and the final requests.
-//! The file `phases.rs` has the details.
+//! **Phases.** A run initialises all nodes, applies the load, and sends the final requests. See
+//! `phases.rs`.
 //!
 //! **State.** [`Clients`], [`Transport`], [`Faults`] and [`Observations`] each own their state and do
 //! no I/O. The engine's methods connect them to the host, the recording and the event [`Queue`].
@@ -22,11 +21,11 @@ mod events;
 mod explanations;
 mod faults;
 mod inbox;
+pub mod interactive_steps;
 mod lines;
 mod net_log;
 mod network;
 mod observations;
-pub mod orders;
 mod phases;
 mod progress;
 mod requests;
@@ -49,35 +48,33 @@ use clients::{Clients, Request};
 use events::Event;
 use faults::Faults;
 use hubcast::time::Instant;
+use interactive_steps::InteractiveSteps;
 use lines::Outputs;
 use observations::Observations;
-use orders::Orders;
 use progress::Progress;
 use transport::Transport;
 
-/// How long a client waits for an answer, as in Maelstrom.
+/// How long a client waits for a reply, as in Maelstrom.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a node may take to answer `init`, as in Maelstrom. This is enough for the start of a
-/// slow language on a busy machine. For `topology` the usual [`CLIENT_TIMEOUT`] applies.
+/// How long a node may take to reply to `init`, as in Maelstrom. This lets a slow runtime start on
+/// a busy machine. `topology` gets the usual [`CLIENT_TIMEOUT`].
 const INIT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How often the progress line is redrawn.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// A phase of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
     Init,
     Topology,
     Load,
-    /// The time without requests after the load.
+    /// The quiet period after the load.
     Quiet,
-    /// The final requests of the load.
+    /// The workload's final requests.
     Final,
     /// Requests that Maelstrom does not send.
     Extra,
-    /// The requests for the links' counters.
+    /// Fetching link counters.
     Stats,
     Over,
 }
@@ -102,18 +99,17 @@ pub struct Engine<'a> {
     observations: Observations,
     outputs: Outputs,
     counts: Counts,
-    /// The steps of a person, if there is one.
-    pub orders: Option<&'a Orders>,
-    /// Whether the story begins with the person's first step.
-    waits_for_order: bool,
-    /// Whether the nodes [describe](crate::transcript) each event. Then events happen one by one, and the
-    /// run ends with the load.
+    /// The user's input, if the run is interactive.
+    pub interactive_steps: Option<&'a InteractiveSteps>,
+    /// Whether the story's clock waits for the user's first step.
+    waits_for_input: bool,
+    /// Whether the nodes [describe](crate::transcript) each event. If so, events happen one by one,
+    /// and the run ends with the load.
     pub is_described: bool,
     progress: Progress,
 }
 
 impl<'a> Engine<'a> {
-    /// Creates a run that has not begun.
     pub fn new(
         options: &'a Options,
         load: Box<dyn Load>,
@@ -148,8 +144,8 @@ impl<'a> Engine<'a> {
                 ..Counts::default()
             },
             load,
-            orders: None,
-            waits_for_order: false,
+            interactive_steps: None,
+            waits_for_input: false,
             is_described: false,
             progress: Progress::new(show_progress),
         }
@@ -159,7 +155,7 @@ impl<'a> Engine<'a> {
     ///
     /// # Errors
     ///
-    /// [`Failure`] if a node dies, sends a malformed message or does not answer `init`, if a file
+    /// [`Failure`] if a node dies, sends a malformed message or does not reply to `init`, if a file
     /// cannot be written, or if the testbed receives a signal.
     pub fn run(mut self) -> Result<(RunResult, Recording), Failure> {
         let result = self.run_phases();
@@ -169,10 +165,10 @@ impl<'a> Engine<'a> {
             self.recording.flush()?;
             return Err(self.explain_failure(failure));
         }
-        self.record_late_answers()?;
+        self.record_late_replies()?;
         self.recording.flush()?;
         let mut verdict = self.load.verdict();
-        self.explain_old_answers(&mut verdict);
+        self.explain_stale_reads(&mut verdict);
         if self.is_story() {
             verdict
                 .problems
@@ -219,22 +215,22 @@ impl<'a> Engine<'a> {
                 self.handle_due_events()
                     .or_else(|failure| self.check_failure(failure))?;
             }
-            self.follow_orders()?;
+            self.run_interactive_steps()?;
             if self.is_described && self.is_over() {
                 self.end_story()?;
             }
             if self.clients.is_idle() {
                 self.begin_next_phase()?;
                 if matches!(self.phase, Phase::Extra | Phase::Over) {
-                    // There may be no extra requests. Then the next phase begins at once.
+                    // If there are no extra requests, the next phase begins at once.
                     continue;
                 }
             }
-            // The queue is never empty. It has the timeout of each waiting client, and in the other
-            // phases the start of the next phase.
+            // The queue is never empty: it holds either a waiting client's timeout or the start of
+            // the next phase.
             let until = self.queue.next_time().unwrap_or(Instant::ZERO);
-            let until = match self.orders {
-                Some(_) => until.min(self.host.now() + orders::INTERVAL),
+            let until = match self.interactive_steps {
+                Some(_) => until.min(self.host.now() + interactive_steps::INTERVAL),
                 None => until,
             };
             let before = self.host.now();

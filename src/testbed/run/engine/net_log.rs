@@ -1,6 +1,6 @@
-//! The messages on stderr, for `--log-net-send` and `--log-net-recv`.
+//! Logs messages to stderr for `--log-net-send` and `--log-net-recv`.
 //!
-//! A line has the time since the run began, as a node's log has it:
+//! Timestamps count from the start of the run, as in the nodes' logs:
 //!
 //! ```text
 //! net: t=0.105210 send {"src":"n3","dest":"n0","body":{...}}
@@ -15,14 +15,12 @@ use crate::terminal::strip_controls;
 use hubcast::time::Instant;
 
 impl Engine<'_> {
-    /// Shows a message that a node, a service or a client sends.
     pub(super) fn log_send(&self, now: Instant, line: &[u8]) {
         if self.options.log_net_send {
             write_log_line(now, "send", line);
         }
     }
 
-    /// Shows a message that a node, a service or a client receives.
     pub(super) fn log_recv(&self, now: Instant, line: &[u8]) {
         if self.options.log_net_recv {
             write_log_line(now, "recv", line);
@@ -33,6 +31,6 @@ impl Engine<'_> {
 fn write_log_line(now: Instant, event: &str, line: &[u8]) {
     let line = strip_controls(&String::from_utf8_lossy(line.trim_ascii()));
     let text = format!("net: {}{event} {line}\n", time_prefix(now));
-    // The run goes on without a stderr.
+    // A closed stderr must not stop the run.
     let _ = io::stderr().write_all(text.as_bytes());
 }

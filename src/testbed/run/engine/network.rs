@@ -1,4 +1,4 @@
-//! Delivers the messages of nodes to other nodes, to services and to clients.
+//! Routes nodes' messages to other nodes, services and clients.
 
 use super::clients::Request;
 use super::events::{Event, Packet};
@@ -51,7 +51,7 @@ impl Engine<'_> {
         }
         if let Some(dest) = self.transport.find(dest) {
             self.log_send(now, line);
-            // As in Maelstrom, a partition drops the message by the sender's name in it.
+            // As in Maelstrom, partitions go by the message's `src`, whoever wrote it.
             let (writer, src) = (src, sender_index.unwrap_or(src));
             self.count_message(now, src, dest, body);
             self.note_misdirected_reply(src, dest, body);
@@ -80,7 +80,7 @@ impl Engine<'_> {
             let short = self.load.shorten(body).map(|fields| {
                 cluster::line(name, dest, |out| {
                     write_members(&fields, out);
-                    // This field shows which request the node has answered.
+                    // Keep the link to the request.
                     if let Some(reply) = body.get("in_reply_to") {
                         out.value("in_reply_to", reply);
                     }
@@ -103,7 +103,7 @@ impl Engine<'_> {
         self.read_built_in(node)
     }
 
-    /// Sends a message from one server to another. `node` wrote it, or the request that it answers.
+    /// Sends a message from one server to another. `node` wrote it, or the request it replies to.
     fn transmit(
         &mut self,
         now: Instant,
@@ -131,7 +131,7 @@ impl Engine<'_> {
             return Err(Failure::of(node, text));
         }
         for delay in copies.into_iter().flatten() {
-            if self.options.has_accidents() {
+            if self.options.has_quirks() {
                 self.put_in_inbox(now, dest, now + delay, Arrival::Packet(packet.clone()))?;
             } else {
                 self.queue
@@ -141,8 +141,8 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// A service answers a message at once.
-    pub(super) fn answer_as_service(
+    /// Has a service handle a request and reply immediately.
+    pub(super) fn reply_as_service(
         &mut self,
         now: Instant,
         request: Packet,
@@ -160,9 +160,9 @@ impl Engine<'_> {
         };
         let service = request.dest - self.node_ids.len();
         let client = &self.node_ids[request.src];
-        let answer = self.transport.services.answer(service, client, body);
+        let reply = self.transport.services.reply(service, client, body);
         let line = cluster::line(services::NAMES[service], client, |message| {
-            write_fields(&answer, message);
+            write_fields(&reply, message);
             // As in Maelstrom, this is null if the request has no `msg_id`.
             message.value("in_reply_to", body.get("msg_id").unwrap_or(&Json::Null));
         });

@@ -1,4 +1,4 @@
-//! The observer's reads after and during faults, and the nodes' answers to them.
+//! Sends the observer's reads during and after faults, and handles the replies.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub struct Observations {
     pub observer: Observer,
     /// The spread of values during the last fault, until a fault begins or ends.
     pub spread: Option<Spread>,
-    /// When each node was sent the poll that it has yet to answer.
+    /// When each node was sent its outstanding poll.
     pub open_polls: BTreeMap<usize, Instant>,
     /// Whether a story's values are recorded only when the story itself reads them.
     pub is_unpolled: bool,
@@ -38,7 +38,6 @@ impl Observations {
         }
     }
 
-    /// Starts measuring the spread of values during a fault.
     pub fn begin_spread(&mut self, fault: usize) {
         self.spread = Some(Spread::new(fault));
     }
@@ -82,9 +81,9 @@ impl Engine<'_> {
         !self.is_story() && !self.transport.was_used("seq-kv")
     }
 
-    /// Reads from the nodes that have not shown all required values since the end of this fault.
+    /// Reads from the nodes that still lack required values after this fault.
     pub(super) fn observe_recovery(&mut self, now: Instant, fault: usize) -> Result<(), Failure> {
-        // After another fault, its own events continue.
+        // A later fault schedules its own events.
         if self.observations.recovering != Some(fault) || !self.observations.observer.is_active() {
             return Ok(());
         }
@@ -94,7 +93,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Reads from the nodes that have not shown all values accepted during this fault.
+    /// Reads from the nodes that still lack values accepted during this fault.
     pub(super) fn observe_spread(&mut self, now: Instant, fault: usize) -> Result<(), Failure> {
         let Some(mut spread) = self
             .observations
@@ -118,8 +117,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Sends the observer's reads to the `wanted` nodes, except those that have not answered the
-    /// last one.
+    /// Sends the observer's reads to the `wanted` nodes, except those with a read in flight.
     fn send_reads(&mut self, now: Instant, wanted: impl Fn(usize) -> bool) -> Result<(), Failure> {
         let (kind, fields) = self.load.recovery_request();
         for (node, msg_id) in self.observations.observer.next_reads(wanted) {
@@ -146,7 +144,7 @@ impl Engine<'_> {
         })
     }
 
-    /// Handles a node's answer to a read of the observer. An error shows no values.
+    /// Handles the reply to an observer's read. An error counts as no values.
     pub(super) fn handle_observation(
         &mut self,
         now: Instant,
@@ -156,13 +154,13 @@ impl Engine<'_> {
     ) {
         let observer = &mut self.observations.observer;
         if let Some(spread) = &mut self.observations.spread {
-            observer.handle_answer(node, in_reply_to, None);
+            observer.handle_reply(node, in_reply_to, None);
             spread.handle_read(now, node, self.load.shown_values(body).unwrap_or_default());
             return;
         }
         let has_all = self.load.has_required(body);
         if self.observations.recovering.is_some()
-            && observer.handle_answer(node, in_reply_to, has_all)
+            && observer.handle_reply(node, in_reply_to, has_all)
             && let Some(fault) = self.observations.recovering.take()
         {
             let fault = &mut self.counts.faults[fault];
@@ -253,8 +251,8 @@ mod tests {
             output: VecDeque::new(),
             reads: 0,
         };
-        let (result, _) = in_scratch_folder(|folder| {
-            let recording = Recording::create(folder).expect("a recording");
+        let (result, _) = in_scratch_folder(|dir| {
+            let recording = Recording::create(dir).expect("a recording");
             let load = options.create_load();
             let engine = Engine::new(&options, load, &mut nodes, recording, false);
             engine.run().expect("a run")

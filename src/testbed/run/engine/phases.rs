@@ -1,9 +1,9 @@
-//! The phases of a run, and the change from each phase to the next.
+//! The phases of a run, and the transitions between them.
 //!
-//! All nodes answer `init`, and then `topology`. The load runs until the time limit. All faults
-//! end, and the clients send nothing for a while. Then each client sends its final requests, such
-//! as reads of all values. Now the data for the verdict are complete. At last the nodes are asked
-//! for their links' counters, which only the report shows. They may answer anything, or nothing.
+//! The nodes reply to `init`, then to `topology`. The load runs until the time limit, after which
+//! all faults end and the clients go quiet for a while. Each client then sends its final requests,
+//! such as a read of all values, which gives the checker all it needs. Finally, the nodes are asked
+//! for their link counters. These only appear in the report, so any reply, or none, is fine.
 
 use std::time::Duration;
 
@@ -14,11 +14,11 @@ use crate::nodes::Failure;
 use crate::story::Action;
 use hubcast::time::Instant;
 
-/// How often the testbed checks whether the last operations of the load have ended.
+/// How often to check whether the load's last operations have finished.
 const END_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Engine<'_> {
-    /// Begins the next phase if the present one ends with its last answer. All clients are idle.
+    /// Called when all clients are idle. Advances unless the phase ends at a fixed time.
     pub(super) fn begin_next_phase(&mut self) -> Result<(), Failure> {
         match self.phase {
             Phase::Init if self.load.has_topology() => {
@@ -30,7 +30,7 @@ impl Engine<'_> {
                 self.begin_snapshots()
             }
             Phase::Final if !self.is_described && !self.is_story() => self.begin_extra_requests(),
-            // Only hubcast has the request for its links' counters.
+            // Only hubcast supports `stats`.
             Phase::Extra if self.options.bin.is_none() => {
                 self.phase = Phase::Stats;
                 self.ask_nodes(self.options.nodes, &Request::Stats)
@@ -39,7 +39,6 @@ impl Engine<'_> {
                 self.phase = Phase::Over;
                 Ok(())
             }
-            // These phases end at a fixed time.
             Phase::Load | Phase::Quiet | Phase::Over => Ok(()),
         }
     }
@@ -49,10 +48,11 @@ impl Engine<'_> {
         (self.phase, self.load_start) = (Phase::Load, now);
         self.postponed = Duration::ZERO;
         let is_empty = |(_, action): &(Duration, Action)| matches!(action, Action::Say(_));
-        self.waits_for_order = self.orders.is_some() && self.options.steps.iter().all(is_empty);
-        if !self.waits_for_order {
+        self.waits_for_input =
+            self.interactive_steps.is_some() && self.options.steps.iter().all(is_empty);
+        if !self.waits_for_input {
             self.queue
-                .schedule(now + self.options.warm_up, Event::BeginOfStory);
+                .schedule(now + self.options.warm_up, Event::StartOfStory);
         }
         self.clients.next_crash = self.load.crashes().map(|_| now);
         let pause = self.clients.draw_pause(self.options);
@@ -68,7 +68,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Ends the load and all faults. The quiet time begins.
+    /// Ends the load and all faults, and starts the quiet period.
     pub(super) fn end_load(&mut self, now: Instant) -> Result<(), Failure> {
         self.phase = Phase::Quiet;
         self.recording.record_end(now)?;
@@ -80,32 +80,33 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Whether nothing can happen any more during the load.
+    /// Whether the load has nothing left to do.
     pub(super) fn is_over(&self) -> bool {
         let is_awaited = |event: &Event| matches!(event, Event::Deliver(_) | Event::Step(_));
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_awaited)
     }
 
-    /// Ends a run that was described. Its verdict needs a last read from each running node.
+    /// Ends a described run. Its verdict needs a last read from each running node.
     pub(super) fn end_story(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Final;
         self.recording.record_end(self.host.now())?;
         self.clients.cancel_requests(|_| true);
-        match self.is_story() {
-            true => self.read_from_nodes(),
-            false => Ok(()),
+        if self.is_story() {
+            self.read_from_nodes()
+        } else {
+            Ok(())
         }
     }
 
-    /// The time without requests after the load.
     pub(super) fn quiet_time(&self) -> Duration {
-        match self.has_final_phase() {
-            true => self.options.quiet,
-            false => Duration::ZERO,
+        if self.has_final_phase() {
+            self.options.quiet
+        } else {
+            Duration::ZERO
         }
     }
 
-    /// Begins the final requests, unless operations of the load still wait for their answers. These
+    /// Sends the final requests, or tries again later if operations are still in flight. Those will
     /// time out soon.
     pub(super) fn begin_final_phase(&mut self, now: Instant) -> Result<(), Failure> {
         if !self.clients.is_idle() {
@@ -127,7 +128,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Sends the requests for the rules that Maelstrom does not have.
+    /// Sends the requests for checks that Maelstrom lacks.
     fn begin_extra_requests(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Extra;
         match self.load.extra_request() {
@@ -149,12 +150,11 @@ impl Engine<'_> {
         })
     }
 
-    /// Returns the failure if it ends the run. A failure of a node does not, once the data for the
-    /// verdict are complete.
+    /// Returns the failure if it is fatal. Once the checker has all its data, a node's failure is
+    /// not.
     pub(super) fn check_failure(&mut self, failure: Failure) -> Result<(), Failure> {
         match failure.node {
             Some(node) if matches!(self.phase, Phase::Extra | Phase::Stats) => {
-                // The testbed no longer waits for this node's answer.
                 self.clients.cancel_requests(|client| client == node);
                 Ok(())
             }
@@ -162,7 +162,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Whether a quiet time and final requests follow the load. The testbed's own rules need them.
+    /// Whether a quiet period and final requests follow the load. The testbed's own rules need
+    /// them.
     fn has_final_phase(&self) -> bool {
         self.load.has_final_phase() || self.options.is_strict()
     }

@@ -42,7 +42,6 @@ impl Progress {
 }
 
 impl Engine<'_> {
-    /// Redraws the progress line if it is due.
     pub(super) fn draw_progress(&mut self) {
         if !self.progress.take_due() {
             return;

@@ -12,11 +12,11 @@ use crate::workloads::{LocalEnd, Operation};
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
-/// How long the testbed waits for an answer to `stats`. Not every node answers this request.
+/// How long to wait for a reply to `stats`, which not every node supports.
 const STATS_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl Engine<'_> {
-    /// A client sends its next final request, if the load has one.
+    /// Sends a client's next final request, if there is one.
     pub(super) fn begin_final_request(&mut self, client: usize) -> Result<(), Failure> {
         while let Some(operation) = self
             .load
@@ -31,7 +31,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Handles the end of a final request. If the load repeats final requests, the client sends the
+    /// Handles the end of a final request. If the load retries final requests, the client sends the
     /// next one after a pause. Otherwise it does so at once, but only if this one succeeded.
     pub(super) fn end_final_request(
         &mut self,
@@ -40,9 +40,10 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         let client = request.client;
         let Some(repetition) = self.load.repetition() else {
-            return match is_ok {
-                true => self.begin_final_request(client),
-                false => Ok(()),
+            return if is_ok {
+                self.begin_final_request(client)
+            } else {
+                Ok(())
             };
         };
         if let Some(next) = self.clients.pause(request, &repetition, self.host.now()) {
@@ -81,8 +82,8 @@ impl Engine<'_> {
 
     /// Begins the operation that is `due`, if there is one and a client is free.
     ///
-    /// While all clients are busy, one operation waits, and no further ones become due. So a slow
-    /// node gets fewer operations, not the same number later.
+    /// While all clients are busy, one operation waits, and no further ones become due. A slow node
+    /// therefore gets fewer operations rather than a backlog.
     pub(super) fn begin_due_operation(&mut self, due: Instant) -> Result<(), Failure> {
         if !self.clients.take_due_operation() {
             return Ok(());
@@ -105,12 +106,11 @@ impl Engine<'_> {
         self.send_request(client, Request::Operation(operation))
     }
 
-    /// Begins the operation that has waited for a free client, if there is one.
+    /// Begins the operation that was waiting for a free client, if there is one.
     pub(super) fn begin_waiting_operation(&mut self) -> Result<(), Failure> {
         self.begin_due_operation(self.host.now())
     }
 
-    /// Sends a request.
     pub(super) fn send_request(
         &mut self,
         client: usize,
@@ -119,12 +119,12 @@ impl Engine<'_> {
         self.draw_progress();
         let (now, node) = (self.host.now(), self.clients.node_of(client));
         if let Request::Operation(operation)
-        | Request::Further(operation, ..)
+        | Request::FollowUp(operation, ..)
         | Request::Extra(operation) = &mut request
         {
             operation.client = client;
             operation.node.clone_from(&self.node_ids[node]);
-            // Of a story that was described, nothing follows the last reads.
+            // In a described story, nothing follows the last reads.
             let is_final = matches!(self.phase, Phase::Final | Phase::Extra);
             operation.is_final = is_final && !self.is_described;
             operation.begun = self.clients.create_mark(now);
@@ -134,7 +134,7 @@ impl Engine<'_> {
         let timeout = match &request {
             Request::Init => INIT_TIMEOUT,
             Request::Topology | Request::Extra(_) => CLIENT_TIMEOUT,
-            Request::Further(request, ..) => {
+            Request::FollowUp(request, ..) => {
                 self.counts.kinds[request.kind].begun += 1;
                 self.counts.kinds[request.kind].timeout
             }
@@ -164,7 +164,7 @@ impl Engine<'_> {
                 Request::Init => cluster::write_names(body, node, &self.node_ids),
                 Request::Topology => self.write_topology(body),
                 Request::Operation(operation)
-                | Request::Further(operation, ..)
+                | Request::FollowUp(operation, ..)
                 | Request::Extra(operation) => {
                     write_fields(&operation.fields, body);
                 }
@@ -177,19 +177,19 @@ impl Engine<'_> {
         let id = self.transport.next_id();
         self.recording.record_send(now, id, &line)?;
         self.log_send(now, &line);
-        if self.options.has_accidents() {
+        if self.options.has_quirks() {
             return self.put_in_inbox(now, node, now, Arrival::Request(line));
         }
         self.deliver_line(now, node, None, line)
     }
 
-    /// The type of the request's message.
+    /// The request's message type.
     pub(super) fn kind(&self, request: &Request) -> &'static str {
         match request {
             Request::Init => "init",
             Request::Topology => "topology",
             Request::Operation(operation)
-            | Request::Further(operation, ..)
+            | Request::FollowUp(operation, ..)
             | Request::Extra(operation) => self.load.kinds()[operation.kind],
             Request::Stats => "stats",
         }
@@ -200,14 +200,16 @@ impl Engine<'_> {
         let (nodes, topology) = (self.node_ids.len(), self.options.topology);
         body.object("topology", |object| {
             for (index, name) in self.node_ids.iter().enumerate() {
-                let neighbours = topology.neighbours(nodes, index).into_iter();
-                let names = neighbours.map(|other| self.node_ids[other].as_str().into());
+                let names = topology
+                    .neighbours(nodes, index)
+                    .into_iter()
+                    .map(|other| self.node_ids[other].as_str().into());
                 Json::Array(names.map(Json::String).collect()).encode(object.any_field(name));
             }
         });
     }
 
-    /// The time for a client's request is over. Does nothing if it was answered.
+    /// Times out a request, unless it has already completed.
     pub(super) fn handle_client_timeout(
         &mut self,
         now: Instant,
@@ -222,7 +224,7 @@ impl Engine<'_> {
         let unmatched = self.clients[client].unmatched.take();
         let operation = match request {
             Request::Operation(operation) => operation,
-            Request::Further(request, first, _) => {
+            Request::FollowUp(request, first, _) => {
                 self.counts.kinds[request.kind].outcomes.indeterminate += 1;
                 first
             }
@@ -269,8 +271,8 @@ impl Engine<'_> {
         self.counts.problems.add_stricter(text);
     }
 
-    /// A client abandons its last request, because the result of the operation is unknown. With
-    /// most loads Maelstrom closes the client then and continues with a new one.
+    /// Abandons a request whose outcome is unknown. In most workloads, Maelstrom then closes the
+    /// client and continues with a new one.
     pub(super) fn abandon(&mut self, operation: &Operation) {
         if !self.load.has_reusable_clients() {
             let client = &mut self.clients[operation.client];

@@ -1,4 +1,4 @@
-//! Records which values each node holds, for the table on a story's page.
+//! Records which values each node holds, for the table in a story's report.
 //!
 //! A read can change what a node does: it may refresh the node's view of `seq-kv`, or make it ask
 //! its peers. So how much is recorded depends on the node:
@@ -29,7 +29,7 @@ const MAX_WATCHED: usize = 250;
 impl Engine<'_> {
     /// Takes the first snapshot of each node, and starts the polling in `play`.
     pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
-        if self.orders.is_some() {
+        if self.interactive_steps.is_some() {
             self.queue.schedule(self.host.now(), Event::Poll);
         } else if self.is_story() && !self.options.virtual_time {
             self.stop_watching(self.host.now())?;
@@ -37,7 +37,7 @@ impl Engine<'_> {
         (0..self.node_ids.len()).try_for_each(|node| self.read_built_in(node))
     }
 
-    /// Records from now on only what the story itself reads. The page says so, and infers the rest.
+    /// Switches to recording only the story's own reads. The report says so, and infers the rest.
     fn stop_watching(&mut self, now: Instant) -> Result<(), Failure> {
         self.observations.is_unpolled = true;
         Ok(self.recording.record(now, event::Event::Unpolled)?)
@@ -69,7 +69,7 @@ impl Engine<'_> {
         Ok(self.recording.record_values(now, node, values)?)
     }
 
-    /// Polls each running node, unless it may still answer the previous poll.
+    /// Polls each running node, unless it may still reply to the previous poll.
     pub(super) fn poll(&mut self, now: Instant) -> Result<(), Failure> {
         self.queue.schedule(now + POLL_INTERVAL, Event::Poll);
         for node in 0..self.node_ids.len() {

@@ -50,7 +50,7 @@ impl Engine<'_> {
         })
     }
 
-    /// A client sends the request of a step.
+    /// Sends a step's request from this client.
     pub(super) fn send_step(&mut self, client: usize, action: &Action) -> Result<(), Failure> {
         match action.operation(self.options.workload, &mut *self.load, client) {
             Some(operation) => self.send_request(client, Request::Operation(operation)),
@@ -58,8 +58,8 @@ impl Engine<'_> {
         }
     }
 
-    /// Cuts or heals some directions. There is one partition at a time, so the present one ends, and
-    /// the next one has what is cut now.
+    /// Cuts or heals links. Only one partition exists at a time, so this ends the current one and
+    /// starts another with the updated set of cut links.
     fn change_cuts(&mut self, now: Instant, kind: Kind, action: &Action) -> Result<(), Failure> {
         let mut cut = self.transport.partition().iter().copied().collect();
         action.change_cuts(self.node_ids.len(), &mut cut);

@@ -1,8 +1,8 @@
 //! What a run does after the testbed was [suspended](SUSPENSION), as by Ctrl-Z.
 //!
-//! The testbed is the network and the clients, so nothing reached the nodes meanwhile. If everything
-//! overdue happened at once, requests would time out with their replies waiting in a pipe, and the
-//! final reads would overtake the values. So the whole schedule moves back instead.
+//! The testbed is the network and the clients, so nothing reached the nodes in that time. If
+//! everything overdue happened at once, requests would time out with their replies waiting in a
+//! pipe, and the final reads would overtake the values. So the whole schedule moves back instead.
 
 use std::time::Duration;
 

@@ -8,14 +8,13 @@ use crate::tests::in_scratch_folder;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-/// Nodes on a virtual clock that send a request to a service before they answer a client.
+/// Nodes on a virtual clock that send a request to a service before they reply to a client.
 struct ServiceClients {
     service: &'static str,
-    /// Whether n1 answers the requests to n0, and n0 those to n1.
-    has_neighbour_answers: bool,
+    /// Whether n0 and n1 reply to each other's clients.
+    swaps_replies: bool,
     now: Instant,
     sent: VecDeque<(usize, Vec<u8>)>,
-    /// The requests of the clients.
     requests: Vec<Vec<u8>>,
 }
 
@@ -32,7 +31,7 @@ impl Host for ServiceClients {
         let sent = match (kind, body.get("in_reply_to").and_then(Json::as_int)) {
             (Some("ts_ok"), Some(index)) => {
                 let request = &self.requests[index as usize];
-                sender ^= usize::from(self.has_neighbour_answers);
+                sender ^= usize::from(self.swaps_replies);
                 let name = cluster::name(sender);
                 reply(&name, &Json::parse(request).expect("a message"))
             }
@@ -71,27 +70,26 @@ fn reply(name: &str, request: &Json<'_>) -> Vec<u8> {
     let text = |json: &Json<'_>, name| json.get(name).and_then(Json::as_str).map(String::from);
     let body = request.get("body").expect("a body");
     let client = text(request, "src").expect("a sender");
-    cluster::line(name, &client, |answer| {
-        answer.text(
+    cluster::line(name, &client, |out| {
+        out.text(
             "type",
             &format!("{}_ok", text(body, "type").expect("a type")),
         );
-        answer.value("in_reply_to", body.get("msg_id").expect("a number"));
+        out.value("in_reply_to", body.get("msg_id").expect("a number"));
         if let Some(echo) = body.get("echo") {
-            answer.value("echo", echo);
+            out.value("echo", echo);
         }
     })
 }
 
-/// Runs the workload `echo` on nodes that use this service, with these options.
+/// Runs `echo` on nodes that use this service.
 fn run_echo(service: &'static str, words: &str) -> Result<RunResult, Failure> {
     run_echo_with(service, false, words)
 }
 
-/// The same. With `has_neighbour_answers`, the neighbour of a node answers the node's clients.
 fn run_echo_with(
     service: &'static str,
-    has_neighbour_answers: bool,
+    swaps_replies: bool,
     words: &str,
 ) -> Result<RunResult, Failure> {
     let words: Vec<String> = words.split_whitespace().map(String::from).collect();
@@ -102,13 +100,13 @@ fn run_echo_with(
     let options = options.with(&words).expect("options");
     let mut nodes = ServiceClients {
         service,
-        has_neighbour_answers,
+        swaps_replies,
         now: Instant::ZERO,
         sent: VecDeque::new(),
         requests: Vec::new(),
     };
-    in_scratch_folder(|folder| {
-        let recording = Recording::create(folder).expect("a folder for the run");
+    in_scratch_folder(|dir| {
+        let recording = Recording::create(dir).expect("a directory");
         let load = options.create_load();
         let run = Engine::new(&options, load, &mut nodes, recording, false).run();
         run.map(|(result, _)| result)
@@ -116,7 +114,7 @@ fn run_echo_with(
 }
 
 #[test]
-fn a_service_answers_after_two_latencies_and_both_messages_are_between_servers() {
+fn a_service_call_takes_two_latencies_and_two_server_messages() {
     let result = run_echo("lin-tso", "--node-count 5 --latency 100").expect("a run");
     let echo = &result.counts.kinds[0];
     assert!(echo.begun > 100 && echo.outcomes.ok == echo.begun);
@@ -126,7 +124,7 @@ fn a_service_answers_after_two_latencies_and_both_messages_are_between_servers()
 }
 
 #[test]
-fn a_client_accepts_the_answer_of_any_node_as_maelstroms_clients_do() {
+fn clients_accept_a_reply_from_any_node() {
     let result = run_echo_with("lin-tso", true, "--node-count 2").expect("a run");
     let echo = &result.counts.kinds[0];
     assert!(echo.begun > 100 && echo.outcomes.ok == echo.begun);
@@ -146,7 +144,7 @@ fn operations_are_skipped_while_no_client_is_free() {
 }
 
 #[test]
-fn with_a_rate_of_0_the_run_has_its_full_length_and_no_operations() {
+fn rate_0_runs_to_the_time_limit_without_operations() {
     for rate in ["0", "1e-300"] {
         let words = format!("--node-count 3 --nemesis partition --time-limit 60 --rate {rate}");
         let result = run_echo("lin-tso", &words).expect("a run");
@@ -158,12 +156,12 @@ fn with_a_rate_of_0_the_run_has_its_full_length_and_no_operations() {
 }
 
 #[test]
-fn with_maelstroms_accidents_a_request_waits_behind_a_delayed_message() {
+fn with_quirks_a_request_waits_behind_a_delayed_message() {
     let slowest = |accidents: &str| {
         let words = format!("--node-count 2 --concurrency 4n --latency 100 {accidents}");
         let result = run_echo("lin-tso", &words).expect("a run");
         let latency = &result.counts.kinds[0].latency;
-        latency.iter().max().expect("an answer").as_millis()
+        latency.iter().max().expect("a reply").as_millis()
     };
     assert_eq!(slowest("--accidents no"), 200);
     let slowest = slowest("--accidents yes");
@@ -182,7 +180,7 @@ fn the_first_fault_begins_with_the_load() {
 }
 
 #[test]
-fn partitions_do_not_affect_services_but_their_messages_can_be_lost() {
+fn services_are_affected_by_loss_but_not_by_partitions() {
     let cuts = "--node-count 5 --nemesis partition --nemesis-interval 1";
     let result = run_echo("lin-tso", cuts).expect("a run");
     assert!(result.counts.faults.len() > 5);
@@ -193,7 +191,7 @@ fn partitions_do_not_affect_services_but_their_messages_can_be_lost() {
 }
 
 #[test]
-fn a_message_to_an_unknown_service_ends_the_run_and_the_error_lists_all_services() {
+fn an_unknown_service_ends_the_run_and_lists_the_valid_ones() {
     let failure = run_echo("big-kv", "--node-count 1").expect_err("no such service");
     let words = "dest is not a node, client or service (lin-kv, seq-kv, lww-kv, lin-tso)";
     assert!(failure.text.contains(words), "{}", failure.text);
@@ -201,7 +199,7 @@ fn a_message_to_an_unknown_service_ends_the_run_and_the_error_lists_all_services
 }
 
 #[test]
-fn lww_kv_stays_divided_only_with_an_explicit_accidents_yes() {
+fn lww_kv_diverges_only_with_all_quirks() {
     let misses = |words: &str| {
         let words: Vec<String> = words.split_whitespace().map(String::from).collect();
         let options = Options::new(Job::Test).with(&words).expect("options");
@@ -211,9 +209,8 @@ fn lww_kv_stays_divided_only_with_an_explicit_accidents_yes() {
             .iter()
             .position(|name| *name == "lww-kv")
             .expect("a service");
-        let mut ask = |body: &str| {
-            services.answer(lww_kv, "n0", &Json::parse(body.as_bytes()).expect("JSON"))
-        };
+        let mut ask =
+            |body: &str| services.reply(lww_kv, "n0", &Json::parse(body.as_bytes()).expect("JSON"));
         ask(r#"{"type":"write","key":"x","value":1}"#);
         (0..200)
             .map(|_| ask(r#"{"type":"read","key":"x"}"#))
@@ -225,7 +222,7 @@ fn lww_kv_stays_divided_only_with_an_explicit_accidents_yes() {
 }
 
 #[test]
-fn a_pause_excuses_a_late_reply_without_an_explicit_accidents_yes() {
+fn a_pause_excuses_a_late_reply_except_with_all_quirks() {
     let unread_nodes = |accidents: &str| {
         let words = "--bin node --node-count 2 --rate 5 --time-limit 60 --nemesis pause";
         let result = run_echo("lin-tso", &format!("{words} {accidents}")).expect("a run");

@@ -1,5 +1,5 @@
-//! The state of the network between the servers. A *server* is a node or a service; the indices of
-//! the services follow those of the nodes.
+//! The state of the network between the servers. A *server* is a node or a service; services are
+//! numbered after the nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -49,7 +49,7 @@ impl Transport {
         let mut names = options.node_ids();
         names.extend(services::NAMES.map(String::from));
         let mut services = Services::new(options.seed);
-        if options.has_accidents() {
+        if options.has_quirks() {
             services.disable_monotonic_reads();
         }
         if options.has_all_quirks() {
@@ -72,7 +72,6 @@ impl Transport {
         }
     }
 
-    /// The index of the server with this name.
     pub fn find(&self, name: &str) -> Option<usize> {
         self.indices.get(name).copied()
     }
@@ -119,13 +118,11 @@ impl Transport {
         &self.partition
     }
 
-    /// Starts a partition.
     pub fn cut(&mut self, directions: Vec<(usize, usize)>) {
         self.network.cut(&directions);
         self.partition = directions;
     }
 
-    /// Ends the current partition.
     pub fn heal(&mut self) {
         self.network.heal(&std::mem::take(&mut self.partition));
     }
@@ -146,7 +143,6 @@ impl Transport {
         self.bytes_in_flight -= packet.line.len();
     }
 
-    /// Whether more than [`MAX_IN_FLIGHT`] bytes are in flight.
     pub fn is_overloaded(&self) -> bool {
         self.bytes_in_flight > MAX_IN_FLIGHT
     }
@@ -172,7 +168,7 @@ impl Transport {
             Some("delta") => {
                 server.delta += 1;
                 let values = body.get("values").and_then(Json::as_array).unwrap_or(&[]);
-                // A `delta` of another program may have different fields.
+                // Another program's `delta` may have different fields.
                 let offset = body.get("offset").and_then(Json::as_int);
                 if let Some(Ok(offset)) = offset.map(u64::try_from) {
                     let high = self.stream_ends.entry((src, dest)).or_default();
@@ -181,7 +177,7 @@ impl Transport {
                     *high = (*high).max(end);
                 }
             }
-            // Other types are those of other programs. They count only in the total.
+            // Other programs' message types count only towards the total.
             _ => {}
         }
     }

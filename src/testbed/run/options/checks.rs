@@ -1,4 +1,4 @@
-//! Reads the options of a run, and refuses options that contradict each other.
+//! Parses a run's options and rejects contradictory ones.
 
 use hubcast::config::UsageError;
 
@@ -7,7 +7,7 @@ use super::{Concurrency, HELP, Options, WORKLOAD, accepted, node_config};
 use crate::args::{self, caller};
 use crate::workloads::{self, Group};
 
-/// The maximum number of nodes with real processes. Each needs three pipes and three threads.
+/// The most nodes that can run as processes. Each needs three pipes and three threads.
 const MAX_PROCESSES: usize = 500;
 
 /// The error if `--virtual` is combined with another program or with `--maelstrom`.
@@ -16,20 +16,19 @@ pub const NOT_IN_MEMORY: &str = "--virtual runs hubcast in memory, so it cannot 
      with --bin target/release/flood or target/release/star, unless that names a file of your own.)";
 
 impl Options {
-    /// Returns these options, changed by the arguments.
+    /// Applies command-line arguments to these options.
     ///
     /// # Errors
     ///
-    /// [`UsageError`] for an unknown option, a missing or bad value, and options that contradict
-    /// each other.
+    /// [`UsageError`] for an unknown option, a missing or bad value, or contradictory options.
     pub fn with(mut self, args: &[String]) -> Result<Options, UsageError> {
         let mut nodes = NodeOptions::default();
         let mut node_options = Vec::new();
-        let (mut words, behind) = args::parse_with_words(&accepted(), args, |given| {
-            if args::find_head(HELP, given.name).is_some() {
-                return self.set(given, &mut nodes);
+        let (mut words, trailing) = args::parse_with_words(&accepted(), args, |arg| {
+            if args::find_option(HELP, arg.name).is_some() {
+                return self.set(arg, &mut nodes);
             }
-            node_options.extend([given.name, given.value].map(String::from));
+            node_options.extend([arg.name, arg.value].map(String::from));
             Ok(())
         })?;
         nodes.apply(&mut self)?;
@@ -38,13 +37,16 @@ impl Options {
         {
             return Err(args::unexpected_word(HELP, word));
         }
-        self.node_args = [&words, &node_options, behind].concat();
+        self.node_args = [&words, &node_options, trailing].concat();
         if self.bin.is_none() {
-            // Other code looks for hubcast's options by their names.
+            // Other code finds hubcast's options by name, so split `--name=value`.
             let parts = |arg: &str| if arg.starts_with("--") { 2 } else { 1 };
-            let args = self.node_args.iter();
-            let args = args.flat_map(|arg| arg.splitn(parts(arg), '='));
-            self.node_args = args.map(String::from).collect();
+            self.node_args = self
+                .node_args
+                .iter()
+                .flat_map(|arg| arg.splitn(parts(arg), '='))
+                .map(String::from)
+                .collect();
         } else {
             // Another program may not know them, so the user is told where they went.
             words.extend(node_options);
@@ -70,29 +72,28 @@ impl Options {
             .as_ref()
             .is_none_or(|program| program.is_built_in() && self.is_broadcast());
         if self.virtual_time && (self.maelstrom || !can_run_in_memory) {
-            return refuse(caller::adapt_text(NOT_IN_MEMORY));
+            return reject(caller::adapt_text(NOT_IN_MEMORY));
         }
         if !self.stall.is_zero() && (!self.virtual_time || self.bin.is_some()) {
-            return refuse("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");
+            return reject("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");
         }
         if self.log_stderr && self.virtual_time {
-            return refuse(
+            return reject(
                 "nodes in memory have no stderr: drop --log-stderr or --virtual, or read the \
                  run's node-logs/",
             );
         }
         if !self.virtual_time && self.nodes > MAX_PROCESSES {
-            return refuse(format!(
+            return reject(format!(
                 "a run with more than {MAX_PROCESSES} nodes needs --virtual"
             ));
         }
         Ok(())
     }
 
-    /// Checks the options of the nemesis.
     fn check_faults(&self) -> Result<(), UsageError> {
         if self.volatile && !self.may_kill_nodes() {
-            return refuse(
+            return reject(
                 "--volatile is for crash and --nemesis kill; in other runs, nodes keep no \
                  journals anyway",
             );
@@ -101,11 +102,14 @@ impl Options {
             return Ok(());
         };
         if self.nemesis.is_empty() {
-            return refuse("--nemesis-kind is for runs with a --nemesis");
+            return reject("--nemesis-kind is for runs with a --nemesis");
         }
-        let mut tools = self.nemesis.iter();
-        match tools.find(|tool| !tool.kinds().contains(&kind)) {
-            Some(tool) => refuse(format!(
+        match self
+            .nemesis
+            .iter()
+            .find(|tool| !tool.kinds().contains(&kind))
+        {
+            Some(tool) => reject(format!(
                 "--nemesis-kind takes {} for {}, not '{kind}'",
                 tool.kinds().join(", "),
                 tool.name()
@@ -114,13 +118,12 @@ impl Options {
         }
     }
 
-    /// Checks the number of clients.
     fn check_clients(&self) -> Result<(), UsageError> {
         let concurrency = self.concurrency.name();
         if let Some(Group { clients, reason }) = workloads::entry(self.workload).group
             && !self.clients().is_multiple_of(clients * self.nodes)
         {
-            return refuse(format!(
+            return reject(format!(
                 "--concurrency {concurrency} does not work with {}: {reason}, so, as in \
                  Maelstrom, it needs a multiple of {} ({clients}n, {}n and so on)",
                 self.workload.name(),
@@ -131,13 +134,13 @@ impl Options {
         Ok(())
     }
 
-    /// Checks the arguments of hubcast. Those of another program are unknown.
+    /// Validates hubcast's arguments. Another program's are opaque.
     fn check_node_args(&self) -> Result<(), UsageError> {
         if self.bin.is_some() {
             return Ok(());
         }
         if self.node_args.iter().any(|arg| arg == WORKLOAD) {
-            return refuse(format!(
+            return reject(format!(
                 "{WORKLOAD} cannot follow --, because the testbed sets it; use -w NAME before --"
             ));
         }
@@ -145,6 +148,6 @@ impl Options {
     }
 }
 
-fn refuse(text: impl Into<String>) -> Result<(), UsageError> {
+fn reject(text: impl Into<String>) -> Result<(), UsageError> {
     Err(UsageError(text.into()))
 }

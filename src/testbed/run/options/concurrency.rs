@@ -2,20 +2,18 @@
 
 use hubcast::config::{self, UsageError};
 
-/// The maximum number of clients of a run, and of each node.
+/// The limit for both forms of `--concurrency`.
 const MAX_CLIENTS: u64 = 100_000;
 
 /// The number of clients: `10` means ten, `2n` means two for each node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Concurrency {
-    /// The number of all clients.
     All(usize),
-    /// The number of clients for each node.
     EachNode(usize),
 }
 
 impl Concurrency {
-    /// Reads the value of `--concurrency`.
+    /// Parses `--concurrency`.
     pub(super) fn parse(text: &str) -> Result<Concurrency, UsageError> {
         let (number, concurrency): (_, fn(usize) -> Concurrency) = match text.strip_suffix('n') {
             Some(number) => (number, Concurrency::EachNode),

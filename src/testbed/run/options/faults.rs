@@ -1,4 +1,4 @@
-//! The schedule of faults that a run's options ask for, and the seed that makes it count.
+//! Builds a run's fault schedule, and picks a seed that makes it effective.
 
 use super::{Job, Options};
 use crate::world::nemesis::{Kind, Nemesis, Tool, separates_nodes};
@@ -19,14 +19,14 @@ impl Options {
         if self.has_decisive_partitions {
             nemesis.with_decisive_partitions(self.nodes, self.time_limit)
         } else if self.has_jepsens_partitions() {
-            nemesis.with_jepsens_partitions()
+            nemesis.with_jepsen_partitions()
         } else {
             nemesis
         }
     }
 
-    /// Whether the random partitions are of Jepsen's kinds alone. They are where the run stands for
-    /// one of Maelstrom, or tests a node that was written for it. `--nemesis-kind` has the others.
+    /// Whether to use only Jepsen's kinds of partition. That is the case if the run stands in for
+    /// Maelstrom or tests a node written for it. `--nemesis-kind` can select the others.
     pub fn has_jepsens_partitions(&self) -> bool {
         let is_maelstroms = matches!(self.job, Job::Test | Job::Challenge(_));
         self.nemesis_kind.is_none() && (is_maelstroms || self.has_other_processes())
@@ -49,7 +49,7 @@ impl Options {
                 .any(can_separate)
     }
 
-    /// The seeds of the runs of `--test-count`, without end.
+    /// An endless sequence of seeds for `--test-count`.
     pub(super) fn seeds(&self) -> impl Iterator<Item = u64> {
         let chooses_seed = self.chooses_seed();
         let choose = move |from: u64| {

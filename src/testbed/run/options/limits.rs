@@ -1,4 +1,4 @@
-//! How the options change the limits of a run: those of the challenges, and hubcast's own promise.
+//! How options affect the challenges' limits and hubcast's latency target.
 
 use std::time::Duration;
 
@@ -9,16 +9,15 @@ use super::{Job, Options, node_config};
 use crate::nodes::stalls;
 use crate::world::network::Distribution;
 
-/// The promise of hubcast, and the limit for latencies that follows from it.
+/// hubcast's latency target, and the limits that follow from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Promise {
+pub struct LatencyTarget {
     /// The time within which a value must reach all nodes.
     pub within: Duration,
-    /// The part of this time that the network takes for the way from leaf to leaf.
+    /// The network's share of that time, from leaf to leaf.
     pub network: Duration,
-    /// The maximum latency with which a run passes; `None` if the run is not checked. The promise
-    /// holds only with constant latency, without faults and stalls, and if the network is fast
-    /// enough for it.
+    /// The highest latency that passes; `None` if it is not checked. The target holds only on a
+    /// fast enough network with constant latency and no faults or stalls.
     pub allowed: Option<Duration>,
     /// The same for the values of the first round trip. The hub has not measured the network yet,
     /// and may batch them for a sixth of the target however little time the network leaves.
@@ -26,7 +25,7 @@ pub struct Promise {
 }
 
 impl Options {
-    /// Whether the network differs from that of the challenges. Then their limits do not apply.
+    /// Whether the network differs from the challenges', so that their limits do not apply.
     pub fn has_other_network(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
         !self.nemesis.is_empty()
@@ -38,11 +37,11 @@ impl Options {
             || self.network.latency_dist != defaults.network.latency_dist
     }
 
-    /// Whether the nodes or the load have other settings than by default. Then only the limits of
-    /// challenge 3e decide whether the run passes. The report also shows those of 3d.
+    /// Whether the nodes or the load have non-default settings. If so, only challenge 3e's limits
+    /// decide the verdict, though the report also shows 3d's.
     ///
-    /// For hubcast, the log level and the journal's folder do not count. For another program, the
-    /// meaning of its arguments is unknown, so all of them count.
+    /// hubcast's log level and data directory do not count. Another program's arguments are opaque,
+    /// so they all do.
     pub fn is_tuned(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
         let has_node_settings = match self.bin {
@@ -63,14 +62,13 @@ impl Options {
         forced.unwrap_or_else(|| tree::default_hubs(self.nodes))
     }
 
-    /// The promise of hubcast; `None` for another program.
-    pub fn promise(&self) -> Option<Promise> {
+    /// Returns `None` for programs other than hubcast.
+    pub fn latency_target(&self) -> Option<LatencyTarget> {
         if self.bin.is_some() {
             return None;
         }
         let config = node_config(&self.node_args).ok()?;
-        // The way from leaf to leaf goes over the root. If there are other hubs, it goes over two of
-        // them, too.
+        // The path from leaf to leaf crosses the root, and two more hubs if there are several.
         let hops = match self.hubs().min(self.nodes) {
             1 => self.nodes.min(3) as u32 - 1,
             _ => 4,
@@ -86,14 +84,14 @@ impl Options {
         let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
         // The messages of all other nodes may arrive at an inbox at the same time.
         let inbox = self.network.service * (self.nodes as u32 - 1);
-        // Real processes are a little late. (The threads of Maelstrom are later at times.)
+        // Real processes run a little late. (Maelstrom's threads can be later still.)
         let machine = if self.virtual_time {
             Duration::ZERO
         } else {
             stalls::MARGIN
         };
         let guess = Duration::from_millis(within.as_millis() as u64 / 6);
-        Some(Promise {
+        Some(LatencyTarget {
             within,
             network,
             allowed: is_checked.then_some(within + inbox + machine),

@@ -29,7 +29,7 @@ use crate::world::topology::Topology;
 pub use checks::NOT_IN_MEMORY;
 pub use concurrency::Concurrency;
 
-/// The help for all options of a run. It also tells the parser which options exist.
+/// Help text for the run options. It also tells the parser which options exist.
 pub const HELP: &str = include_str!("../../cli/run-options.txt");
 
 /// The text that lists every option that a run accepts: its own, then the node's.
@@ -37,32 +37,29 @@ pub fn accepted() -> String {
     HELP.to_owned() + &args::node_options()
 }
 
-/// The default seed.
 pub const DEFAULT_SEED: u64 = 1;
 
-/// The mean time from the start or end of a fault to the next one, as in Maelstrom.
+/// The mean time between nemesis steps (a fault starting or ending), as in Maelstrom.
 const NEMESIS_INTERVAL: Duration = Duration::from_secs(10);
 
-/// The same time in `partition`.
+/// The nemesis interval for `partition`.
 ///
-/// There are five partitions in its 20 s. Each is long enough for most links to become suspect: this
-/// takes 1.6 s, at 100 ms and with the default promise. The time after each is long enough for the
-/// recovery, which takes 0.6 s.
+/// This fits five partitions into 20 s. Each lasts long enough for most links to become suspect
+/// (1.6 s at 100 ms latency and the default target), and leaves time for the 0.6 s recovery.
 const PARTITION_INTERVAL: Duration = Duration::from_secs(2);
 
-/// The same time in `crash`.
+/// The nemesis interval for `crash`.
 ///
-/// There are twenty starts and ends in its 30 s. So there are several faults of each of the three
-/// tools, and time for most recoveries.
+/// This fits twenty steps into 30 s: several faults of each of the three types, with time for most
+/// recoveries.
 const CRASH_INTERVAL: Duration = Duration::from_millis(1500);
 
-/// The mean time from the end of a node's stall to its next one.
+/// The mean gap between a node's stalls.
 ///
 /// Each of 25 nodes has about ten stalls in a run of 20 s, and two nodes rarely stall at the same
 /// time.
 const STALL_EVERY: Duration = Duration::from_secs(2);
 
-/// The option of hubcast with the name of the workload.
 const WORKLOAD: &str = "--workload";
 
 /// A kind of run, with its own defaults and limits.
@@ -78,12 +75,12 @@ pub enum Job {
     Workload,
     /// Any workload, with the command line and the defaults of Maelstrom.
     Test,
-    /// The challenge of Gossip Glomers with this number, with its own limits.
+    /// The Gossip Glomers challenge with this number, and its limits.
     Challenge(&'static str),
 }
 
 impl Job {
-    /// The name of the command.
+    /// The command's name.
     pub fn name(self) -> &'static str {
         match self {
             Job::Efficient => "efficient",
@@ -96,34 +93,29 @@ impl Job {
     }
 }
 
-/// The options of a run. They determine the whole run, if it is in virtual time.
+/// The options of a run. They fully determine a virtual run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The kind of run.
     pub job: Job,
-    /// The workload.
     pub workload: Name,
-    /// The number of nodes.
     pub nodes: usize,
-    /// The names of the nodes; `None`: n0, n1 and so on.
+    /// Node names; `None` means n0, n1 and so on.
     pub names: Option<Vec<String>>,
-    /// The time of the load. No operation starts after it.
+    /// How long new operations are started.
     pub time_limit: Duration,
-    /// The maximum number of runs, one after the other.
+    /// How many runs to do at most.
     pub test_count: u64,
-    /// Operations a second.
+    /// Operations per second.
     pub rate: f64,
-    /// The number of clients.
     pub concurrency: Concurrency,
-    /// Whether the command line has the number of clients.
+    /// Whether `--concurrency` was given.
     pub has_concurrency: bool,
     /// The share of operations that must succeed, from 0 to 1.
     pub availability: f64,
     /// The limits for random keys and transactions.
-    pub draws: workloads::Draws,
+    pub draws: workloads::KeyDistribution,
     /// The models that transactions must follow; `None`: the workload's default.
     pub consistency: Option<Consistency>,
-    /// The network between the nodes.
     pub network: NetworkConfig,
     /// The neighbours that the nodes are advised to use.
     pub topology: Topology,
@@ -131,26 +123,24 @@ pub struct Options {
     pub nemesis: Vec<Tool>,
     /// The kind of all faults; `None`: random kinds.
     pub nemesis_kind: Option<&'static str>,
-    /// The mean time from the start or end of a fault to the next one.
+    /// The mean time between nemesis steps.
     pub nemesis_interval: Duration,
     /// Whether the partitions must expose a node that cannot tolerate them, whatever the seed: they
     /// separate nodes, and the last one lasts until the load ends.
     pub has_decisive_partitions: bool,
-    /// The maximum time for which a node gets no processor.
+    /// The longest simulated CPU stall.
     pub stall: Duration,
-    /// The mean time from the end of a node's stall to its next one.
+    /// The mean gap between a node's stalls.
     pub stall_every: Duration,
-    /// The steps of a story, each with its time after the beginning of the load. They replace the
-    /// random operations and faults.
+    /// A story's steps, timed from the start of the load. They replace random operations and
+    /// faults.
     pub steps: Vec<(Duration, Action)>,
-    /// When the story begins, after the beginning of the load. The steps before warm the
-    /// cluster up.
+    /// When the story begins, relative to the load. Earlier steps warm up the cluster.
     pub warm_up: Duration,
-    /// The time without load before the final reads.
+    /// The quiet period before the final reads.
     pub quiet: Duration,
-    /// The seed of all random choices.
     pub seed: u64,
-    /// Whether the command line has `--seed`.
+    /// Whether `--seed` was given.
     pub has_seed: bool,
     /// The node's program; `None`: hubcast, next to the testbed.
     pub bin: Option<Program>,
@@ -159,12 +149,11 @@ pub struct Options {
     /// Whether a program other than hubcast must follow the rules that are stricter than
     /// Maelstrom's.
     pub strict: bool,
-    /// Whether the run imitates side effects of how Maelstrom is built; `None`: only for processes
-    /// of another program than hubcast.
+    /// Whether to imitate Maelstrom's quirks. By default, only other programs' processes get them.
     pub accidents: Option<bool>,
-    /// Whether the real Maelstrom carries out the run.
+    /// Whether to use the real Maelstrom.
     pub maelstrom: bool,
-    /// Whether the nodes' stderr is printed to stderr.
+    /// Whether the nodes' stderr is forwarded to the testbed's.
     pub log_stderr: bool,
     /// Whether the report includes reply times, link counters and other details.
     pub verbose: bool,
@@ -172,23 +161,22 @@ pub struct Options {
     pub log_net_send: bool,
     /// Whether each message is printed to stderr when it is received.
     pub log_net_recv: bool,
-    /// The options of Maelstrom on the command line that have no effect.
+    /// Maelstrom options that were given but have no effect.
     pub without_effect: Vec<&'static str>,
     /// The options as the user typed them, without `--seed`, `--test-count` and `--verbose`.
     pub typed: Vec<String>,
     /// The arguments for the nodes: `words`, and those after `--`.
     pub node_args: Vec<String>,
-    /// The words that belong to no option. As in Maelstrom, the program of `--bin` gets them.
+    /// Positional arguments. As in Maelstrom, they go to the `--bin` program.
     pub words: Vec<String>,
     /// Whether nodes keep no journals, even if they are killed.
     pub volatile: bool,
-    /// The folder of the nodes' journals, if the run has chosen one.
+    /// The journal directory, if the run has chosen one.
     pub data_dir: Option<String>,
 }
 
 impl Options {
-    /// The defaults: those of Maelstrom for [`Job::Test`], and those of the challenges 3d and 3e for
-    /// all other kinds of runs.
+    /// Maelstrom's defaults for [`Job::Test`], and those of challenges 3d and 3e otherwise.
     pub fn new(job: Job) -> Options {
         let is_test = job == Job::Test;
         Options {
@@ -206,7 +194,7 @@ impl Options {
             concurrency: Concurrency::EachNode(1),
             has_concurrency: false,
             availability: if job == Job::Efficient { 1.0 } else { 0.0 },
-            draws: workloads::Draws::default(),
+            draws: workloads::KeyDistribution::default(),
             consistency: None,
             network: NetworkConfig {
                 latency: Duration::from_millis(if is_test { 0 } else { 100 }),
@@ -250,8 +238,8 @@ impl Options {
         }
     }
 
-    /// The options of one of the runs of `--test-count`. `index` starts at 0. Each run has its own
-    /// seed, so no two runs are the same. `test` may [skip seeds](Options::chooses_seed).
+    /// The options for run `index` of `--test-count`, counting from 0. Each run has its own seed,
+    /// and `test` may [skip seeds](Options::chooses_seed).
     pub fn nth_run(&self, index: u64) -> Options {
         Options {
             test_count: 1,
@@ -260,7 +248,6 @@ impl Options {
         }
     }
 
-    /// The arguments of the node's program.
     pub fn program_args(&self) -> Vec<String> {
         let mut args = Vec::new();
         // hubcast's default is broadcast, and another program may not have the option.
@@ -273,19 +260,17 @@ impl Options {
             args.extend([WORKLOAD, self.workload.name()].map(String::from));
         }
         args.extend_from_slice(&self.node_args);
-        if let Some(folder) = &self.data_dir {
-            args.extend([DATA_DIR.into(), folder.clone()]);
+        if let Some(dir) = &self.data_dir {
+            args.extend([DATA_DIR.into(), dir.clone()]);
         }
         args
     }
 
-    /// The names of the nodes.
     pub fn node_ids(&self) -> Vec<String> {
         let default = || (0..self.nodes).map(cluster::name).collect();
         self.names.clone().unwrap_or_else(default)
     }
 
-    /// The number of clients.
     pub fn clients(&self) -> usize {
         match self.concurrency {
             Concurrency::All(clients) => clients,
@@ -299,13 +284,12 @@ impl Options {
         Some(self.consistency.unwrap_or(usual))
     }
 
-    /// Creates the load of the run.
     pub fn create_load(&self) -> Box<dyn Load> {
         let models = self.consistency().unwrap_or_default();
         workloads::create(self.workload, models, self.draws, self.nodes)
     }
 
-    /// Whether the workload is `broadcast`. The limits are for this workload only.
+    /// Only `broadcast` has limits.
     pub fn is_broadcast(&self) -> bool {
         self.workload == Name::Broadcast
     }
@@ -316,9 +300,9 @@ impl Options {
         self.strict || self.bin.is_none()
     }
 
-    /// Whether the run imitates side effects of how Maelstrom is built. They concern late answers,
-    /// delayed messages, and old states of `seq-kv`.
-    pub fn has_accidents(&self) -> bool {
+    /// Whether the run imitates Maelstrom's quirks, which affect late replies, delayed messages and
+    /// stale `seq-kv` reads.
+    pub fn has_quirks(&self) -> bool {
         self.accidents.unwrap_or(self.has_other_processes())
     }
 
@@ -329,12 +313,12 @@ impl Options {
         self.accidents == Some(true)
     }
 
-    /// Whether the nodes are processes of another program than hubcast.
+    /// Whether the nodes are processes of a program other than hubcast.
     fn has_other_processes(&self) -> bool {
         self.bin.is_some() && !self.virtual_time
     }
 
-    /// Whether the run prints lines to stderr. Then a progress line there would be in the way.
+    /// Whether the run prints lines to stderr, where a progress line would be in the way.
     pub fn logs_to_stderr(&self) -> bool {
         self.log_stderr || self.log_net_send || self.log_net_recv
     }
@@ -351,7 +335,7 @@ impl Options {
         }
     }
 
-    /// Whether the run must choose a folder for the nodes' journals.
+    /// Whether the run must choose a directory for the nodes' journals.
     pub fn needs_data_dir(&self) -> bool {
         let is_given = self.given_data_dir().is_some();
         // Another program may not have the option.
@@ -363,11 +347,11 @@ impl Options {
     }
 }
 
-/// The settings of hubcast with these arguments.
+/// Parses hubcast's arguments.
 ///
 /// # Errors
 ///
-/// [`UsageError`] if hubcast refuses them.
+/// [`UsageError`] if hubcast rejects them.
 pub fn node_config(args: &[String]) -> Result<Config, UsageError> {
     match config::parse_args(args) {
         Ok(config::Command::Run(config)) => Ok(config),

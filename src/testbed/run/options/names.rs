@@ -1,4 +1,4 @@
-//! The texts that name a run: its title, its command line, and its folder.
+//! A run's title, command line and directory.
 
 use super::{Job, Options};
 use crate::args::caller;
@@ -15,7 +15,7 @@ impl Options {
         }
     }
 
-    /// The command that repeats the run, with its seed.
+    /// The command that reproduces the run, with its seed.
     pub fn command_line(&self) -> String {
         let mut words = vec![self.job.name()];
         match self.job {
@@ -35,7 +35,7 @@ impl Options {
         caller::adapt_text("./run.sh ") + &words.join(" ")
     }
 
-    /// The path of the run's folder in the folder of all runs.
+    /// The run's directory, relative to the store.
     pub fn folder(&self) -> String {
         match self.job {
             Job::Workload => format!("workload-{}", self.workload.name()),

@@ -9,7 +9,7 @@ use hubcast::config::UsageError;
 use hubcast::message::clip;
 
 use super::Options;
-use crate::args::Given;
+use crate::args::Arg;
 use crate::args::{caller, text};
 use crate::nodes::{cluster, describe_path};
 use crate::world::services;
@@ -37,15 +37,13 @@ pub struct NodeOptions {
 }
 
 impl NodeOptions {
-    /// Reads `--node-count`.
-    pub fn set_count(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        self.count = Some(given.whole(1, MAX_NODES as u64)? as usize);
+    pub fn set_count(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        self.count = Some(arg.integer(1, MAX_NODES as u64)? as usize);
         Ok(())
     }
 
-    /// Reads `--nodes`.
-    pub fn set_list(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        let list = given.text()?;
+    pub fn set_list(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        let list = arg.text()?;
         if let Ok(count) = list.trim().parse::<u64>() {
             return Err(UsageError(format!(
                 "--nodes takes comma-separated names; did you mean --node-count {count}?"
@@ -55,15 +53,14 @@ impl NodeOptions {
         Ok(())
     }
 
-    /// Reads one `--node`.
-    pub fn add_single(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        self.singles.extend(parse_names("--node", [given.text()?])?);
+    pub fn add_single(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        self.singles.extend(parse_names("--node", [arg.text()?])?);
         Ok(())
     }
 
     /// Reads `--nodes-file`: one name per line. Blank lines and `#` comments are skipped.
-    pub fn read_file(&mut self, given: Given<'_>) -> Result<(), UsageError> {
-        let path = caller::find_path(Path::new(given.text()?));
+    pub fn read_file(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
+        let path = caller::find_path(Path::new(arg.text()?));
         let source = format!("--nodes-file {}", describe_path(&path));
         let text = read_text(&path).map_err(|why| UsageError(format!("{source}: {why}")))?;
         let lines = text.lines().filter(|line| !line.trim().starts_with('#'));
@@ -170,7 +167,7 @@ mod tests {
     use crate::run::options::Job;
     use crate::tests::in_scratch_folder;
 
-    /// The node names that this command line gives, or its error.
+    /// The node names from this command line.
     fn names(line: &str) -> Result<String, String> {
         let args: Vec<String> = line.split(' ').map(String::from).collect();
         let options = Options::new(Job::Test)
@@ -219,9 +216,9 @@ mod tests {
 
     #[test]
     fn a_nodes_file_is_read_however_an_editor_saved_it() {
-        in_scratch_folder(|folder| {
-            std::fs::create_dir_all(folder).expect("a folder");
-            let path = folder.join("nodes");
+        in_scratch_folder(|dir| {
+            std::fs::create_dir_all(dir).expect("a directory");
+            let path = dir.join("nodes");
             let read = |bytes: &[u8]| {
                 std::fs::write(&path, bytes).expect("a file");
                 names(&format!("--nodes z --nodes-file {}", path.display()))

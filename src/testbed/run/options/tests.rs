@@ -11,7 +11,7 @@ fn options(line: &str) -> Options {
 }
 
 #[test]
-fn arguments_after_two_dashes_go_to_the_nodes() {
+fn arguments_after_a_double_dash_go_to_the_nodes() {
     let options = options("efficient --node-count 50 --rate 200 -- --within-ms 300");
     assert_eq!((options.nodes, options.rate), (50, 200.0));
     assert_eq!(options.node_args, ["--within-ms", "300"]);
@@ -26,7 +26,7 @@ fn partition_has_a_nemesis_and_efficient_has_none() {
 }
 
 #[test]
-fn other_programs_and_maelstroms_runs_get_only_jepsens_partitions_unless_a_kind_is_chosen() {
+fn other_programs_default_to_jepsens_partitions() {
     for line in [
         "partition --bin ./my-node",
         "workload kafka --bin ./my-node --nemesis partition",
@@ -44,7 +44,7 @@ fn other_programs_and_maelstroms_runs_get_only_jepsens_partitions_unless_a_kind_
 }
 
 #[test]
-fn crash_needs_a_folder_for_journals_unless_an_option_excludes_it() {
+fn crash_needs_a_data_dir_by_default() {
     assert_eq!(options("crash").nemesis, Tool::ALL);
     assert!(options("crash").needs_data_dir());
     for line in [
@@ -77,7 +77,7 @@ fn only_hubcast_gets_its_workload_as_an_argument() {
 }
 
 #[test]
-fn the_command_line_has_the_options_as_they_were_typed_and_the_seed() {
+fn the_command_line_keeps_typed_options_and_adds_the_seed() {
     for line in [
         "efficient --seed 1",
         "workload g-set --node-count 3 --seed 2",
@@ -109,12 +109,12 @@ fn the_command_line_has_the_options_as_they_were_typed_and_the_seed() {
 }
 
 #[test]
-fn test_takes_maelstroms_command_line_and_has_its_defaults() {
+fn test_uses_maelstroms_options_and_defaults() {
     let plain = options("test -w broadcast --bin ./node");
     assert_eq!((plain.nodes, plain.rate, plain.clients()), (5, 5.0, 5));
     assert_eq!(plain.time_limit, Duration::from_secs(60));
     assert_eq!(plain.network.latency, Duration::ZERO);
-    assert!(plain.has_accidents() && plain.nemesis.is_empty());
+    assert!(plain.has_quirks() && plain.nemesis.is_empty());
     let line = "test --workload=kafka --bin ./node --node-count=2 --concurrency 2n \
                 --time-limit 20 --rate 1000 --log-stderr --log-net-send --log-net-recv";
     let kafka = options(line);
@@ -147,7 +147,7 @@ fn each_run_of_a_test_count_has_its_own_seed_and_command_line() {
 }
 
 #[test]
-fn the_number_of_clients_is_the_same_as_in_maelstrom() {
+fn client_counts_match_maelstrom() {
     let clients = |line: &str| options(line).clients();
     assert_eq!(clients("efficient"), 25);
     assert_eq!(clients("workload echo --concurrency 2n --node-count 3"), 6);
@@ -178,21 +178,21 @@ fn faults_change_the_network_and_node_options_tune_the_run() {
     assert!(options("partition").has_other_network());
 }
 
-/// The promise, and the maximum latency with which the run passes. Unit: milliseconds.
-fn promise(line: &str) -> Option<(f64, Option<f64>)> {
+/// The latency target and the highest latency that passes, in milliseconds.
+fn target(line: &str) -> Option<(f64, Option<f64>)> {
     let ms = |time: Duration| time.as_secs_f64() * 1e3;
-    let promise = options(line).promise()?;
-    Some((ms(promise.within), promise.allowed.map(ms)))
+    let target = options(line).latency_target()?;
+    Some((ms(target.within), target.allowed.map(ms)))
 }
 
 #[test]
-fn the_promise_limits_latencies_only_on_a_steady_and_fast_network() {
+fn the_target_is_enforced_only_on_a_fast_steady_network() {
     let line = "efficient --virtual";
-    assert_eq!(promise(line), Some((400.0, Some(400.0))));
-    assert_eq!(promise("efficient"), Some((400.0, Some(410.0))));
+    assert_eq!(target(line), Some((400.0, Some(400.0))));
+    assert_eq!(target("efficient"), Some((400.0, Some(410.0))));
     let line = "efficient --virtual --service-ms 0.5 -- --within-ms 585";
     assert_eq!(
-        promise(line),
+        target(line),
         Some((585.0, Some(597.0))),
         "24 messages in an inbox"
     );
@@ -206,14 +206,18 @@ fn the_promise_limits_latencies_only_on_a_steady_and_fast_network() {
         "efficient --latency 201 --node-count 2",
         "efficient -- --hubs 5 --within-ms 399",
     ] {
-        assert_eq!(promise(line).map(|promise| promise.1), Some(None), "{line}");
+        assert_eq!(target(line).map(|target| target.1), Some(None), "{line}");
     }
-    assert_eq!(promise("efficient --bin other"), None);
+    assert_eq!(target("efficient --bin other"), None);
 }
 
 #[test]
-fn the_network_takes_fewer_hops_without_a_second_leaf_and_more_with_several_hubs() {
-    let network = |line: &str| options(line).promise().map(|p| p.network.as_millis());
+fn hop_count_depends_on_the_number_of_leaves_and_hubs() {
+    let network = |line: &str| {
+        options(line)
+            .latency_target()
+            .map(|p| p.network.as_millis())
+    };
     assert_eq!(network("efficient --node-count 1"), Some(0));
     assert_eq!(network("efficient --node-count 2"), Some(100));
     assert_eq!(network("efficient"), Some(200));

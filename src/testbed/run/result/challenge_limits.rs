@@ -1,4 +1,4 @@
-//! The limits of the challenges.
+//! The challenges' limits, and warnings about a run.
 
 use super::{RunResult, Validity};
 use crate::causes::Cause;
@@ -6,16 +6,15 @@ use crate::run::options::{Job, Options};
 use crate::workloads::plural;
 use crate::world::nemesis::Tool;
 
-/// The limits of a challenge of Gossip Glomers. All measured values must be below them.
+/// A Gossip Glomers challenge's limits, all exclusive.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The name of the challenge.
     pub name: &'static str,
-    /// The limit of messages between servers per operation.
+    /// Messages between servers per operation.
     pub messages_per_op: f64,
-    /// The limit of the median stable latency. Unit: milliseconds.
+    /// Median stable latency, in milliseconds.
     pub median: u64,
-    /// The limit of the maximum stable latency. Unit: milliseconds.
+    /// Maximum stable latency, in milliseconds.
     pub maximum: u64,
 }
 
@@ -47,7 +46,7 @@ pub fn limits(options: &Options) -> &'static [Limits] {
     }
 }
 
-/// The limits that `results.json` and the page compare with the run, also if they do not apply.
+/// The limits that `results.json` and the report show, even if they do not apply.
 pub fn compared(options: &Options) -> &'static [Limits] {
     match options.job {
         Job::Efficient | Job::Partition | Job::Crash if options.is_broadcast() => {
@@ -57,9 +56,8 @@ pub fn compared(options: &Options) -> &'static [Limits] {
     }
 }
 
-/// The [`limits`] that decide whether the run passes. If the node or the load has other settings
-/// than the standard ones, only those of 3e do. Maelstrom has no limits, so none decides for a node
-/// that is judged by Maelstrom's rules alone.
+/// The [`limits`] that decide whether the run passes. With non-default node or load settings, only
+/// 3e's do. Maelstrom has no limits, so none apply to a node checked by its rules alone.
 pub fn deciding(options: &Options) -> &'static [Limits] {
     match limits(options) {
         _ if options.job == Job::Test && !options.is_strict() => &[],
@@ -68,17 +66,17 @@ pub fn deciding(options: &Options) -> &'static [Limits] {
     }
 }
 
-/// How many messages per operation are normal in any cluster: a node that waits for other nodes or
-/// services may need some tens, and so may a few nodes that exchange all their values now and then.
+/// Up to this many messages per operation are normal in any cluster. Waiting for peers or services
+/// can take dozens, and so can periodic full-state exchange among a few nodes.
 const MANY_MESSAGES: f64 = 100.0;
 
-/// The share of the operations below which clients have begun too few.
+/// Warn if clients reach less than this share of the requested rate.
 const FEW_OPERATIONS: f64 = 0.5;
 
 impl RunResult {
-    /// What a reader of the verdict should know even if the run passes, one sentence for each.
+    /// What the user should know even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
-        let mut warnings: Vec<String> = self.describe_needless_messages().into_iter().collect();
+        let mut warnings: Vec<String> = self.describe_excess_messages().into_iter().collect();
         let causes = self.causes.iter().filter(|_| !self.fails());
         warnings.extend(causes.map(Cause::to_string));
         warnings.extend(self.describe_slow_clients());
@@ -123,24 +121,24 @@ impl RunResult {
         })
     }
 
-    /// Describes how many messages the nodes send, if these are far more than any protocol needs.
-    fn describe_needless_messages(&self) -> Option<String> {
+    /// Warns if the nodes send far more messages than any protocol needs.
+    fn describe_excess_messages(&self) -> Option<String> {
         let nodes = self.options.nodes as f64;
         let (count, all) = (self.messages_per_op?, nodes * (nodes - 1.0));
         (count > all.max(MANY_MESSAGES)).then(|| {
-            let bill = self
-                .bill
+            let breakdown = self
+                .breakdown
                 .as_ref()
-                .map_or(String::new(), |bill| format!("; {bill}"));
+                .map_or(String::new(), |breakdown| format!("; {breakdown}"));
             format!(
                 "{count:.0} messages per operation; {all} are enough for each node to send each \
-                 operation to all others{bill}"
+                 operation to all others{breakdown}"
             )
         })
     }
 
-    /// Describes how many operations the clients began, if these are far fewer than they should have.
-    /// Such a run tests less than it seems to.
+    /// Warns if the clients fell far short of the requested rate, as the run then tests less than
+    /// it seems to.
     fn describe_slow_clients(&self) -> Option<String> {
         let seconds = self.options.time_limit.as_secs_f64();
         let begun = self.counts.ops as f64 / seconds;

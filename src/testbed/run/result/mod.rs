@@ -1,7 +1,6 @@
 //! The result of a run, from the testbed or from the real Maelstrom.
 //!
-//! It is made once, when the run ends. The module `show` writes it as text, as `results.json`, and
-//! on the page.
+//! It is built once, when the run ends. `show` renders it as text, `results.json` and HTML.
 
 mod challenge_limits;
 mod counts;
@@ -14,7 +13,7 @@ mod tests;
 use std::time::Duration;
 
 use super::options::{Job, Options};
-use crate::causes::{Bill, Cause};
+use crate::causes::{Cause, MessageBreakdown};
 use crate::workloads::{CheckId, Problems, Role, Rule, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts};
@@ -30,34 +29,30 @@ pub const QUANTILES: [(&str, f64); 5] = [
     ("p100", 1.0),
 ];
 
-/// Whether the nodes kept the promises of the workload.
+/// Whether the nodes met the workload's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Validity {
-    /// They did.
     Valid,
-    /// They broke at least one.
     NotValid,
     /// A checker gave up, and there is no other problem.
     Undecided,
 }
 
-/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct RunResult {
-    /// The options of the run.
     pub options: Options,
-    /// Whether the nodes kept the promises of the workload.
+    /// Whether the nodes met the workload's guarantees.
     pub validity: Validity,
-    /// The problems because of which the run is not valid, one sentence each.
+    /// Why the run is invalid, one sentence each.
     pub problems: Vec<String>,
-    /// The causes of the problems about items, the most frequent first. There are none if the run is
-    /// valid, or if no cause was found.
+    /// What caused the problems with items, most frequent first. Empty if the run is valid or no
+    /// cause was found.
     pub causes: Vec<Cause>,
     /// The command that traces the slowest value, if a latency is over its limit.
     pub trace_command: Option<String>,
-    /// What the messages between the nodes were for. Only for somebody's node, with values that are
-    /// recognised in the messages.
-    pub bill: Option<Bill>,
+    /// What the messages between nodes were for. Only for a user's node whose values can be
+    /// recognised in its messages.
+    pub breakdown: Option<MessageBreakdown>,
     /// Messages between servers per client operation; `None` if there was no operation.
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
@@ -67,17 +62,18 @@ pub struct RunResult {
     /// The share of successful operations; `None` if there was none, or if Maelstrom itself has
     /// checked it.
     pub availability: Option<f64>,
-    /// The findings of the checker. Maelstrom keeps its own.
+    /// The checker's findings. Maelstrom keeps its own.
     pub verdict: Verdict,
-    /// The counts and measurements. There are none from Maelstrom.
+    /// Empty for a run of the real Maelstrom.
     pub counts: Counts,
 }
 
 impl RunResult {
-    /// The result of a run with these counts and this verdict of the checker.
     pub fn new(options: &Options, counts: Counts, verdict: Verdict) -> RunResult {
-        let kinds = counts.kinds.iter();
-        let operations = kinds.filter(|kind| kind.role != Role::SubRequest);
+        let operations = counts
+            .kinds
+            .iter()
+            .filter(|kind| kind.role != Role::SubRequest);
         let outcomes = || operations.clone().map(|kind| kind.outcomes);
         let all: u64 = outcomes().map(|outcomes| outcomes.all()).sum();
         let ok: u64 = outcomes().map(|outcomes| outcomes.ok).sum();
@@ -87,15 +83,19 @@ impl RunResult {
             (true, false) => Validity::Undecided,
             (false, _) => Validity::NotValid,
         };
-        let undecided = verdict.undecided.iter();
-        problems.extend(undecided.map(|text| format!("not decided: {text}")));
+        problems.extend(
+            verdict
+                .undecided
+                .iter()
+                .map(|text| format!("not decided: {text}")),
+        );
         RunResult {
             options: options.clone(),
             validity,
             problems,
             causes: Vec::new(),
             trace_command: None,
-            bill: None,
+            breakdown: None,
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),
             stable_latency: quantiles(&verdict.stable_latencies()),
@@ -139,8 +139,10 @@ impl RunResult {
 
     /// Whether the run fails because too few operations succeeded.
     pub fn lacks_successes(&self) -> bool {
-        let mut required = self.counts.kinds_with(Role::Required);
-        let has_few = required.any(|kind| kind.outcomes.ok < kind.outcomes.all());
+        let has_few = self
+            .counts
+            .kinds_with(Role::Required)
+            .any(|kind| kind.outcomes.ok < kind.outcomes.all());
         let has_no_witness = self.validity == Validity::NotValid && self.causes.is_empty();
         !self.is_available()
             || (has_few && has_no_witness && self.verdict.problems.items().is_empty())
@@ -151,7 +153,7 @@ impl RunResult {
         self.is_available_by(self.options.is_strict())
     }
 
-    /// The replies that clients could not use, if they are no problems.
+    /// Unusable replies, unless they are already listed as problems.
     pub fn useless_replies(&self) -> Vec<String> {
         match self.validity {
             Validity::NotValid => Vec::new(),
@@ -159,8 +161,8 @@ impl RunResult {
         }
     }
 
-    /// The mistakes that do not make the run invalid because only the testbed has a rule against
-    /// them, one sentence each.
+    /// Violations of the testbed's stricter rules that do not invalidate this run, one sentence
+    /// each.
     pub fn stricter_notes(&self) -> Vec<String> {
         if self.options.is_strict() {
             return Vec::new();
@@ -173,8 +175,7 @@ impl RunResult {
         notes
     }
 
-    /// The median and the maximum latency of the load's first kind of operation, for clients;
-    /// `None` if it is not known.
+    /// The median and maximum client latency of the workload's first kind of operation, if known.
     pub fn client_latency(&self) -> Option<[Duration; 2]> {
         let sorted = self.counts.kinds.first()?.sorted_latency();
         Some([quantile(&sorted, 0.5)?, quantile(&sorted, 1.0)?])
@@ -182,8 +183,12 @@ impl RunResult {
 
     /// The median of all measured recoveries.
     pub fn median_recovery(&self) -> Option<Duration> {
-        let faults = self.counts.faults.iter();
-        let mut times: Vec<Duration> = faults.filter_map(|each| each.recovery).collect();
+        let mut times: Vec<Duration> = self
+            .counts
+            .faults
+            .iter()
+            .filter_map(|fault| fault.recovery)
+            .collect();
         times.sort_unstable();
         let upper = quantile(&times, 0.5)?;
         // There are few faults, so with an even number the two middle ones can be far apart.
@@ -196,8 +201,8 @@ impl RunResult {
     }
 }
 
-/// The problems because of which a run is not valid, one sentence each. Those that may explain the
-/// others come first. `checked` are the problems of the checker that are listed, all or some.
+/// Why a run is invalid, one sentence each, with likely root causes first. `checked` selects which
+/// of the checker's problems to list.
 fn violations(
     options: &Options,
     counts: &Counts,
@@ -206,11 +211,14 @@ fn violations(
 ) -> Vec<String> {
     let is_strict = options.is_strict();
     let broken = |checked: &Problems| {
-        let all = [checked, &counts.problems].map(|all| all.select(Rule::deciding(is_strict)));
-        all.concat()
+        [checked, &counts.problems]
+            .map(|all| all.select(Rule::deciding(is_strict)))
+            .concat()
     };
-    let kinds = counts.kinds.iter();
-    let useless_kinds = kinds.filter(|kind| kind.outcomes.ok == 0 && kind.outcomes.all() > 0);
+    let useless_kinds = counts
+        .kinds
+        .iter()
+        .filter(|kind| kind.outcomes.ok == 0 && kind.outcomes.all() > 0);
     let is_required = |kind: &KindCounts| kind.role == Role::Required;
     let is_valid = broken(&verdict.problems).is_empty() && !useless_kinds.clone().any(is_required);
     if is_valid {
@@ -220,8 +228,8 @@ fn violations(
             Vec::new()
         };
     }
-    // A kind of which no operation succeeded may explain the other problems, also if the workload
-    // does not need it.
+    // An operation that never succeeded may explain the other problems, even if the workload does
+    // not require it.
     let mut causes: Vec<String> = Vec::new();
     let mut problems = Vec::new();
     for kind in useless_kinds.filter(|kind| kind.role != Role::Optional) {
@@ -235,16 +243,14 @@ fn violations(
     problems
 }
 
-/// The problem of nodes that never send each other a message, although clients expect from each node
-/// what the others were given.
+/// Reports nodes that never talk to each other, in a workload that requires replication.
 pub(super) fn silence(options: &Options, counts: &Counts) -> Option<String> {
     let is_silent = options.nodes > 1 && counts.server.total == 0;
     let text = "the nodes sent no messages, so nothing was replicated";
     (entry(options.workload).needs_messages && is_silent).then(|| text.into())
 }
 
-/// The replies that clients could not use, one sentence for each mistake that is not
-/// `quoted` elsewhere.
+/// One sentence for each kind of unusable reply that is not already `quoted`.
 fn useless_replies(counts: &Counts, verdict: &Verdict, quoted: &[String]) -> Vec<String> {
     [&counts.problems, &verdict.problems]
         .map(|problems| problems.select_except(&[Rule::UselessReply], quoted))

@@ -42,13 +42,11 @@ pub enum Metric {
 /// A measured figure, compared with its limit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Check {
-    /// What was measured.
     pub metric: Metric,
     /// The figure over the whole run, stalls included.
     pub measured: f64,
     /// The figure must stay below this. It may also equal a latency target.
     pub limit: f64,
-    /// The result of the comparison.
     pub outcome: Outcome,
 }
 
@@ -74,7 +72,6 @@ impl Check {
 }
 
 impl RunResult {
-    /// The verdict on the run.
     pub fn outcome(&self) -> Outcome {
         if self.is_available() && self.lacks_polls_after_stalls() {
             return Outcome::Inconclusive;
@@ -85,7 +82,6 @@ impl RunResult {
         worst(&self.checks())
     }
 
-    /// Whether the verdict is [`Outcome::Pass`].
     pub fn passes(&self) -> bool {
         self.outcome() == Outcome::Pass
     }
@@ -101,14 +97,14 @@ impl RunResult {
         !self.fails() && !self.sends_too_much()
     }
 
-    /// Whether the nodes send more messages than a limit that decides allows.
+    /// Whether the nodes exceed an enforced message limit.
     pub fn sends_too_much(&self) -> bool {
         self.checks()
             .iter()
             .any(|check| check.metric == Metric::Messages && check.outcome != Outcome::Pass)
     }
 
-    /// Whether a latency limit decides, but no value became stable.
+    /// Whether a latency limit is enforced, but no value became stable.
     pub fn lacks_latency(&self) -> bool {
         self.stable_latency.is_none() && !deciding(&self.options).is_empty()
     }
@@ -117,12 +113,15 @@ impl RunResult {
     /// target is not held against a run if stalls can explain why it was missed.
     pub fn checks(&self) -> Vec<Check> {
         let mut checks = self.check_limits(deciding(&self.options));
-        let target = self.check_target().into_iter();
-        checks.extend(target.filter(|check| check.outcome != Outcome::Inconclusive));
+        checks.extend(
+            self.check_target()
+                .into_iter()
+                .filter(|check| check.outcome != Outcome::Inconclusive),
+        );
         checks
     }
 
-    /// The verdict on the figures by one challenge's limits.
+    /// The verdict under one challenge's limits.
     pub fn outcome_by(&self, limits: &Limits) -> Outcome {
         match self.stable_latency {
             Some(_) => worst(&self.check_limits(&[*limits])),
@@ -139,11 +138,11 @@ impl RunResult {
         let median = self.stable_latency.map(|[_, median, ..]| median as f64);
         let max = self.stable_latency.map(|[.., max]| max as f64);
         [
-            check(Metric::Messages, self.messages_per_op, |each| {
-                each.messages_per_op
+            check(Metric::Messages, self.messages_per_op, |limits| {
+                limits.messages_per_op
             }),
-            check(Metric::Median, median, |each| each.median as f64),
-            check(Metric::Maximum, max, |each| each.maximum as f64),
+            check(Metric::Median, median, |limits| limits.median as f64),
+            check(Metric::Maximum, max, |limits| limits.maximum as f64),
         ]
         .into_iter()
         .flatten()
@@ -160,6 +159,9 @@ impl RunResult {
 }
 
 fn worst(checks: &[Check]) -> Outcome {
-    let outcomes = checks.iter().map(|check| check.outcome);
-    outcomes.max().unwrap_or(Outcome::Pass)
+    checks
+        .iter()
+        .map(|check| check.outcome)
+        .max()
+        .unwrap_or(Outcome::Pass)
 }

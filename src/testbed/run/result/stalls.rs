@@ -18,13 +18,12 @@ const MIN_AFTERMATH: Duration = Duration::from_secs(1);
 /// How many stalls can delay the median value: it crosses two links and is read once.
 const MAX_MEDIAN_STALLS: f64 = 3.0;
 
-/// How often an eager node is assumed to retransmit to a stalled peer. Unit: milliseconds.
+/// How often an eager node is assumed to retransmit to a stalled peer, in milliseconds.
 const RETRY_INTERVAL: f64 = 100.0;
 
 /// The effect that the machine's stalls may have had on a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct StallEffect {
-    /// The length of the longest stall.
     pub longest: Duration,
     /// The share of the values that a stall may have delayed, above 0 and at most 1.
     pub share: f64,
@@ -74,9 +73,13 @@ impl RunResult {
     /// for at least [`MIN_AFTERMATH`] in total.
     pub(super) fn lacks_polls_after_stalls(&self) -> bool {
         let has_stalled = |&[begun, ended]: &[Instant; 2]| {
-            let stalls = self.counts.stalls.iter();
-            let during = stalls.filter(|stall| begun < stall.end && stall.start() < ended);
-            during.map(|stall| stall.time).sum::<Duration>() >= MIN_AFTERMATH
+            self.counts
+                .stalls
+                .iter()
+                .filter(|stall| begun < stall.end && stall.start() < ended)
+                .map(|stall| stall.time)
+                .sum::<Duration>()
+                >= MIN_AFTERMATH
         };
         let (problems, timeouts) = (&self.verdict.problems, &self.counts.final_timeouts);
         let rules = Rule::deciding(self.options.is_strict());
@@ -98,8 +101,10 @@ impl RunResult {
 /// before that the nodes had not recovered.
 fn is_affected(options: &Options, stalls: &[Stall], value: &StableItem) -> bool {
     let &StableItem { known, latency, .. } = value;
-    let promised = options.promise().map(|promise| promise.within);
-    let aftermath = promised.unwrap_or_default().max(MIN_AFTERMATH);
-    let mut stalls = stalls.iter();
-    stalls.any(|stall| stall.start() <= known + latency && known <= stall.end + aftermath)
+    let aftermath = options
+        .latency_target()
+        .map_or(MIN_AFTERMATH, |target| target.within.max(MIN_AFTERMATH));
+    stalls
+        .iter()
+        .any(|stall| stall.start() <= known + latency && known <= stall.end + aftermath)
 }

@@ -1,8 +1,8 @@
 //! Checks hubcast's own latency target.
 //!
-//! Until the hub has measured a round trip, it has to guess how long it may batch. Where the network
-//! takes nearly all of the target, the guess is too long, so the values of the first round trip have
-//! a limit of their own, `Promise::allowed_at_first`.
+//! Until the hub has measured a round trip, it has to guess how long it may batch. Where the
+//! network takes nearly all of the target, the guess is too long, so the values of the first round
+//! trip have a limit of their own, `LatencyTarget::allowed_at_first`.
 
 use std::time::Duration;
 
@@ -13,7 +13,8 @@ impl RunResult {
     /// Compares the latencies with hubcast's latency target; empty if that is not checked. The first
     /// round trip is checked separately only if it needs its higher limit.
     pub fn check_target(&self) -> Vec<Check> {
-        let (Some(target), Some([.., max])) = (self.options.promise(), self.stable_latency) else {
+        let (Some(target), Some([.., max])) = (self.options.latency_target(), self.stable_latency)
+        else {
             return Vec::new();
         };
         let (Some(allowed), Some(at_first)) = (target.allowed, target.allowed_at_first) else {

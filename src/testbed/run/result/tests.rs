@@ -5,7 +5,7 @@ use crate::workloads::StableItem;
 use crate::world::nemesis::Tool;
 use hubcast::time::Instant;
 
-/// The result of a valid run with these options and this maximum latency.
+/// A valid run with this maximum latency.
 fn result(max: u64, options: &Options) -> RunResult {
     RunResult {
         messages_per_op: Some(1.0),
@@ -25,7 +25,7 @@ fn options(args: &str) -> Options {
 }
 
 #[test]
-fn a_run_with_a_maximum_above_the_promise_fails_and_the_verdict_has_both_times() {
+fn missing_the_target_fails_and_reports_both_times() {
     let options = options("");
     assert!(result(400, &options).passes() && !result(401, &options).passes());
     let text = result(401, &options).verdict_text(Layout::FILE);
@@ -41,7 +41,7 @@ fn a_run_with_a_maximum_above_the_promise_fails_and_the_verdict_has_both_times()
 }
 
 #[test]
-fn a_run_that_a_checker_gave_up_is_not_decided_and_fails() {
+fn a_run_is_undecided_and_fails_if_a_checker_gives_up() {
     let outputs = |problems: &[&str]| {
         let mut verdict = Verdict {
             undecided: vec!["key 3 has too many orders".into()],
@@ -65,7 +65,7 @@ fn a_run_that_a_checker_gave_up_is_not_decided_and_fails() {
 }
 
 #[test]
-fn a_run_fails_if_fewer_operations_succeed_than_the_user_requires() {
+fn a_run_fails_below_the_required_availability() {
     let with_95_percent = |availability| {
         let options = Options {
             availability,
@@ -89,7 +89,7 @@ fn a_run_fails_if_fewer_operations_succeed_than_the_user_requires() {
 }
 
 #[test]
-fn the_table_shows_the_promise_also_if_the_network_makes_it_impossible() {
+fn the_table_shows_the_target_even_if_it_is_impossible() {
     let text = result(390, &options("--within-ms 585")).metrics_table(Layout::FILE);
     let last = text.lines().next_back();
     assert_eq!(last, Some("latency target             585 ms  met"));
@@ -97,11 +97,11 @@ fn the_table_shows_the_promise_also_if_the_network_makes_it_impossible() {
     let text = impossible.metrics_table(Layout::FILE);
     let row = "150 ms  impossible: the network takes 200 ms\n";
     assert!(text.ends_with(row), "{text}");
-    assert!(impossible.passes(), "no node could keep this promise");
+    assert!(impossible.passes(), "no node could meet this target");
 }
 
-/// The result of a run on a machine with these stalls: the end and the length of each, in
-/// milliseconds. There are ten values, 1 s apart. The last one is late.
+/// A run with these stalls, each as (end, length) in milliseconds. It has ten values, 1 s apart,
+/// and the last one is late.
 fn stalled(options: &Options, stalls: &[(u64, u64)]) -> RunResult {
     let at = Instant::from_millis;
     let latency = |value| Duration::from_millis(if value == 9 { 700 } else { 300 });
@@ -134,7 +134,7 @@ const BRIEF: Layout = Layout {
 };
 
 #[test]
-fn stalls_that_cannot_have_changed_the_verdict_need_verbose() {
+fn harmless_stalls_are_shown_only_with_verbose() {
     for (job, stall, outcome) in [
         (Job::Partition, (9300, 20), Outcome::Pass),
         (Job::Partition, (9300, 2000), Outcome::Pass),
@@ -197,12 +197,14 @@ fn a_run_passes_if_stalls_explain_why_it_missed_only_the_target() {
 fn with_late_value(latency: u64, late_at: u64, took: u64) -> RunResult {
     let mut options = options("");
     options.network.latency = Duration::from_millis(latency);
-    let stable = [(1000, 390), (late_at, took), (5000, 390), (8000, 390)];
-    let stable = stable.map(|(known, latency)| StableItem {
-        value: known as i64,
-        known: Instant::from_millis(known),
-        latency: Duration::from_millis(latency),
-    });
+    let stable =
+        [(1000, 390), (late_at, took), (5000, 390), (8000, 390)].map(|(known, latency)| {
+            StableItem {
+                value: known as i64,
+                known: Instant::from_millis(known),
+                latency: Duration::from_millis(latency),
+            }
+        });
     let verdict = Verdict {
         stable: stable.into(),
         ..Verdict::default()
@@ -247,7 +249,7 @@ fn a_stall_explains_only_the_late_values_near_it() {
 const FREQUENT_STALLS: [(u64, u64); 4] = [(1000, 20), (3000, 20), (5000, 20), (7000, 20)];
 
 #[test]
-fn a_late_value_is_inconclusive_only_if_a_stall_may_have_delayed_it() {
+fn a_late_value_is_inconclusive_only_near_a_stall() {
     let stalled = |stalls: &[(u64, u64)]| stalled(&Options::new(Job::Efficient), stalls);
     assert_eq!(stalled(&[]).outcome(), Outcome::Fail);
     assert_eq!(stalled(&[(2500, 20)]).outcome(), Outcome::Fail);
@@ -309,7 +311,7 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
 }
 
 #[test]
-fn the_limits_of_the_challenges_do_not_decide_under_maelstroms_own_command() {
+fn test_enforces_challenge_limits_only_with_strict() {
     let line = "--node-count 25 --rate 100 --latency 100 --bin ./node";
     let args: Vec<String> = line.split(' ').map(String::from).collect();
     let options = Options::new(Job::Test).with(&args).expect("options");
@@ -325,7 +327,7 @@ fn the_limits_of_the_challenges_do_not_decide_under_maelstroms_own_command() {
 }
 
 #[test]
-fn the_median_of_an_even_number_of_recoveries_lies_between_the_middle_two() {
+fn median_recovery_averages_the_middle_two() {
     let median = |times: &[u64]| {
         let mut result = result(390, &options(""));
         result.counts.faults.extend(times.iter().map(|&time| Fault {

@@ -1,4 +1,4 @@
-//! The steps that a person orders while a run goes on.
+//! Steps that the user enters during a run.
 
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::Duration;
@@ -11,71 +11,68 @@ use crate::story::Action;
 use crate::world::network::DropReason;
 use hubcast::time::Instant;
 
-/// How often a run looks for orders.
+/// How often a run checks for input.
 pub const INTERVAL: Duration = Duration::from_millis(10);
 
-/// What a person orders.
 #[derive(Debug)]
-pub enum Order {
+pub enum InteractiveStep {
     Step(Action),
-    /// The message with this `id` in the recording is lost, wherever it is now.
+    /// Drops the in-flight message with this `id` in the recording.
     Lose(u64),
-    /// A client of each node reads all values. The [journey](crate::causes) of a value needs this.
+    /// Reads every node's values, for a value's [trace](crate::causes).
     Read,
-    /// The run ends.
     End,
 }
 
-/// Where the run answers an order: with its time in the story, or with the reason why it has no effect.
-pub type Answer = Sender<Result<Duration, String>>;
+/// Receives a step's time in the story, or the reason why it had no effect.
+pub type StepReply = Sender<Result<Duration, String>>;
 
-/// Orders on their way to a run.
-pub type Orders = Receiver<(Order, Answer)>;
+pub type InteractiveSteps = Receiver<(InteractiveStep, StepReply)>;
 
 impl Engine<'_> {
-    /// Carries out the orders so far. Nothing happens before the nodes are ready.
-    pub(super) fn follow_orders(&mut self) -> Result<(), Failure> {
-        let Some(orders) = self.orders else {
+    /// Executes all queued steps, once the nodes are ready.
+    pub(super) fn run_interactive_steps(&mut self) -> Result<(), Failure> {
+        let Some(steps) = self.interactive_steps else {
             return Ok(());
         };
         self.recording.flush()?;
         if self.phase != Phase::Load {
             return Ok(());
         }
-        while let Ok((order, answer)) = orders.try_recv() {
+        while let Ok((step, reply)) = steps.try_recv() {
             let now = self.host.now();
-            if std::mem::take(&mut self.waits_for_order) {
+            if std::mem::take(&mut self.waits_for_input) {
                 self.load_start = now;
                 self.recording.record_begin(now)?;
             }
             let at = (now - self.load_start).saturating_sub(self.options.warm_up);
-            let mut answered = Ok(at);
-            match order {
-                Order::Step(action) => {
+            let mut result = Ok(at);
+            match step {
+                InteractiveStep::Step(action) => {
                     match action.asked_node().map(|node| self.find_free_client(node)) {
-                        Some(Err(reason)) => answered = Err(reason),
+                        Some(Err(reason)) => result = Err(reason),
                         _ => self.perform(now, at, action)?,
                     }
                 }
-                Order::Lose(id) if !self.lose(now, id)? => {
-                    answered = Err("the message has already arrived".into());
+                InteractiveStep::Lose(id) if !self.lose(now, id)? => {
+                    result = Err("the message has already arrived".into());
                 }
-                Order::Lose(_) => {}
-                Order::Read => self.read_from_nodes()?,
-                Order::End => {
+                InteractiveStep::Lose(_) => {}
+                InteractiveStep::Read => self.read_from_nodes()?,
+                InteractiveStep::End => {
                     let failure = Failure::new("the session ended");
                     return Err(failure.with_kind(FailureKind::SessionEnded));
                 }
             }
-            // The server reads the recording as soon as it has the answer.
+            // The server reads the recording as soon as it has the reply.
             self.recording.flush()?;
-            let _ = answer.send(answered);
+            let _ = reply.send(result);
         }
         Ok(())
     }
 
-    /// A client of each running node reads what it has. The last clients do it: the page shows what the
-    /// others do.
+    /// Reads from every running node. This uses the last clients, because the playground displays
+    /// the others.
     pub(super) fn read_from_nodes(&mut self) -> Result<(), Failure> {
         let nodes = self.node_ids.len();
         for node in 0..nodes {
@@ -87,7 +84,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Loses a message. Returns whether it was still on its way.
+    /// Drops a message. Returns whether it was still in flight.
     fn lose(&mut self, now: Instant, id: u64) -> Result<bool, Failure> {
         let is_wanted =
             |event: &Queued| matches!(event, Queued::Deliver(packet) if packet.id == id);
