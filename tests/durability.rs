@@ -1,5 +1,5 @@
-//! Tests of a node whose caller writes its journal: the records that the node produces, and the state
-//! that it restores from them.
+//! Tests a node whose caller writes the journal: the records that it produces, and the state that
+//! it restores from them.
 
 use std::collections::BTreeSet;
 
@@ -43,16 +43,18 @@ fn start_node(config: Config, memory: &MemoryDisk) -> Node<Broadcast> {
     node
 }
 
-/// Takes the records that the node has for its journal, and returns them without checksums.
+/// Drains the node's pending journal records, and strips their checksums.
 fn take_records(node: &mut Node<Broadcast>) -> String {
     let mut out = Vec::new();
     while node.poll_persist(&mut out) {}
     let text = String::from_utf8(out).expect("UTF-8");
-    let lines = text.lines().map(|line| &line[9..]);
-    lines.collect::<Vec<_>>().join(" ")
+    text.lines()
+        .map(|line| &line[9..])
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
-/// Ends the turn and takes the messages that the node sends.
+/// Ends the turn and drains the outgoing messages.
 fn take_messages(node: &mut Node<Broadcast>) -> String {
     let mut out = Vec::new();
     node.end_turn(Instant::ZERO);
@@ -61,7 +63,7 @@ fn take_messages(node: &mut Node<Broadcast>) -> String {
 }
 
 #[test]
-fn a_start_stores_its_epoch_and_a_turn_all_new_items_in_one_record() {
+fn a_start_stores_its_epoch_and_each_turn_stores_one_record() {
     let mut node = start_node(config(true), &MemoryDisk::with([]));
     let start = r#"{"journal":6,"node":"n0","workload":"broadcast"} {"epoch":1}"#;
     assert_eq!(take_records(&mut node), start);

@@ -1,5 +1,4 @@
-//! Tests of the node as a process with a journal on disk: recovery after a crash, and journals that
-//! the node refuses.
+//! Tests the node process with a journal on disk: crash recovery, and journals that it must reject.
 
 use std::io::Write;
 use std::ops::Range;
@@ -8,28 +7,28 @@ use std::process::{Command, Output};
 
 #[path = "support/processes.rs"]
 mod processes;
-use processes::{RunningNode, empty_folder, hubcast, init, request, run_with_input, text};
+use processes::{RunningNode, empty_dir, hubcast, init, request, run_with_input, text};
 
 fn broadcast(value: i64) -> String {
     request(value, &format!(r#""type":"broadcast","message":{value}"#))
 }
 
-/// The data folder of a test's node. The node creates it, and the folder above it.
-struct DataFolder(PathBuf);
+/// A node's data directory. The node creates it and its parent.
+struct DataDir(PathBuf);
 
-impl DataFolder {
-    fn new(test: &str) -> DataFolder {
-        DataFolder(empty_folder(test).join("nodes/data"))
+impl DataDir {
+    fn new(test: &str) -> DataDir {
+        DataDir(empty_dir(test).join("nodes/data"))
     }
 
-    /// Returns the command that starts a node with this data folder.
+    /// Returns the command that starts a node in this directory.
     fn node(&self) -> Command {
         let mut command = hubcast(&["--data-dir"]);
         command.arg(&self.0);
         command
     }
 
-    /// Runs the node n1 until it has processed these requests.
+    /// Runs n1 until it has processed `requests`.
     fn run_node(&self, requests: &str) -> Output {
         run_with_input(&mut self.node(), (init("n1") + requests).as_bytes())
     }
@@ -46,7 +45,7 @@ impl DataFolder {
         std::fs::write(self.journal(), bytes).expect("a journal");
     }
 
-    /// Restarts the node. Returns the values that a read shows, and the log.
+    /// Restarts the node, and returns the values from a read and the log.
     fn restart_node(&self) -> (String, String) {
         let output = self.run_node(&request(9, r#""type":"read""#));
         let (stdout, log) = (text(&output.stdout), text(&output.stderr));
@@ -55,27 +54,31 @@ impl DataFolder {
         (values.trim_end_matches("}}\n").to_owned(), log)
     }
 
-    /// Restarts the node with a damaged journal. Returns the values that a read shows, and the
-    /// warning.
+    /// Restarts the node on a damaged journal, and returns the values from a read and the warning.
     fn repair_journal(&self, damaged: &[u8]) -> (String, String) {
         self.write_journal(damaged);
         let (values, log) = self.restart_node();
-        let warning = log.lines().find(|line| line.contains("event=torn"));
-        let warning = warning.unwrap_or_default().to_owned();
+        let warning = log
+            .lines()
+            .find(|line| line.contains("event=torn"))
+            .unwrap_or_default()
+            .to_owned();
         let (again, log) = self.restart_node();
         assert_eq!(again, values);
         assert!(!log.contains("event=torn"), "the warning appears once");
         (values, warning)
     }
 
-    /// Starts a node that must refuse its journal and answer nothing. Returns the reason.
-    fn refuse_journal(&self, node: &str) -> String {
+    /// Starts a node that must reject its journal without replying, and returns the reason.
+    fn expect_rejection(&self, node: &str) -> String {
         let output = run_with_input(&mut self.node(), init(node).as_bytes());
         let log = text(&output.stderr);
         assert_eq!(output.status.code(), Some(1), "{log}");
         assert_eq!(text(&output.stdout), "", "nothing is answered");
-        let exit = log.lines().find(|line| line.contains("event=exit"));
-        exit.expect("a reason").to_owned()
+        log.lines()
+            .find(|line| line.contains("event=exit"))
+            .expect("a reason")
+            .to_owned()
     }
 }
 
@@ -87,93 +90,92 @@ fn parse_epoch(log: &str) -> u64 {
 }
 
 #[test]
-fn acknowledged_values_survive_a_kill_and_the_next_incarnation_has_a_higher_epoch() {
-    let folder = DataFolder::new("kill");
-    let mut node = RunningNode::start(&mut folder.node());
+fn acknowledged_values_survive_a_kill_and_the_epoch_increases() {
+    let dir = DataDir::new("kill");
+    let mut node = RunningNode::start(&mut dir.node());
     for value in [3, 4, 5, 8] {
         node.send(broadcast(value).as_bytes());
         assert!(node.next_reply().contains("broadcast_ok"));
     }
     node.child.kill().unwrap();
     node.child.wait().unwrap();
-    let (values, first) = folder.restart_node();
+    let (values, first) = dir.restart_node();
     assert_eq!(values, "[3,4,5,8]");
-    let (values, second) = folder.restart_node();
+    let (values, second) = dir.restart_node();
     assert_eq!(values, "[3,4,5,8]");
     assert!(parse_epoch(&second) > parse_epoch(&first));
 }
 
-/// A client's `broadcast` to which the node does not reply.
+/// A `broadcast` that expects no reply.
 fn broadcast_without_reply(value: i64) -> String {
     broadcast(value).replace("\"msg_id\"", "\"id\"")
 }
 
 #[test]
-fn a_value_without_a_reply_is_stored_before_a_read_shows_it_and_at_the_end_of_the_input() {
-    let folder = DataFolder::new("no-reply");
-    let mut node = RunningNode::start(&mut folder.node());
+fn an_unacknowledged_value_is_stored_before_a_read_or_an_exit() {
+    let dir = DataDir::new("no-reply");
+    let mut node = RunningNode::start(&mut dir.node());
     node.send(broadcast_without_reply(3).as_bytes());
     node.send(request(2, r#""type":"read""#).as_bytes());
     assert!(node.next_reply().contains("[3]"));
     node.child.kill().unwrap();
     node.child.wait().unwrap();
-    assert_eq!(folder.restart_node().0, "[3]");
-    let output = folder.run_node(&broadcast_without_reply(4));
+    assert_eq!(dir.restart_node().0, "[3]");
+    let output = dir.run_node(&broadcast_without_reply(4));
     assert_eq!(text(&output.stdout).lines().count(), 1);
-    assert_eq!(folder.restart_node().0, "[3,4]");
+    assert_eq!(dir.restart_node().0, "[3,4]");
 }
 
 #[test]
 fn a_turn_is_one_record_and_a_long_journal_is_compacted() {
-    let folder = DataFolder::new("long");
+    let dir = DataDir::new("long");
     let values: String = (0..100_000).map(broadcast).collect();
-    let output = folder.run_node(&values);
+    let output = dir.run_node(&values);
     assert_eq!(text(&output.stdout).lines().count(), 100_001);
-    let journal = text(&folder.read_journal());
+    let journal = text(&dir.read_journal());
     assert!(journal.len() < 100_000, "{} bytes", journal.len());
     assert!(journal.contains(r#"{"holds":[[0,"#), "a snapshot");
-    assert!(!folder.0.join("n1.journal.new").exists());
-    let (values, log) = folder.restart_node();
+    assert!(!dir.0.join("n1.journal.new").exists());
+    let (values, log) = dir.restart_node();
     assert_eq!(values.split(',').count(), 100_000);
     assert!(log.contains("event=restored items=100000 "), "{log}");
 }
 
-/// The size of the pieces in which a disk writes a file. Unit: bytes.
+/// The unit in which a disk writes a file, in bytes.
 const PAGE: usize = 4096;
 
-/// Writes a journal that has the value 3 and is synced. Returns it, and the record of a turn with
-/// many values, which fills several pages. A crash before the next sync leaves any part of them.
-fn synced_journal_and_next_turn(test: &str) -> (DataFolder, Vec<u8>, Vec<u8>) {
-    let folder = DataFolder::new(test);
-    folder.run_node(&broadcast(3));
+/// Returns a synced journal that holds the value 3, and a next record that spans several pages. A
+/// crash before the next sync may leave any subset of those pages.
+fn synced_journal_and_next_turn(test: &str) -> (DataDir, Vec<u8>, Vec<u8>) {
+    let dir = DataDir::new(test);
+    dir.run_node(&broadcast(3));
     let values: Vec<i64> = (1..=2000).map(|value| value * 1000).collect();
     let mut turn = Vec::new();
     hubcast::journal::write_items(&mut turn, &values);
     assert!(turn.len() > 3 * PAGE);
-    let synced = folder.read_journal();
-    (folder, synced, turn)
+    let synced = dir.read_journal();
+    (dir, synced, turn)
 }
 
-/// Returns the position of the last occurrence of a word.
 fn find_last(word: &str, bytes: &[u8]) -> usize {
-    let mut places = bytes.windows(word.len());
-    places
+    bytes
+        .windows(word.len())
         .rposition(|part| part == word.as_bytes())
         .expect(word)
 }
 
 #[test]
 fn an_incomplete_last_record_is_dropped_with_a_warning() {
-    let (folder, synced, turn) = synced_journal_and_next_turn("torn");
+    let (dir, synced, turn) = synced_journal_and_next_turn("torn");
     let shorter = [&synced, &turn[..17]].concat();
-    let (values, warning) = folder.repair_journal(&shorter);
+    let (values, warning) = dir.repair_journal(&shorter);
     assert_eq!(values, "[3]");
     let text = "level=warn event=torn journal=\"line 5: it does not end in a newline; the last 17 \
                 bytes were discarded because no sync marker covers them\"";
     assert_eq!(warning, text);
 
     let zeros = [&synced[..], &[0; 3 * PAGE]].concat();
-    let (values, warning) = folder.repair_journal(&zeros);
+    let (values, warning) = dir.repair_journal(&zeros);
     assert_eq!(values, "[3]");
     assert!(
         warning.contains("line 5: it does not end in a newline; the last 12288 bytes"),
@@ -183,14 +185,14 @@ fn an_incomplete_last_record_is_dropped_with_a_warning() {
 
 #[test]
 fn any_page_written_after_the_last_sync_may_be_missing() {
-    let (folder, synced, turn) = synced_journal_and_next_turn("pages");
+    let (dir, synced, turn) = synced_journal_and_next_turn("pages");
     let whole = [&synced[..], &turn, &turn].concat();
     let pages = whole.len() / PAGE;
     for missing in 0..pages {
         let mut left = whole.clone();
         let start = (missing * PAGE).max(synced.len());
         left[start..(missing + 1) * PAGE].fill(0);
-        let (values, warning) = folder.repair_journal(&left);
+        let (values, warning) = dir.repair_journal(&left);
         // If a page of the second turn is missing, the first turn is complete.
         let is_first_complete = start >= synced.len() + turn.len();
         let expected = if is_first_complete { 2001 } else { 1 };
@@ -201,7 +203,7 @@ fn any_page_written_after_the_last_sync_may_be_missing() {
 
 #[test]
 fn any_part_of_a_new_journal_may_be_missing_before_its_first_sync() {
-    let (folder, synced, turn) = synced_journal_and_next_turn("first");
+    let (dir, synced, turn) = synced_journal_and_next_turn("first");
     let mut lines = synced.split_inclusive(|&byte| byte == b'\n');
     let (head, start) = (lines.next().unwrap(), lines.next().unwrap());
     let first = [head, start, &turn].concat();
@@ -218,38 +220,38 @@ fn any_part_of_a_new_journal_may_be_missing_before_its_first_sync() {
         first[..20].to_vec(),
         vec![0],
     ] {
-        let (values, warning) = folder.repair_journal(&left);
+        let (values, warning) = dir.repair_journal(&left);
         assert_eq!(values, "[]");
         assert!(warning.contains("level=warn"), "{warning}");
-        assert!(folder.read_journal().starts_with(head), "a new journal");
+        assert!(dir.read_journal().starts_with(head), "a new journal");
     }
 }
 
 #[test]
-fn damage_before_a_sync_marker_is_refused_with_file_and_line_whatever_follows() {
-    let (folder, synced, turn) = synced_journal_and_next_turn("covered");
+fn damage_before_a_sync_marker_is_rejected_whatever_follows() {
+    let (dir, synced, turn) = synced_journal_and_next_turn("covered");
     let place = find_last("items", &synced);
-    for behind in [&[][..], &turn[..100], &[0; PAGE]] {
-        let mut left = [&synced[..], behind].concat();
+    for after in [&[][..], &turn[..100], &[0; PAGE]] {
+        let mut left = [&synced[..], after].concat();
         left[place] = 0;
-        folder.write_journal(&left);
-        let reason = folder.refuse_journal("n1");
+        dir.write_journal(&left);
+        let reason = dir.expect_rejection("n1");
         let text = "n1.journal, line 3: it contains NUL bytes, but the sync marker at byte ";
         assert!(reason.contains(text), "{reason}");
-        assert_eq!(folder.read_journal(), left, "the file is unchanged");
+        assert_eq!(dir.read_journal(), left, "the file is unchanged");
     }
 }
 
 #[test]
-fn a_flipped_bit_is_refused_with_file_and_line() {
-    let folder = DataFolder::new("bit");
+fn a_flipped_bit_is_rejected_with_file_and_line() {
+    let dir = DataDir::new("bit");
     let values = broadcast(3) + &broadcast(4);
-    folder.run_node(&values);
-    let mut bytes = folder.read_journal();
+    dir.run_node(&values);
+    let mut bytes = dir.read_journal();
     let place = find_last("items", &bytes);
     bytes[place] ^= 1;
-    folder.write_journal(&bytes);
-    let reason = folder.refuse_journal("n1");
+    dir.write_journal(&bytes);
+    let reason = dir.expect_rejection("n1");
     assert!(
         reason.contains(
             "n1.journal, line 3: its checksum does not match, but the sync marker at \
@@ -258,27 +260,27 @@ fn a_flipped_bit_is_refused_with_file_and_line() {
         "{reason}"
     );
     assert!(reason.contains("move the file away"), "{reason}");
-    assert_eq!(folder.read_journal(), bytes, "the file is unchanged");
+    assert_eq!(dir.read_journal(), bytes, "the file is unchanged");
 }
 
 #[test]
-fn a_journal_of_format_1_is_read_and_replaced_by_one_of_the_present_format() {
-    let folder = DataFolder::new("format-1");
-    std::fs::create_dir_all(&folder.0).unwrap();
+fn a_format_1_journal_is_read_and_upgraded() {
+    let dir = DataDir::new("format-1");
+    std::fs::create_dir_all(&dir.0).unwrap();
     let format_1 = "1b92e28c {\"journal\":1,\"node\":\"n1\"}\n\
                   df2ff689 {\"epoch\":17}\n\
                   14c29a32 {\"items\":[3,5,8]}\n";
-    let (values, warning) = folder.repair_journal(&[format_1, "14c2"].concat().into_bytes());
+    let (values, warning) = dir.repair_journal(&[format_1, "14c2"].concat().into_bytes());
     assert_eq!(values, "[3,5,8]");
     assert!(
         warning.contains("line 4: it does not end in a newline"),
         "{warning}"
     );
-    let journal = text(&folder.read_journal());
+    let journal = text(&dir.read_journal());
     assert!(journal.contains("{\"journal\":6,"), "{journal}");
     let damaged = format_1.replace("17", "18");
-    folder.write_journal(damaged.as_bytes());
-    let reason = folder.refuse_journal("n1");
+    dir.write_journal(damaged.as_bytes());
+    let reason = dir.expect_rejection("n1");
     assert!(
         reason.contains("line 2: its checksum does not match."),
         "{reason}"
@@ -286,40 +288,40 @@ fn a_journal_of_format_1_is_read_and_replaced_by_one_of_the_present_format() {
 }
 
 #[test]
-fn the_journal_of_another_node_is_refused() {
-    let folder = DataFolder::new("name");
-    folder.run_node("");
-    std::fs::rename(folder.journal(), folder.0.join("n2.journal")).unwrap();
-    let reason = folder.refuse_journal("n2");
+fn another_nodes_journal_is_rejected() {
+    let dir = DataDir::new("name");
+    dir.run_node("");
+    std::fs::rename(dir.journal(), dir.0.join("n2.journal")).unwrap();
+    let reason = dir.expect_rejection("n2");
     assert!(
         reason.contains("line 1: this journal belongs to n1, but this node is n2"),
         "{reason}"
     );
-    let reason = folder.refuse_journal("../n1");
+    let reason = dir.expect_rejection("../n1");
     assert!(reason.contains("must be a valid file name"), "{reason}");
 }
 
 #[test]
-fn the_journal_of_another_workload_is_refused_with_the_names_of_both() {
-    let folder = DataFolder::new("workload");
+fn another_workloads_journal_is_rejected_naming_both() {
+    let dir = DataDir::new("workload");
     let mut first = hubcast(&["--workload", "unique-ids", "--data-dir"]);
     let requests = init("n1") + &request(1, r#""type":"generate""#);
-    let output = run_with_input(first.arg(&folder.0), requests.as_bytes());
+    let output = run_with_input(first.arg(&dir.0), requests.as_bytes());
     assert!(text(&output.stdout).contains("generate_ok"));
-    let reason = folder.refuse_journal("n1");
+    let reason = dir.expect_rejection("n1");
     let expected = "n1.journal, line 1: this journal is for the unique-ids workload, but the node \
                     is running broadcast. Use a separate directory for each workload\"";
     assert!(reason.ends_with(expected), "{reason}");
 }
 
-/// Changes the folder of a running node, which must then end before it acknowledges a value.
-/// Returns the reason.
-fn end_running_node(test: &str, change: impl Fn(&DataFolder)) -> String {
-    let folder = DataFolder::new(test);
-    let mut node = RunningNode::start(&mut folder.node());
+/// Tampers with a running node's directory, checks that it exits without acknowledging another
+/// value, and returns the reason.
+fn tamper_with_node(test: &str, change: impl Fn(&DataDir)) -> String {
+    let dir = DataDir::new(test);
+    let mut node = RunningNode::start(&mut dir.node());
     node.send(broadcast(3).as_bytes());
     assert!(node.next_reply().contains("broadcast_ok"));
-    change(&folder);
+    change(&dir);
     node.send(broadcast(4).as_bytes());
     assert!(node.replies.next().is_none(), "no reply");
     let output = node.child.wait_with_output().unwrap();
@@ -328,26 +330,26 @@ fn end_running_node(test: &str, change: impl Fn(&DataFolder)) -> String {
 }
 
 #[test]
-fn a_node_whose_folder_is_removed_ends_and_acknowledges_nothing_more() {
-    let remove = |folder: &DataFolder| std::fs::remove_dir_all(&folder.0).unwrap();
-    let reason = end_running_node("folder-removed", remove);
+fn a_node_exits_if_its_directory_is_removed() {
+    let remove = |dir: &DataDir| std::fs::remove_dir_all(&dir.0).unwrap();
+    let reason = tamper_with_node("folder-removed", remove);
     assert!(reason.contains("nodes/data was removed"), "{reason}");
-    let reason = end_running_node("folder-empty", |folder| {
-        remove(folder);
-        std::fs::create_dir(&folder.0).unwrap();
+    let reason = tamper_with_node("folder-empty", |dir| {
+        remove(dir);
+        std::fs::create_dir(&dir.0).unwrap();
     });
     assert!(reason.contains("n1.journal was removed"), "{reason}");
 }
 
 #[test]
-fn a_node_whose_journal_or_lock_is_removed_or_replaced_ends_and_acknowledges_nothing_more() {
+fn a_node_exits_if_its_journal_or_lock_is_removed_or_replaced() {
     for name in ["n1.journal", "n1.lock"] {
-        let reason = end_running_node("file-removed", |folder| {
-            std::fs::remove_file(folder.0.join(name)).unwrap();
+        let reason = tamper_with_node("file-removed", |dir| {
+            std::fs::remove_file(dir.0.join(name)).unwrap();
         });
         assert!(reason.contains(&format!("{name} was removed")), "{reason}");
-        let reason = end_running_node("file-replaced", |folder| {
-            let (path, copy) = (folder.0.join(name), folder.0.join("copy"));
+        let reason = tamper_with_node("file-replaced", |dir| {
+            let (path, copy) = (dir.0.join(name), dir.0.join("copy"));
             std::fs::copy(&path, &copy).unwrap();
             std::fs::rename(&copy, &path).unwrap();
         });
@@ -356,13 +358,13 @@ fn a_node_whose_journal_or_lock_is_removed_or_replaced_ends_and_acknowledges_not
 }
 
 #[test]
-fn a_compaction_in_a_removed_folder_ends_the_node() {
-    let folder = DataFolder::new("compaction-removed");
-    let mut node = RunningNode::start(&mut folder.node());
+fn a_node_exits_if_it_compacts_in_a_removed_directory() {
+    let dir = DataDir::new("compaction-removed");
+    let mut node = RunningNode::start(&mut dir.node());
     node.send(broadcast(3).as_bytes());
     assert!(node.next_reply().contains("broadcast_ok"));
-    std::fs::remove_dir_all(&folder.0).unwrap();
-    // So many values with gaps between them make the journal long enough for a compaction.
+    std::fs::remove_dir_all(&dir.0).unwrap();
+    // This many sparse values make the journal long enough to compact.
     let values: String = (0..20_000).map(|value| broadcast(value * 1000)).collect();
     let _ = node.stdin.write_all(values.as_bytes());
     assert!(node.replies.next().is_none(), "no reply");
@@ -373,37 +375,37 @@ fn a_compaction_in_a_removed_folder_ends_the_node() {
 }
 
 #[test]
-fn a_second_process_with_the_same_journal_is_refused() {
-    let folder = DataFolder::new("two");
-    let mut first = RunningNode::start(&mut folder.node());
-    let reason = folder.refuse_journal("n1");
+fn a_second_process_cannot_open_the_same_journal() {
+    let dir = DataDir::new("two");
+    let mut first = RunningNode::start(&mut dir.node());
+    let reason = dir.expect_rejection("n1");
     assert!(reason.contains("another process has locked"), "{reason}");
     drop(first.stdin);
     assert_eq!(first.child.wait().unwrap().code(), Some(0));
-    folder.restart_node();
+    dir.restart_node();
 }
 
 #[test]
-fn a_data_folder_that_is_a_file_is_refused() {
-    let folder = DataFolder::new("file");
-    std::fs::create_dir(folder.0.parent().unwrap()).unwrap();
-    std::fs::write(&folder.0, "a file").unwrap();
-    let reason = folder.refuse_journal("n1");
+fn a_file_as_the_data_directory_is_rejected() {
+    let dir = DataDir::new("file");
+    std::fs::create_dir(dir.0.parent().unwrap()).unwrap();
+    std::fs::write(&dir.0, "a file").unwrap();
+    let reason = dir.expect_rejection("n1");
     assert!(reason.contains("cannot create the directory"), "{reason}");
 }
 
 #[test]
-fn on_a_full_disk_the_node_exits_before_it_acknowledges_a_value_that_is_not_stored() {
-    let folder = DataFolder::new("full");
-    // A file may have 16 blocks (POSIX: of 512 bytes). Without the trap a signal would end the
-    // node before it sees the error.
+fn a_full_disk_stops_the_node_before_it_acknowledges() {
+    let dir = DataDir::new("full");
+    // Limit files to 16 blocks (512 bytes each in POSIX). Without the trap, a signal would kill the
+    // node before it saw the error.
     let script = "trap '' XFSZ; ulimit -f 16; exec \"$0\" --data-dir \"$1\"";
     let mut command = Command::new("sh");
     command.args(["-c", script, env!("CARGO_BIN_EXE_hubcast")]);
-    command.arg(&folder.0);
+    command.arg(&dir.0);
     let mut node = RunningNode::start(&mut command);
     let mut acknowledged = 0;
-    // Each value has a record of its own, because the next one is sent after its reply.
+    // Waiting for each reply gives every value its own record.
     while node
         .stdin
         .write_all(broadcast(acknowledged * 1000).as_bytes())
@@ -418,7 +420,7 @@ fn on_a_full_disk_the_node_exits_before_it_acknowledges_a_value_that_is_not_stor
     let log = text(&output.stderr);
     assert!(log.contains("cannot write"), "{log}");
     assert!(acknowledged > 100, "{acknowledged}");
-    let (values, _) = folder.restart_node();
+    let (values, _) = dir.restart_node();
     let stored = values.split(',').count() as i64;
     assert!(
         (acknowledged..=acknowledged + 1).contains(&stored),
@@ -426,8 +428,8 @@ fn on_a_full_disk_the_node_exits_before_it_acknowledges_a_value_that_is_not_stor
     );
 }
 
-/// Broadcasts these values times 1000, a hundred at a time. With such gaps between them, a
-/// snapshot is hardly shorter than the records.
+/// Broadcasts each value times 1000, in batches of a hundred. With such gaps, a snapshot is barely
+/// shorter than the records.
 #[cfg(target_os = "linux")]
 fn broadcast_with_gaps(values: Range<i64>, node: &mut RunningNode) {
     let values: Vec<String> = values.map(|value| broadcast(value * 1000)).collect();
@@ -441,19 +443,19 @@ fn broadcast_with_gaps(values: Range<i64>, node: &mut RunningNode) {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_disk_too_full_for_compaction_causes_one_warning_and_a_later_attempt() {
-    let folder = DataFolder::new("rewrite");
-    let mut node = RunningNode::start(&mut folder.node());
-    // Each write to /dev/full fails as on a full disk.
-    let new = folder.0.join("n1.journal.new");
+fn compaction_on_a_full_disk_warns_once_and_retries_later() {
+    let dir = DataDir::new("rewrite");
+    let mut node = RunningNode::start(&mut dir.node());
+    // Writes to /dev/full fail as they would on a full disk.
+    let new = dir.0.join("n1.journal.new");
     std::os::unix::fs::symlink("/dev/full", &new).unwrap();
     broadcast_with_gaps(0..9000, &mut node);
     assert!(std::fs::symlink_metadata(&new).is_err(), "it is removed");
-    let long = folder.read_journal().len();
-    assert!(long > 64 << 10 && !text(&folder.read_journal()).contains("holds"));
+    let long = dir.read_journal().len();
+    assert!(long > 64 << 10 && !text(&dir.read_journal()).contains("holds"));
     broadcast_with_gaps(9000..18_000, &mut node);
     assert!(
-        text(&folder.read_journal()).contains("holds"),
+        text(&dir.read_journal()).contains("holds"),
         "a snapshot, as there is room now"
     );
     drop(node.stdin);
@@ -475,42 +477,42 @@ fn a_disk_too_full_for_compaction_causes_one_warning_and_a_later_attempt() {
         warning.contains("n1.journal.new: No space left"),
         "{warning}"
     );
-    let (values, _) = folder.restart_node();
+    let (values, _) = dir.restart_node();
     assert_eq!(values.split(',').count(), 18_000);
 }
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_start_on_a_full_disk_is_refused_and_loses_nothing() {
-    let folder = DataFolder::new("full-start");
-    folder.run_node(&broadcast(3));
-    let journal = folder.read_journal();
-    let new = folder.0.join("n1.journal.new");
+fn starting_on_a_full_disk_fails_and_loses_nothing() {
+    let dir = DataDir::new("full-start");
+    dir.run_node(&broadcast(3));
+    let journal = dir.read_journal();
+    let new = dir.0.join("n1.journal.new");
     std::os::unix::fs::symlink("/dev/full", &new).unwrap();
-    let reason = folder.refuse_journal("n1");
+    let reason = dir.expect_rejection("n1");
     assert!(reason.contains("n1.journal.new: No space left"), "{reason}");
     assert!(reason.contains("The old file is unchanged"), "{reason}");
-    assert_eq!(folder.read_journal(), journal);
+    assert_eq!(dir.read_journal(), journal);
     assert!(std::fs::symlink_metadata(&new).is_err(), "it is removed");
-    assert_eq!(folder.restart_node().0, "[3]");
+    assert_eq!(dir.restart_node().0, "[3]");
 }
 
 #[test]
-fn the_next_start_removes_the_file_of_an_unfinished_compaction() {
-    let folder = DataFolder::new("left");
-    folder.run_node(&broadcast(3));
-    let new = folder.0.join("n1.journal.new");
+fn a_restart_cleans_up_an_unfinished_compaction() {
+    let dir = DataDir::new("left");
+    dir.run_node(&broadcast(3));
+    let new = dir.0.join("n1.journal.new");
     std::fs::write(&new, vec![b'x'; 1 << 20]).unwrap();
-    assert_eq!(folder.restart_node().0, "[3]");
+    assert_eq!(dir.restart_node().0, "[3]");
     assert!(!new.exists());
 }
 
 #[test]
-fn without_a_data_folder_the_node_writes_no_file() {
-    let folder = DataFolder::new("none");
-    std::fs::create_dir_all(&folder.0).unwrap();
+fn without_a_data_directory_the_node_writes_no_file() {
+    let dir = DataDir::new("none");
+    std::fs::create_dir_all(&dir.0).unwrap();
     let input = init("n1") + &broadcast(3);
-    run_with_input(hubcast(&[]).current_dir(&folder.0), input.as_bytes());
-    let mut files = std::fs::read_dir(&folder.0).unwrap();
+    run_with_input(hubcast(&[]).current_dir(&dir.0), input.as_bytes());
+    let mut files = std::fs::read_dir(&dir.0).unwrap();
     assert!(files.next().is_none());
 }

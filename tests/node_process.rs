@@ -1,5 +1,4 @@
-//! Tests of the node as a process with pipes: lines in pieces, malformed lines, slow readers and
-//! closed pipes.
+//! Tests the node process over pipes: split lines, malformed lines, slow readers and closed pipes.
 
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Command, Output, Stdio};
@@ -8,8 +7,7 @@ use std::time::Duration;
 #[path = "support/processes.rs"]
 mod processes;
 use processes::{
-    INIT_OK, RunningNode, empty_folder, hubcast, init, request, run_with_input, spawn_with_pipes,
-    text,
+    INIT_OK, RunningNode, empty_dir, hubcast, init, request, run_with_input, spawn_with_pipes, text,
 };
 
 fn broadcast(id: i64, value: i64) -> String {
@@ -28,7 +26,7 @@ fn echo(id: i64) -> String {
 fn a_message_may_arrive_in_pieces() {
     let mut node = RunningNode::start(&mut hubcast(&["--log", "error"]));
     let echo = request(2, r#""type":"echo","echo":"häppchen""#);
-    // The first cut is in a name, the second between the two bytes of a character.
+    // Split once inside a key, and once inside a two-byte character.
     let cut = echo.find('ä').unwrap() + 1;
     for piece in [
         &echo.as_bytes()[..9],
@@ -61,7 +59,7 @@ fn many_messages_may_arrive_in_one_write() {
 }
 
 #[test]
-fn the_node_exits_when_its_input_ends_and_the_last_line_needs_no_line_break() {
+fn the_node_exits_at_end_of_input_even_without_a_final_newline() {
     let input = init("n1") + read(2).trim_end();
     let output = run_with_input(&mut hubcast(&[]), input.as_bytes());
     assert_eq!(output.status.code(), Some(0));
@@ -73,7 +71,7 @@ fn the_node_exits_when_its_input_ends_and_the_last_line_needs_no_line_break() {
 }
 
 #[test]
-fn a_closed_stdout_ends_the_node_with_an_error_and_no_panic() {
+fn a_closed_stdout_is_an_error_not_a_panic() {
     let mut node = RunningNode::start(&mut hubcast(&["--log", "error"]));
     drop(node.replies);
     for id in 2..100 {
@@ -93,7 +91,7 @@ fn a_closed_stdout_ends_the_node_with_an_error_and_no_panic() {
     );
 }
 
-/// Runs a shell script without input. In it, `$0` is the program of the node.
+/// Runs a shell script without input, with the node binary as `$0`.
 fn run_script(script: &str) -> Output {
     Command::new("sh")
         .args(["-c", script, env!("CARGO_BIN_EXE_hubcast")])
@@ -122,7 +120,7 @@ fn a_stdout_redirected_to_dev_null_is_no_error() {
 }
 
 #[test]
-fn an_unread_stderr_delays_no_reply_and_the_log_counts_its_dropped_records() {
+fn an_unread_stderr_drops_log_records_instead_of_blocking() {
     const MALFORMED: usize = 2000;
     let mut child = spawn_with_pipes(&mut hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
@@ -146,17 +144,17 @@ fn an_unread_stderr_delays_no_reply_and_the_log_counts_its_dropped_records() {
     assert_eq!(line.trim_end(), INIT_OK);
     // Once the log is read, the node reports the dropped records without further input.
     let mut log = BufReader::new(stderr).lines().map(Result::unwrap);
-    let mut refused = 0;
+    let mut rejected = 0;
     let dropped: usize = loop {
         let line = log.next().expect("a record that counts the dropped ones");
         if let Some(records) = line.strip_prefix("level=warn event=dropped records=") {
             break records.parse().unwrap();
         }
         assert!(line.starts_with("level=warn event=refused "), "{line}");
-        refused += 1;
+        rejected += 1;
     };
     assert_eq!(
-        refused + dropped,
+        rejected + dropped,
         MALFORMED + 1,
         "{dropped} dropped; the additional record is that of init"
     );
@@ -175,18 +173,19 @@ fn an_unread_stderr_does_not_keep_the_node_from_exiting() {
     assert_eq!(child.wait().unwrap().code(), Some(0));
 }
 
-/// Returns the maximum memory that a process has used so far. Unit: KiB.
+/// Returns a process's peak memory so far, in KiB.
 #[cfg(target_os = "linux")]
 fn peak_memory(child: &std::process::Child) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", child.id())).unwrap();
     let line = status.lines().find(|line| line.starts_with("VmHWM:"));
-    let peak = line.and_then(|line| line.split_whitespace().nth(1));
-    peak.unwrap().parse().unwrap()
+    line.and_then(|line| line.split_whitespace().nth(1))
+        .unwrap()
+        .parse()
+        .unwrap()
 }
 
-/// Lets a hub of 500 nodes forward 8000 values with this promise. Returns the memory that this
-/// takes; `None` if the machine is so slow that the hub had to forward the first values before it
-/// had the last ones. Unit: KiB.
+/// Has the hub of 500 nodes forward 8000 values under this latency target. Returns the extra memory
+/// in KiB, or `None` if the machine was so slow that the hub flushed before it had every value.
 #[cfg(target_os = "linux")]
 fn measure_forwarding(within_ms: u64) -> Option<u64> {
     const VALUES: i64 = 8000;
@@ -202,12 +201,12 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
         ids.join(",")
     );
     for value in 0..VALUES {
-        // These values have many digits, and gaps between them, so that no range replaces several.
+        // Long, sparse values, so that they cannot be compressed into ranges.
         input += &broadcast(2, i64::MIN + value * 1_000_003);
     }
     let writer = std::thread::spawn(move || stdin.write_all(input.as_bytes()).map(|()| stdin));
     let mut line = String::new();
-    // These are all replies, and the first delta, which measures the network.
+    // Read every reply, and the first delta, which measures the network.
     for _ in 0..=VALUES + 1 {
         stdout.read_line(&mut line).unwrap();
     }
@@ -217,8 +216,8 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
         return None;
     }
     let before = peak_memory(&child);
-    // No leaf acknowledges anything, so the hub stops when a link's first window is full. That takes
-    // at least six deltas of 1024 values.
+    // No leaf acknowledges anything, so the hub stops once each link's initial window is full. That
+    // takes at least six deltas of 1024 values.
     for _ in 1..499 * 6 {
         line.clear();
         stdout.read_line(&mut line).unwrap();
@@ -234,23 +233,24 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_hub_of_500_nodes_forwards_8000_values_with_less_than_16_mib() {
-    // On a busy machine the promise must be longer.
-    let mut promises = [3_000, 12_000, 48_000, 192_000].into_iter();
-    let added = promises.find_map(measure_forwarding);
-    let added = added.expect("three minutes are enough for 8000 values");
+    // A busy machine needs a longer latency target.
+    let added = [3_000, 12_000, 48_000, 192_000]
+        .into_iter()
+        .find_map(measure_forwarding)
+        .expect("three minutes are enough for 8000 values");
     assert!(added < 16 << 10, "{added} KiB more than the values");
 }
 
-/// Writes many keys to a node with a journal, and restarts it. `body` has the fields of the request
-/// for a key. Returns the memory that a key takes at most, before and after the restart. Unit: bytes.
+/// Writes many keys to a node with a journal, then restarts it. `body` builds the request for a
+/// key. Returns the peak bytes per key, before and after the restart.
 #[cfg(target_os = "linux")]
 fn measure_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 2] {
     const KEYS: i64 = 20_000;
     const TURN: i64 = 500;
-    let folder = empty_folder(workload);
+    let dir = empty_dir(workload);
     let start = || {
         let mut command = hubcast(&["--workload", workload, "--data-dir"]);
-        RunningNode::start(command.arg(&folder))
+        RunningNode::start(command.arg(&dir))
     };
     let end = |mut node: RunningNode| {
         let peak = peak_memory(&node.child);
@@ -271,8 +271,8 @@ fn measure_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 2] {
     [end(node), end(start())].map(|peak| (peak - before) * 1024 / KEYS as u64)
 }
 
-/// A `BTreeMap` with the same texts takes 150 bytes a key, 260 with a list for each key, and 210
-/// with the origins of a log's entries.
+/// A `BTreeMap` of the same strings takes 150 bytes per key, 260 with a list per key, and 210 with
+/// the origins of log entries.
 #[test]
 #[cfg(target_os = "linux")]
 fn a_key_takes_at_most_about_twice_the_memory_of_a_map() {
@@ -287,7 +287,7 @@ fn a_key_takes_at_most_about_twice_the_memory_of_a_map() {
         measure_key("kafka", send),
     ];
     let limits = [350, 350, 550, 450];
-    // The longest lines of the journal take some 2 MB while they are read, however many keys there are.
+    // Reading the longest journal lines takes about 2 MB, however many keys there are.
     let is_within = bytes
         .iter()
         .zip(limits)
@@ -304,7 +304,7 @@ fn a_slow_reader_gets_all_replies_as_complete_lines() {
     let mut child = spawn_with_pipes(&mut hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
     let writer = std::thread::spawn(move || stdin.write_all(input.as_bytes()).unwrap());
-    // The replies have two megabytes, so the pipe is full long before the first read.
+    // The replies total two megabytes, so the pipe fills long before the first read.
     std::thread::sleep(Duration::from_millis(200));
     let output = child.wait_with_output().unwrap();
     writer.join().unwrap();
@@ -323,7 +323,7 @@ fn a_slow_reader_gets_all_replies_as_complete_lines() {
 }
 
 #[test]
-fn malformed_lines_are_logged_and_the_valid_ones_between_them_answered() {
+fn malformed_lines_are_logged_and_valid_ones_still_get_replies() {
     let mut input = init("n1").into_bytes();
     let malformed: [&[u8]; 8] = [
         b"hello",
@@ -358,7 +358,7 @@ fn malformed_lines_are_logged_and_the_valid_ones_between_them_answered() {
 }
 
 #[test]
-fn a_line_that_is_too_long_is_dropped_and_the_next_one_is_answered() {
+fn an_overlong_line_is_dropped_and_the_next_gets_a_reply() {
     let mut input = init("n1").into_bytes();
     input.resize(input.len() + hubcast::stdio::MAX_LINE + 1, b' ');
     input.extend_from_slice(format!("\n{}", echo(2)).as_bytes());
@@ -368,7 +368,7 @@ fn a_line_that_is_too_long_is_dropped_and_the_next_one_is_answered() {
 }
 
 #[test]
-fn wrong_arguments_cause_exit_status_2_and_one_sentence() {
+fn bad_arguments_exit_with_status_2_and_one_line() {
     for (args, part) in [
         (vec!["--fast"], "unknown option '--fast'"),
         (
@@ -391,7 +391,7 @@ fn wrong_arguments_cause_exit_status_2_and_one_sentence() {
 fn argument_that_is_not_utf_8_is_rejected() {
     use std::os::unix::ffi::OsStrExt;
 
-    let directory = empty_folder("not-utf-8").join(std::ffi::OsStr::from_bytes(b"a\xff"));
+    let directory = empty_dir("not-utf-8").join(std::ffi::OsStr::from_bytes(b"a\xff"));
     let output = run_with_input(hubcast(&["--data-dir"]).arg(directory), b"");
     assert_eq!(output.status.code(), Some(2));
     let stderr = text(&output.stderr);
@@ -411,7 +411,7 @@ fn help_and_version_go_to_stdout() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn process_1_of_a_container_ends_on_a_signal() {
+fn pid_1_in_a_container_exits_on_a_signal() {
     let unshare = |program: &str| {
         let mut command = Command::new("unshare");
         command.args(["--user", "--map-root-user", "--pid", "--fork", program]);
@@ -421,7 +421,7 @@ fn process_1_of_a_container_ends_on_a_signal() {
         .status()
         .is_ok_and(|status| status.success())
     {
-        // Some systems let only root begin a container.
+        // Some systems only let root create a container.
         return;
     }
     for signal in ["HUP", "INT", "QUIT", "TERM"] {
@@ -432,7 +432,7 @@ fn process_1_of_a_container_ends_on_a_signal() {
             .args(["-s", signal, children.trim()])
             .status();
         assert!(sent.unwrap().success());
-        // The node still has its input, so only the signal ends it.
+        // Stdin is still open, so only the signal can stop the node.
         assert!(node.replies.next().is_none(), "{signal}");
         let status = node.child.wait().unwrap();
         assert!(

@@ -1,4 +1,4 @@
-//! `testbed play` without a browser: its server is asked as its page does.
+//! Tests `testbed play` without a browser, by sending the requests that the playground would.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -11,82 +11,84 @@ use hubcast::json::Json;
 
 #[path = "support/processes.rs"]
 mod processes;
-use processes::{empty_folder, shell_node, testbed, text, wait_for_exit, write_script};
+#[path = "support/random.rs"]
+mod random;
+use processes::{empty_dir, shell_node, testbed, text, wait_for_exit, write_script};
 
-/// How long the processes may take to do something.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// How long to wait for the processes.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A game whose server this test has started.
-struct Game {
+/// A running `play` server.
+struct Session {
     server: Child,
     address: String,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
-impl Game {
-    fn start(name: &str, args: &str) -> Game {
-        Game::spawn(testbed(&empty_folder(name), &format!("play {args}")))
+impl Session {
+    fn start(name: &str, args: &str) -> Session {
+        Session::spawn(testbed(&empty_dir(name), &format!("play {args}")))
     }
 
-    fn spawn(mut command: Command) -> Game {
-        let folder = command.get_current_dir().expect("a directory").to_owned();
+    fn spawn(mut command: Command) -> Session {
+        let dir = command.get_current_dir().expect("a directory").to_owned();
         let mut server = command.stdout(Stdio::piped()).spawn().expect("a server");
         let mut first = String::new();
         let mut stdout = BufReader::new(server.stdout.take().expect("a pipe"));
         stdout.read_line(&mut first).expect("a line");
         let address = first.split('/').nth(2).expect("an address").to_owned();
         assert!(address.starts_with("127.0.0.1:"), "{first}");
-        Game {
+        Session {
             server,
             address,
-            folder,
+            dir,
         }
     }
 
-    /// Sends a request, and returns the whole answer.
+    /// Sends a request, and returns the whole response.
     fn send(&self, first: &str, fields: &str, body: &str) -> String {
         let mut stream = TcpStream::connect(&self.address).expect("a connection");
-        // The server reads the body of a POST alone.
+        // The server only reads the body of a POST.
         let body = if first.starts_with("POST") { body } else { "" };
         let length = body.len();
         let request = format!("{first} HTTP/1.1\r\n{fields}Content-Length: {length}\r\n\r\n{body}");
         stream.write_all(request.as_bytes()).expect("a request");
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).expect("an answer");
-        answer
+        let mut response = String::new();
+        stream.read_to_string(&mut response).expect("an answer");
+        response
     }
 
-    /// Sends a request as the page does. Returns the JSON in the answer.
+    /// Sends a request as the playground does, and returns the JSON response.
     fn ask(&self, first: &str, body: &str) -> Json<'static> {
         let host = format!("Host: {0}\r\nOrigin: http://{0}\r\n", self.address);
-        let answer = self.send(first, &host, body);
-        let (head, body) = answer.split_once("\r\n\r\n").expect("a head");
-        assert!(head.starts_with("HTTP/1.1 200 OK"), "{first}: {answer}");
+        let response = self.send(first, &host, body);
+        let (head, body) = response.split_once("\r\n\r\n").expect("a head");
+        assert!(head.starts_with("HTTP/1.1 200 OK"), "{first}: {response}");
         Json::parse(body.as_bytes()).expect("JSON").to_static()
     }
 
-    /// Does something at this time. Returns the new story and the recording, or the error.
+    /// Adds a step at `time`. Returns the new story and the recording, or the error.
     fn act(&self, time: &str, step: &str, story: &str) -> Result<(String, Json<'static>), String> {
-        let answer = self.ask("POST /step", &format!("{time} {step}\n{story}"));
-        match answer.get("error").and_then(Json::as_str) {
+        let response = self.ask("POST /step", &format!("{time} {step}\n{story}"));
+        match response.get("error").and_then(Json::as_str) {
             Some(error) => Err(error.into()),
             None => Ok((
-                word(&answer, "story").into(),
-                answer.get("run").map_or(Json::Null, Json::to_static),
+                word(&response, "story").into(),
+                response.get("run").map_or(Json::Null, Json::to_static),
             )),
         }
     }
 
-    /// Runs a story with `trace`, which must find the same as the page. Returns its output.
+    /// Replays a story with `trace`, and returns its output and exit status.
     fn trace(&self, story: &str, args: &str) -> (String, Option<i32>) {
-        std::fs::write(self.folder.join("my.story"), story).expect("a file");
-        let mut command = testbed(&self.folder, &format!("trace my.story {args}"));
+        std::fs::write(self.dir.join("my.story"), story).expect("a file");
+        let mut command = testbed(&self.dir, &format!("trace my.story {args}"));
         let output = command.output().expect("an output");
         let shown = text(&output.stdout) + &text(&output.stderr);
         (shown, output.status.code())
     }
 
-    /// Asks for the present state of the processes until a test succeeds.
+    /// Polls the session's state until `test` accepts it.
     fn wait(&self, test: impl Fn(&str) -> bool) -> String {
         let begin = Instant::now();
         loop {
@@ -94,16 +96,16 @@ impl Game {
             if test(&state) {
                 return state;
             }
-            assert!(begin.elapsed() < PATIENCE, "{state}");
+            assert!(begin.elapsed() < TIMEOUT, "{state}");
             sleep(Duration::from_millis(20));
         }
     }
 }
 
-impl Drop for Game {
+impl Drop for Session {
     fn drop(&mut self) {
-        // With SIGINT, as after Ctrl-C, the server ends its nodes. A shell lets programs in the
-        // background ignore it, and the tests may run there. So SIGTERM follows.
+        // On SIGINT the server stops its nodes. Background jobs ignore SIGINT, and the tests may
+        // run as one, so SIGTERM follows.
         let id = self.server.id().to_string();
         for signal in ["-INT", "-TERM"] {
             let _ = Command::new("kill").args([signal, &id]).output();
@@ -120,15 +122,15 @@ fn int(json: &Json<'_>, name: &str) -> Option<i64> {
     json.get(name)?.as_int()
 }
 
-/// What the page shows at the end of a recording.
+/// What the playground shows at the end of a recording.
 #[derive(Default)]
 struct Shown {
     accepted: Vec<i64>,
-    /// How many requests have no answer. Each addition among them may count.
+    /// The number of unanswered requests. Any increment among them may have taken effect.
     unanswered: usize,
     values: [Vec<i64>; 5],
     is_down: [bool; 5],
-    /// The messages between nodes that are on their way at some time: the `id`, and both times.
+    /// Each message between nodes: its `id`, and when its flight starts and ends.
     flights: Vec<(i64, i64, i64)>,
 }
 
@@ -157,8 +159,9 @@ impl Shown {
                     let message = line.get("message").expect("a message");
                     let (src, dest) = (word(message, "src"), word(message, "dest"));
                     let body = message.get("body").expect("a body");
-                    let mut fields = ["message", "msg", "delta"].iter();
-                    let value = fields.find_map(|name| int(body, name));
+                    let value = ["message", "msg", "delta"]
+                        .iter()
+                        .find_map(|name| int(body, name));
                     match word(body, "type") {
                         "broadcast" | "send" | "add" if src.starts_with('c') => requests.push((
                             src.to_owned(),
@@ -192,7 +195,7 @@ impl Shown {
         shown
     }
 
-    /// The line with which `trace` must end.
+    /// The verdict that `trace` must print.
     fn verdict(&self, step: &str) -> String {
         let mut groups: Vec<(String, Vec<String>)> = Vec::new();
         let mut add =
@@ -214,14 +217,17 @@ impl Shown {
                 }
                 continue;
             }
-            let missing = self.accepted.iter();
-            let missing = missing.filter(|value| !self.values[node].contains(value));
-            let missing: Vec<String> = missing.map(i64::to_string).collect();
+            let missing: Vec<String> = self
+                .accepted
+                .iter()
+                .filter(|value| !self.values[node].contains(value))
+                .map(i64::to_string)
+                .collect();
             if !missing.is_empty() {
                 add(node, format!("is missing {}", list(&missing)));
             }
         }
-        let clauses = groups
+        let mut clauses: Vec<String> = groups
             .iter()
             .take(2)
             .map(|(finding, nodes)| match nodes.len() {
@@ -231,8 +237,8 @@ impl Shown {
                     list(nodes),
                     finding.replace("is missing", "are missing")
                 ),
-            });
-        let mut clauses: Vec<String> = clauses.collect();
+            })
+            .collect();
         match groups.iter().skip(2).map(|(_, nodes)| nodes.len()).sum() {
             0 => {}
             1 => clauses.push("1 other node also failed".into()),
@@ -247,22 +253,16 @@ impl Shown {
     }
 }
 
-/// Plays some random games, and compares what the page shows with `trace` of the saved story. A click gives
-/// a node something with this `step`. Returns how many stories fail, and how many messages were lost.
-fn play_random_games(args: &str, step: &str, games: u64) -> (u32, u32) {
+/// Plays random sessions in which clients write with `step`, and compares the playground with
+/// `trace` on the saved story. Returns the number of failing stories and of dropped messages.
+fn play_random_sessions(args: &str, step: &str, games: u64) -> (u32, u32) {
     let name = format!("random-{step}{}", args.replace("--bin ", "-"));
-    let game = Game::start(&name, args);
-    let gift = step;
-    let (mut failed, mut lost_messages) = (0, 0);
+    let session = Session::start(&name, args);
+    let write = step;
+    let (mut failed, mut dropped) = (0, 0);
     for seed in 0..games {
-        let mut state = seed * 2 + 1;
-        let mut draw = |end: u64| {
-            // A linear congruential generator, with the constants of Knuth's MMIX.
-            state = state
-                .wrapping_mul(6_364_136_223_846_793_005)
-                .wrapping_add(1_442_695_040_888_963_407);
-            (state >> 33) % end
-        };
+        let mut random = random::Random(seed * 2 + 1);
+        let mut draw = |end| random.below(end);
         let (mut story, mut time, mut value) = ("nodes 5\n".to_owned(), 0, 10);
         let mut shown = Shown::default();
         for _ in 0..8 {
@@ -278,32 +278,31 @@ fn play_random_games(args: &str, step: &str, games: u64) -> (u32, u32) {
                 4 => format!("kill n{node}"),
                 5 => format!("start n{node}"),
                 6 | 7 if !flying.is_empty() => {
-                    let index = draw(flying.len() as u64) as usize;
-                    format!("lose {}", flying[index].0)
+                    format!("lose {}", flying[draw(flying.len())].0)
                 }
                 _ => {
                     value += 1;
-                    let value = if gift == "add" { 1 } else { value };
-                    format!("{gift} n{node} {value}")
+                    let value = if write == "add" { 1 } else { value };
+                    format!("{write} n{node} {value}")
                 }
             };
-            // Some steps make no sense, such as the start of a running node.
-            if let Ok((next, run)) = game.act(&time.to_string(), &step, &story) {
+            // Some steps are invalid, such as starting a running node.
+            if let Ok((next, run)) = session.act(&time.to_string(), &step, &story) {
                 if let Some(id) = step.strip_prefix("lose ") {
                     let id = id.parse().expect("an id");
                     let before = shown.flights.iter().find(|each| each.0 == id);
                     let after = Shown::new(&run);
                     let lost = after.flights.iter().find(|each| each.0 == id);
                     let (sent, lost) = (before.expect("a message").1, lost.expect("a message"));
-                    lost_messages += 1;
+                    dropped += 1;
                     assert_eq!((lost.1, lost.2), (sent, sent), "{step}:\n{next}");
                 }
                 (story, shown) = (next, Shown::new(&run));
             }
             time += draw(400_000) as i64;
         }
-        let (output, status) = game.trace(&format!("{story}expect all\n"), args);
-        let verdict = shown.verdict(gift);
+        let (output, status) = session.trace(&format!("{story}expect all\n"), args);
+        let verdict = shown.verdict(write);
         assert!(
             output
                 .replace('\n', " ")
@@ -313,11 +312,11 @@ fn play_random_games(args: &str, step: &str, games: u64) -> (u32, u32) {
         assert_eq!(status, Some(i32::from(verdict.starts_with("FAIL"))));
         failed += u32::from(verdict.starts_with("FAIL"));
     }
-    (failed, lost_messages)
+    (failed, dropped)
 }
 
 #[test]
-fn after_random_games_the_page_and_trace_show_the_same_values() {
+fn the_playground_and_trace_agree_on_random_sessions() {
     // GAMES=100 plays more.
     let games = std::env::var("GAMES").map_or(20, |games| games.parse().expect("a number"));
     let kinds = [
@@ -327,10 +326,11 @@ fn after_random_games_the_page_and_trace_show_the_same_values() {
         ("", "add"),
         ("", "send"),
     ];
-    let play = |(args, step)| move || play_random_games(args, step, games / 5);
+    let play = |(args, step)| move || play_random_sessions(args, step, games / 5);
     let results = std::thread::scope(|scope| {
-        let threads = kinds.map(|kind| scope.spawn(play(kind)));
-        threads.map(|thread| thread.join().expect("a game"))
+        kinds
+            .map(|kind| scope.spawn(play(kind)))
+            .map(|thread| thread.join().expect("a game"))
     });
     let has = |count: fn(&(u32, u32)) -> u32| results.iter().any(|result| count(result) > 0);
     assert!(
@@ -340,8 +340,8 @@ fn after_random_games_the_page_and_trace_show_the_same_values() {
 }
 
 #[test]
-fn a_story_tells_what_reads_and_transactions_have_shown() {
-    let folder = empty_folder("reads");
+fn a_transcript_shows_what_reads_and_transactions_returned() {
+    let dir = empty_dir("reads");
     for (story, expected) in [
         (
             "0 add n1 2\n9 read n1\n900 read n2",
@@ -360,21 +360,21 @@ fn a_story_tells_what_reads_and_transactions_have_shown() {
             r#"n2 -> c2  txn_ok txn=[["r",1,6]]"#,
         ),
     ] {
-        std::fs::write(folder.join("my.story"), story).expect("a file");
-        let output = testbed(&folder, "trace my.story").output();
+        std::fs::write(dir.join("my.story"), story).expect("a file");
+        let output = testbed(&dir, "trace my.story").output();
         let output = text(&output.expect("an output").stdout);
         assert!(output.contains(expected), "{story}\n{output}");
-        let page = folder.join("target/runs/trace/report.html");
+        let page = dir.join("target/runs/trace/report.html");
         let page = std::fs::read_to_string(page).expect("a page");
         assert!(page.contains("\"whys\":{\""), "{story}");
     }
 }
 
 #[test]
-fn the_page_says_why_one_of_hubcasts_nodes_lacks_a_value() {
-    let game = Game::start("why", "");
-    game.ask("POST /story", "nodes 5\n0 cut n3\n0 broadcast n1 11\n");
-    let why = game.ask("GET /why/11", "");
+fn the_playground_explains_why_a_node_lacks_a_value() {
+    let session = Session::start("why", "");
+    session.ask("POST /story", "nodes 5\n0 cut n3\n0 broadcast n1 11\n");
+    let why = session.ask("GET /why/11", "");
     let text = word(&why, "text");
     assert!(text.starts_with("n0 sent it to n3 "), "{why}");
     assert!(
@@ -385,50 +385,60 @@ fn the_page_says_why_one_of_hubcasts_nodes_lacks_a_value() {
 
 #[test]
 fn other_sites_and_other_methods_can_neither_read_nor_act() {
-    let game = Game::start("guards", "");
-    let port = game.address.rsplit(':').next().expect("a port");
+    let session = Session::start("guards", "");
+    let port = session.address.rsplit(':').next().expect("a port");
     let step = "0 broadcast n1 11\nnodes 5";
     for (first, fields, status) in [
-        ("POST /step", format!("Host: {}\r\n", game.address), 200),
+        ("POST /step", format!("Host: {}\r\n", session.address), 200),
         ("POST /step", format!("Host: localhost:{port}\r\n"), 200),
         ("POST /step", format!("Host: example.org:{port}\r\n"), 403),
         ("GET /", format!("Host: example.org:{port}\r\n"), 403),
         ("GET /", String::new(), 403),
         (
             "POST /step",
-            format!("Host: {}\r\nOrigin: http://example.org\r\n", game.address),
+            format!(
+                "Host: {}\r\nOrigin: http://example.org\r\n",
+                session.address
+            ),
             403,
         ),
         (
             "POST /step",
-            format!("Host: {}\r\nOrigin: null\r\n", game.address),
+            format!("Host: {}\r\nOrigin: null\r\n", session.address),
             403,
         ),
-        ("GET /step", format!("Host: {}\r\n", game.address), 404),
-        ("GET /story", format!("Host: {}\r\n", game.address), 404),
-        ("DELETE /story", format!("Host: {}\r\n", game.address), 405),
+        ("GET /step", format!("Host: {}\r\n", session.address), 404),
+        ("GET /story", format!("Host: {}\r\n", session.address), 404),
+        (
+            "DELETE /story",
+            format!("Host: {}\r\n", session.address),
+            405,
+        ),
     ] {
-        let answer = game.send(first, &fields, step);
+        let response = session.send(first, &fields, step);
         let expected = format!("HTTP/1.1 {status} ");
-        assert!(answer.starts_with(&expected), "{first} {fields}: {answer}");
+        assert!(
+            response.starts_with(&expected),
+            "{first} {fields}: {response}"
+        );
     }
 }
 
 #[test]
-fn the_text_of_a_story_cannot_become_a_part_of_the_page() {
-    let folder = empty_folder("markup-file");
-    let file = folder.join("markup.story");
+fn a_story_cannot_inject_markup() {
+    let dir = empty_dir("markup-file");
+    let file = dir.join("markup.story");
     let sentence = "0 say </script><script>alert(1)</script>";
     std::fs::write(&file, sentence).expect("a file");
-    let game = Game::start("markup", &format!("--story {}", file.display()));
-    let page = game.send("GET /", &format!("Host: {}\r\n", game.address), "");
+    let session = Session::start("markup", &format!("--story {}", file.display()));
+    let page = session.send("GET /", &format!("Host: {}\r\n", session.address), "");
     assert!(page.contains("0 say \\u003c/script>") && !page.contains("<script>alert"));
-    let error = game.act("0", "shout <b>", sentence);
+    let error = session.act("0", "shout <b>", sentence);
     assert!(error.is_err_and(|text| text.contains("unknown event 'shout'")));
 }
 
-/// Writes a node that sends each value once to the others. It dies of the value `deadly`. The numbers of
-/// its processes are in the file `pids` beside it.
+/// Writes a node that sends each value once to the others, and crashes on `deadly`. Each process
+/// appends its ID to `pids` in the same directory.
 fn write_node(path: &Path, deadly: i64) {
     let cases = r#"
     *'"topology"'*) body='"type":"topology_ok"' ;;
@@ -449,53 +459,53 @@ fn write_node(path: &Path, deadly: i64) {
 }
 
 #[test]
-fn a_users_own_node_runs_while_a_person_acts_and_ctrl_c_ends_it() {
-    let folder = empty_folder("own-node");
-    let (node, file) = (folder.join("node.sh"), folder.join("begin.story"));
+fn a_users_node_runs_interactively_until_ctrl_c() {
+    let dir = empty_dir("own-node");
+    let (node, file) = (dir.join("node.sh"), dir.join("begin.story"));
     write_node(&node, 13);
     std::fs::write(&file, "nodes 3\nlatency 1000\n").expect("a file");
     let args = format!("--bin {} --story {}", node.display(), file.display());
-    let game = Game::start("own-node-game", &args);
+    let session = Session::start("own-node-game", &args);
     let begin = "nodes 3\nlatency 1000\n";
-    game.wait(|state| state.contains("topology_ok") || state.contains("\"run\":1"));
-    let act = |step: &str, story: &str| game.act("now", step, story).expect("a step").0;
+    session.wait(|state| state.contains("topology_ok") || state.contains("\"run\":1"));
+    let act = |step: &str, story: &str| session.act("now", step, story).expect("a step").0;
     let story = act("broadcast n0 11", begin);
     assert_eq!(story, "nodes 3\nlatency 1000\n0 broadcast n0 11\n");
 
-    // One of its two messages is lost, and the node does not send it again.
+    // One of its two messages is dropped, and the node does not retransmit.
     let is_message = |line: &&Json<'_>| {
-        let message = line.get("message");
-        message.is_some_and(|each| word(each, "src") == "n0" && word(each, "dest") == "n2")
+        line.get("message")
+            .is_some_and(|each| word(each, "src") == "n0" && word(each, "dest") == "n2")
     };
-    let state = game.wait(|state| state.contains(r#""src":"n0","dest":"n2""#));
+    let state = session.wait(|state| state.contains(r#""src":"n0","dest":"n2""#));
     let state = Json::parse(state.as_bytes()).expect("JSON");
     let lines = state.get("lines").and_then(Json::as_array).expect("lines");
     let message = lines.iter().find(is_message).expect("a message");
     let id = int(message, "id").expect("an id");
     let story = act(&format!("lose {id}"), &story);
     assert!(story.contains("\n0 lose n0 n2\n"), "{story}");
-    let again = game.act("now", &format!("lose {id}"), &story);
+    let again = session.act("now", &format!("lose {id}"), &story);
     assert!(again.is_err_and(|error| error.contains("already arrived")));
-    game.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
-    let why = game.ask("GET /why/11", "").to_string();
+    session.wait(|state| state.contains(r#""event":"values","node":1,"values":[11]"#));
+    let why = session.ask("GET /why/11", "").to_string();
     assert!(why.contains("n2") && why.contains("dropped"), "{why}");
     let bin = format!("--bin {}", node.display());
-    let (output, status) = game.trace(&format!("{story}expect all\n"), &bin);
+    let (output, status) = session.trace(&format!("{story}expect all\n"), &bin);
     assert!(output.contains("FAIL: n2 is missing 11\n"), "{output}");
     assert!(output.contains("The nodes sent 2 messages.\n"), "{output}");
     assert_eq!(status, Some(1));
 
-    // The page shows why a node has died. Then the story runs with the changed program.
+    // The playground shows why a node died, then reruns the story with the fixed program.
     let story = act("broadcast n1 13", &story);
-    let state = game.wait(|state| !state.contains(r#""failure":"""#));
+    let state = session.wait(|state| !state.contains(r#""failure":"""#));
     assert!(state.contains("13 is too much"), "{state}");
     assert!(state.contains(r#"\"message\":13"#), "{state}");
     write_node(&node, 14);
-    game.ask("POST /story", &story);
-    game.wait(|state| state.contains(r#""event":"values","node":0,"values":[11,13]"#));
+    session.ask("POST /story", &story);
+    session.wait(|state| state.contains(r#""event":"values","node":0,"values":[11,13]"#));
 
-    drop(game);
-    let pids = std::fs::read_to_string(folder.join("pids")).expect("a list");
+    drop(session);
+    let pids = std::fs::read_to_string(dir.join("pids")).expect("a list");
     assert!(pids.lines().count() >= 6, "{pids}");
     pids.lines().for_each(wait_for_exit);
 }
@@ -503,36 +513,37 @@ fn a_users_own_node_runs_while_a_person_acts_and_ctrl_c_ends_it() {
 /// The command that plays a story with a node that never replies to a broadcast. Once its stdin
 /// closes, the node takes a while to exit.
 fn mute_node_command(name: &str, story: &str) -> Command {
-    let folder = empty_folder(name);
+    let dir = empty_dir(name);
     let cases = r#"*'"topology"'*) body='"type":"topology_ok"' ;; *) continue ;;"#;
-    write_script(&folder.join("node.sh"), &(shell_node(cases) + "\nsleep 5"));
-    std::fs::write(folder.join("my.story"), story).expect("a file");
-    testbed(&folder, "play --bin ./node.sh --story my.story")
+    write_script(&dir.join("node.sh"), &(shell_node(cases) + "\nsleep 5"));
+    std::fs::write(dir.join("my.story"), story).expect("a file");
+    testbed(&dir, "play --bin ./node.sh --story my.story")
 }
 
 #[test]
 fn every_request_is_sent_or_rejected_with_a_reason() {
     let steps = (1..=120).map(|value| format!("0 broadcast n1 {value}\n"));
     let story = "nodes 2\n".to_owned() + &steps.collect::<String>();
-    let game = Game::spawn(mute_node_command("busy", &story));
-    game.wait(|state| state.contains(r#""message":120"#));
+    let session = Session::spawn(mute_node_command("busy", &story));
+    session.wait(|state| state.contains(r#""message":120"#));
     // The clients wait five seconds for a reply.
-    let rejected = (121..200).find_map(|value| {
-        let step = format!("broadcast n1 {value}");
-        game.act("now", &step, &story).err()
-    });
-    let rejected = rejected.expect("an error");
+    let rejected = (121..200)
+        .find_map(|value| {
+            let step = format!("broadcast n1 {value}");
+            session.act("now", &step, &story).err()
+        })
+        .expect("an error");
     assert!(rejected.contains("waiting for n1 to reply"), "{rejected}");
 }
 
 #[test]
 fn a_page_that_missed_a_restart_gets_no_half_line() {
     let story = "nodes 2\n0 broadcast n1 11\n";
-    let game = Game::spawn(mute_node_command("restart", story));
-    game.wait(|state| state.contains(r#""message":11"#));
-    game.ask("POST /story", story);
-    game.wait(|state| state.contains(r#""run":2"#) && state.contains(r#""message":11"#));
-    let news = game.ask("GET /lines/7/0/1", "");
+    let session = Session::spawn(mute_node_command("restart", story));
+    session.wait(|state| state.contains(r#""message":11"#));
+    session.ask("POST /story", story);
+    session.wait(|state| state.contains(r#""run":2"#) && state.contains(r#""message":11"#));
+    let news = session.ask("GET /lines/7/0/1", "");
     assert_eq!(int(&news, "run"), Some(2));
     assert_eq!(news.get("lines"), Some(&Json::Array(Vec::new())));
 }
@@ -541,35 +552,35 @@ fn a_page_that_missed_a_restart_gets_no_half_line() {
 fn ctrl_c_ends_a_session_quietly_even_if_the_nodes_linger() {
     let mut command = mute_node_command("quiet-end", "nodes 2\n0 broadcast n1 11\n");
     command.stderr(Stdio::piped());
-    let mut game = Game::spawn(command);
-    game.wait(|state| state.contains(r#""message":11"#));
-    let mut stderr = game.server.stderr.take().expect("a pipe");
-    drop(game);
+    let mut session = Session::spawn(command);
+    session.wait(|state| state.contains(r#""message":11"#));
+    let mut stderr = session.server.stderr.take().expect("a pipe");
+    drop(session);
     assert_eq!(std::io::read_to_string(&mut stderr).expect("text"), "");
 }
 
 #[test]
 fn lose_either_drops_one_message_whichever_way_it_goes() {
-    let game = Game::start("either", "");
+    let session = Session::start("either", "");
     for (node, missing) in [("n0", "n1"), ("n1", "n0")] {
         let story = format!("nodes 2\nexpect all\n0 lose n0 n1 either\n0 broadcast {node} 11\n");
-        let (output, _) = game.trace(&story, "--bin flood");
+        let (output, _) = session.trace(&story, "--bin flood");
         let verdict = format!("FAIL: {missing} is missing 11\n");
         assert!(output.contains(&verdict), "{output}");
-        let (output, status) = game.trace(&story, "");
+        let (output, status) = session.trace(&story, "");
         assert_eq!(status, Some(0), "{output}");
     }
 }
 
 #[test]
-fn every_example_for_a_users_node_is_a_story_of_its_workload() {
-    let node = empty_folder("examples-node").join("node.sh");
+fn every_example_is_a_valid_story_for_its_workload() {
+    let node = empty_dir("examples-node").join("node.sh");
     write_node(&node, 0);
-    let parser = Game::start("examples-parser", "");
+    let parser = Session::start("examples-parser", "");
     for workload in ["broadcast", "g-counter", "pn-counter", "kafka"] {
         let args = format!("--bin {} -w {workload}", node.display());
-        let game = Game::start("examples", &args);
-        let page = game.send("GET /", &format!("Host: {}\r\n", game.address), "");
+        let session = Session::start("examples", &args);
+        let page = session.send("GET /", &format!("Host: {}\r\n", session.address), "");
         let (_, data) = page.split_once("application/json\">").expect("data");
         let (data, _) = data.split_once("</script>").expect("an end");
         let data = Json::parse(data.as_bytes()).expect("JSON");
@@ -577,8 +588,8 @@ fn every_example_for_a_users_node_is_a_story_of_its_workload() {
         assert!(examples.is_some_and(|all| all.len() >= 3), "{workload}");
         for example in examples.unwrap_or_default() {
             let story = example.as_array().and_then(|pair| pair[1].as_str());
-            let answer = parser.ask("POST /story", story.expect("a story"));
-            let parsed = answer.get("parsed").expect("a valid story");
+            let response = parser.ask("POST /story", story.expect("a story"));
+            let parsed = response.get("parsed").expect("a valid story");
             assert_eq!(word(parsed, "workload"), workload);
             assert_ne!(word(parsed, "about"), "", "{example}");
         }

@@ -1,5 +1,4 @@
-//! Tests of `run.sh`, called from any folder. A stub replaces cargo, and prints its folder and its
-//! arguments.
+//! Tests `run.sh` from various directories, with a stub in place of cargo.
 
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
@@ -7,32 +6,33 @@ use std::process::{Command, Output};
 
 #[path = "support/processes.rs"]
 mod processes;
-use processes::{empty_folder, text, write_program};
+use processes::{empty_dir, text, write_program};
 
-/// Returns the folder of the sources.
 fn root() -> PathBuf {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     root.canonicalize().expect("the sources")
 }
 
-/// Makes a folder for the `PATH`. It has the tools that the script needs, except for cargo.
+/// Creates a `PATH` directory with every tool that the script needs except cargo.
 fn make_tools(name: &str) -> PathBuf {
-    let tools = empty_folder(&format!("{name}-tools"));
+    let tools = empty_dir(&format!("{name}-tools"));
     for tool in ["sh", "dirname", "readlink", "find"] {
-        let found = ["/bin", "/usr/bin"].map(|folder| Path::new(folder).join(tool));
-        let found = found.iter().find(|path| path.exists()).expect(tool);
+        let found = ["/bin", "/usr/bin"]
+            .map(|dir| Path::new(dir).join(tool))
+            .into_iter()
+            .find(|path| path.exists())
+            .expect(tool);
         symlink(found, tools.join(tool)).expect("a link");
     }
     tools
 }
 
-/// Returns the command `SCRIPT ARGS`. At each call the stub of cargo prints a line: its folder and
-/// its arguments.
+/// Returns the command `SCRIPT ARGS`, with a cargo stub that prints its directory and arguments.
 fn command(name: &str, script: &Path, args: &[&str]) -> Command {
     command_with_cargo(name, script, args, "echo \"$(pwd -P): cargo $*\"")
 }
 
-/// Returns the same command with another stub of cargo, a line for the shell.
+/// Like [`command`], with the shell line `stub` as cargo.
 fn command_with_cargo(name: &str, script: &Path, args: &[&str], stub: &str) -> Command {
     let tools = make_tools(name);
     write_program(&tools.join("cargo"), &format!("#!/bin/sh\n{stub}\n"));
@@ -47,13 +47,14 @@ fn run(mut command: Command) -> Output {
     command.output().expect("sh runs")
 }
 
-/// Whether the output has a line of the stub, which begins with a folder.
+/// Whether the output has a line from the stub, which starts with a path.
 fn has_called_cargo(stdout: &str) -> bool {
-    let mut lines = stdout.lines();
-    lines.any(|line| line.starts_with('/') && line.contains(": cargo "))
+    stdout
+        .lines()
+        .any(|line| line.starts_with('/') && line.contains(": cargo "))
 }
 
-/// Returns the lines of the stub for `./run.sh trace`. They do not depend on the caller's folder.
+/// What the stub prints for `./run.sh trace`, wherever it is called from.
 fn calls_for_trace() -> String {
     let root = root().display().to_string();
     format!(
@@ -63,14 +64,14 @@ fn calls_for_trace() -> String {
 }
 
 #[test]
-fn run_sh_lets_cargo_run_the_testbed_so_any_target_folder_works() {
+fn run_sh_starts_the_testbed_through_cargo() {
     let output = run(command("plain", &root().join("run.sh"), &["trace"]));
     assert_eq!(text(&output.stdout), calls_for_trace());
 }
 
 #[test]
 fn run_sh_finds_its_sources_through_two_symbolic_links() {
-    let links = empty_folder("links");
+    let links = empty_dir("links");
     std::fs::create_dir(links.join("a folder")).expect("a folder");
     symlink(root().join("run.sh"), links.join("a folder/absolute")).expect("a link");
     symlink("a folder/absolute", links.join("relative")).expect("a link");
@@ -84,8 +85,8 @@ fn run_sh_finds_its_sources_through_two_symbolic_links() {
 }
 
 #[test]
-fn run_sh_finds_its_sources_with_a_cdpath_that_has_the_same_folder_name() {
-    let elsewhere = empty_folder("cdpath");
+fn run_sh_ignores_cdpath() {
+    let elsewhere = empty_dir("cdpath");
     let root = root();
     let name = root.file_name().expect("a name");
     std::fs::create_dir(elsewhere.join(name)).expect("a folder");
@@ -98,7 +99,7 @@ fn run_sh_finds_its_sources_with_a_cdpath_that_has_the_same_folder_name() {
 }
 
 #[test]
-fn run_sh_without_cargo_prints_the_address_of_its_installer() {
+fn run_sh_without_cargo_points_to_rustup() {
     let mut command = Command::new(root().join("run.sh"));
     command.arg("efficient").env("PATH", make_tools("bare"));
     let output = run(command);
@@ -142,12 +143,16 @@ fn the_list_of_commands_and_usage_errors_need_no_build() {
 }
 
 #[test]
-fn a_virtual_run_builds_only_the_testbed_and_a_real_one_also_the_release_build_of_the_node() {
+fn each_command_builds_only_what_it_needs() {
     let script = root().join("run.sh");
     let built = |args: &[&str]| {
         let stdout = text(&run(command("builds", &script, args)).stdout);
-        let lines = stdout.lines().map(|line| line.split(": cargo ").last());
-        let lines: Vec<String> = lines.flatten().map(str::to_owned).collect();
+        let lines: Vec<String> = stdout
+            .lines()
+            .map(|line| line.split(": cargo ").last())
+            .flatten()
+            .map(str::to_owned)
+            .collect();
         lines
     };
     let quick = "build --quiet --target-dir target --profile quick --bin testbed";
@@ -184,7 +189,7 @@ fn a_virtual_run_builds_only_the_testbed_and_a_real_one_also_the_release_build_o
 }
 
 #[test]
-fn test_long_runs_every_ignored_test_except_three_that_have_their_own_commands() {
+fn test_long_skips_only_the_tests_with_their_own_commands() {
     let output = run(command("long", &root().join("run.sh"), &["test-long"]));
     let stdout = text(&output.stdout);
     let mut parts = stdout.trim_end().split(" --skip ");
@@ -203,6 +208,23 @@ fn test_long_runs_every_ignored_test_except_three_that_have_their_own_commands()
     for (name, source) in skipped.iter().zip(sources) {
         assert!(source.contains(&format!("fn {name}()")), "no test {name}");
     }
+}
+
+#[test]
+fn test_long_rejects_a_filter_that_matches_nothing() {
+    let status = |args: &[&str]| {
+        let stub = "echo 'link::slow: test'";
+        run(command_with_cargo(
+            "filter",
+            &root().join("run.sh"),
+            args,
+            stub,
+        ))
+        .status
+        .code()
+    };
+    assert_eq!(status(&["test-long", "link::", "--skip", "x"]), Some(0));
+    assert_eq!(status(&["test-long", "link::", "moved::"]), Some(2));
 }
 
 #[test]
@@ -225,7 +247,7 @@ fn a_run_of_another_node_builds_only_the_testbed() {
 }
 
 #[test]
-fn the_help_of_a_command_needs_no_build_and_names_the_script_as_typed() {
+fn command_help_needs_no_build_and_names_the_script_as_typed() {
     let script = root().join("run.sh");
     for (args, message) in [
         (&["crash", "--help"][..], "\n  --volatile "),
@@ -269,8 +291,8 @@ fn run_sh_prints_the_same_help_as_the_testbed() {
 }
 
 #[test]
-fn the_testbed_gets_the_name_of_the_script_as_typed_and_the_callers_folder() {
-    let caller = empty_folder("called from here");
+fn the_testbed_gets_the_script_name_and_the_callers_directory() {
+    let caller = empty_dir("called from here");
     let script = root().join("run.sh");
     let stub = "echo \"$RUN_SH|$RUN_SH_FROM\"";
     let mut command = command_with_cargo("variables", &script, &["trace", "my.story"], stub);

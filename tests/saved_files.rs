@@ -1,25 +1,26 @@
-//! Input as editors, Windows and other programs save it.
+//! Input in the formats that editors, Windows and other programs save.
 
 use std::path::Path;
 use std::process::Command;
 
 #[path = "support/processes.rs"]
 mod processes;
-use processes::{empty_folder, hubcast, init, run_with_input, testbed, text};
+use processes::{empty_dir, hubcast, init, run_with_input, testbed, text};
 
 const STORY: &str = "nodes 3\nwarm\n0 broadcast n1 11\n5 say Hé, all\n";
 
-/// Runs `testbed trace` with a file of these bytes. Returns stdout and stderr.
+/// Runs `testbed trace` on a file with these bytes, and returns stdout and stderr.
 fn trace(name: &str, story: &[u8]) -> [String; 2] {
-    let folder = empty_folder(name);
-    std::fs::write(folder.join("my.story"), story).expect("a file");
-    let output = testbed(&folder, "trace my.story").output();
-    let output = output.expect("the testbed starts");
+    let dir = empty_dir(name);
+    std::fs::write(dir.join("my.story"), story).expect("a file");
+    let output = testbed(&dir, "trace my.story")
+        .output()
+        .expect("the testbed starts");
     [output.stdout, output.stderr].map(|bytes| text(&bytes))
 }
 
 #[test]
-fn a_story_is_read_in_each_format_in_which_editors_save_it() {
+fn a_story_is_read_in_any_common_encoding() {
     let [expected, _] = trace("plain", STORY.as_bytes());
     assert!(expected.contains("Hé, all"), "{expected}");
     let utf16 = format!("\u{feff}{STORY}").replace('\n', "\r\n");
@@ -36,13 +37,13 @@ fn a_story_is_read_in_each_format_in_which_editors_save_it() {
 }
 
 #[test]
-fn a_story_may_have_settings_alone() {
+fn a_story_may_consist_only_of_settings() {
     let [transcript, error] = trace("settings", b"nodes 3\n");
     assert!(!transcript.is_empty() && error.is_empty(), "{error}");
 }
 
 #[test]
-fn an_invalid_story_is_refused_with_the_cause() {
+fn an_invalid_story_is_rejected_with_the_cause() {
     for (form, bytes, cause) in [
         ("empty", &b""[..], "line 1: the story has no events"),
         ("latin-1", b"0 say H\xe9\n", "line 1 is not UTF-8; save the"),
@@ -55,19 +56,19 @@ fn an_invalid_story_is_refused_with_the_cause() {
     }
 }
 
-/// Runs a node with this input. Returns its replies and its log.
+/// Runs a node on this input, and returns its replies and its log.
 fn run_node(input: &[u8]) -> [String; 2] {
     let output = run_with_input(&mut hubcast(&[]), input);
     [output.stdout, output.stderr].map(|bytes| text(&bytes))
 }
 
 #[test]
-fn a_node_accepts_byte_order_marks_and_windows_line_ends() {
+fn a_node_accepts_byte_order_marks_and_crlf() {
     let init = init("n1");
     for input in [
         format!("\u{feff}{init}"),
         format!("\u{feff}{}", init.replace('\n', "\r\n")),
-        // Joined files have several marks.
+        // Concatenated files have several marks.
         format!("\u{feff}{init}\u{feff}\n\u{feff}"),
     ] {
         let [replies, log] = run_node(input.as_bytes());
@@ -107,15 +108,15 @@ fn a_node_that_cannot_read_a_line_names_the_wrong_format() {
 }
 
 #[test]
-fn git_for_windows_keeps_the_line_ends_of_run_sh() {
+fn git_for_windows_keeps_the_line_endings_of_run_sh() {
     if !processes::require("git", "the test of line endings") {
         return;
     }
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let folder = empty_folder("git");
+    let dir = empty_dir("git");
     let git = |args: &[&str]| {
         let mut git = Command::new("git");
-        // The settings of the user who runs this test do not count.
+        // Ignore the user's own git settings.
         git.env("GIT_CONFIG_GLOBAL", "/dev/null").args([
             "-c",
             "user.name=a",
@@ -124,11 +125,11 @@ fn git_for_windows_keeps_the_line_ends_of_run_sh() {
             "-c",
             "core.autocrlf=true",
         ]);
-        git.args(args).current_dir(&folder).output()
+        git.args(args).current_dir(&dir).output()
     };
     git(&["init", "--quiet", "."]).expect("git starts");
     for name in [".gitattributes", "run.sh"] {
-        std::fs::copy(root.join(name), folder.join(name)).expect("a copy");
+        std::fs::copy(root.join(name), dir.join(name)).expect("a copy");
     }
     for args in [
         &["add", "."][..],
@@ -139,6 +140,6 @@ fn git_for_windows_keeps_the_line_ends_of_run_sh() {
         let output = git(args).expect("git starts");
         assert!(output.status.success(), "{args:?}: {output:?}");
     }
-    let script = std::fs::read(folder.join("run.sh")).expect("the script");
+    let script = std::fs::read(dir.join("run.sh")).expect("the script");
     assert!(!script.contains(&b'\r'));
 }

@@ -1,8 +1,8 @@
-//! The stories of hubcast's own nodes. A story, `tests/stories/NAME.story`, is a script of events.
-//! `testbed trace` runs it and prints a transcript, which must be equal to `NAME.txt` beside it. If
-//! a story has a picture, `NAME.svg`, it must be the same byte for byte.
+//! Golden tests for hubcast's own nodes. `testbed trace` runs each `tests/stories/NAME.story`, and
+//! its transcript must equal `NAME.txt`. If there is a `NAME.svg`, the picture must match byte for
+//! byte.
 //!
-//! If the nodes are meant to behave differently now, write the files again and review the changes:
+//! After an intended change in behaviour, regenerate the files and review the diff:
 //!
 //! ```text
 //! REFRESH=1 cargo test --test stories && git diff tests/stories
@@ -15,57 +15,57 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 #[path = "support/processes.rs"]
 mod processes;
-use processes::{empty_folder, testbed, text};
+use processes::{empty_dir, testbed, text};
 
-/// The maximum length of a transcript's line. Unit: characters.
+/// The maximum width of a transcript, in characters.
 const MAX_WIDTH: usize = 80;
 
 fn stories() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stories")
 }
 
-/// The story that `trace` plays if it is given none.
+/// The story that `trace` plays by default.
 fn default_story() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed/story/default.story")
 }
 
-/// Runs `testbed trace` with these arguments.
 fn trace(args: &[&Path]) -> Output {
-    trace_in_folder(args).0
+    trace_in_dir(args).0
 }
 
-/// Runs `testbed trace` with these arguments. Returns its output and the folder of the run.
-fn trace_in_folder(args: &[&Path]) -> (Output, PathBuf) {
+/// Runs `testbed trace`, and returns its output and working directory.
+fn trace_in_dir(args: &[&Path]) -> (Output, PathBuf) {
     static CALLS: AtomicUsize = AtomicUsize::new(0);
-    // The tests run in parallel, and the testbed refuses two traces at a time in one folder.
+    // Tests run in parallel, and the testbed allows only one trace per directory at a time.
     let call = CALLS.fetch_add(1, Ordering::Relaxed);
-    let folder = empty_folder(&call.to_string());
-    let mut command = testbed(&folder, "trace");
+    let dir = empty_dir(&call.to_string());
+    let mut command = testbed(&dir, "trace");
     let output = command.args(args).env("RUN_SH", "./run.sh").output();
-    (output.expect("the testbed starts"), folder)
+    (output.expect("the testbed starts"), dir)
 }
 
-/// Runs `testbed trace` with a story of this text, and with these further arguments. Returns its output and
-/// the folder of the run.
+/// Like [`trace_in_dir`], for a story given as a string.
 fn trace_text(story: &str, args: &[&str]) -> (Output, PathBuf) {
     static STORIES: AtomicUsize = AtomicUsize::new(0);
     let story_number = STORIES.fetch_add(1, Ordering::Relaxed);
-    let file = empty_folder(&format!("story-{story_number}")).join("my.story");
+    let file = empty_dir(&format!("story-{story_number}")).join("my.story");
     std::fs::write(&file, story).expect("a file");
     let args = args.iter().map(Path::new);
-    trace_in_folder(&[&*file].into_iter().chain(args).collect::<Vec<_>>())
+    trace_in_dir(&[&*file].into_iter().chain(args).collect::<Vec<_>>())
 }
 
-/// Returns the paths of all files with this ending, sorted.
-fn find_files(ending: &str) -> Vec<PathBuf> {
-    let files = std::fs::read_dir(stories()).expect("the stories");
-    let mut files: Vec<PathBuf> = files.map(|file| file.expect("a file").path()).collect();
-    files.retain(|path| path.extension().is_some_and(|end| end == ending));
+/// Returns the sorted paths of the files with this extension.
+fn find_files(extension: &str) -> Vec<PathBuf> {
+    let mut files: Vec<PathBuf> = std::fs::read_dir(stories())
+        .expect("the stories")
+        .map(|file| file.expect("a file").path())
+        .collect();
+    files.retain(|path| path.extension().is_some_and(|end| end == extension));
     files.sort();
     files
 }
 
-/// Runs all stories. Returns the name, the file and the transcript of each.
+/// Runs every story, and returns each one's name, path and transcript.
 fn run_stories() -> Vec<(String, PathBuf, String)> {
     let mut files = find_files("story");
     files.push(default_story());
@@ -106,8 +106,11 @@ fn each_transcript_equals_its_file_and_fits_80_columns() {
         }
         let before = std::fs::read_to_string(&path).unwrap_or_default();
         if before != now {
-            let lines = now.lines().zip(before.lines());
-            let first = lines.into_iter().find(|(now, before)| now != before);
+            let first = now
+                .lines()
+                .zip(before.lines())
+                .into_iter()
+                .find(|(now, before)| now != before);
             let (now, before) = first.unwrap_or(("(its end)", "(its end)"));
             changed.push(format!("{name}, before:\n{before}\nnow:\n{now}"));
         }
@@ -125,8 +128,8 @@ fn each_picture_equals_its_file_and_is_readable_in_a_readme() {
     assert!(!pictures.is_empty(), "the protocol page shows one");
     for path in pictures {
         let story = path.with_extension("story");
-        let (_, folder) = trace_in_folder(&[&story]);
-        let now = folder.join("target/runs/trace/story.svg");
+        let (_, dir) = trace_in_dir(&[&story]);
+        let now = dir.join("target/runs/trace/story.svg");
         let now = std::fs::read_to_string(now).expect("trace draws it");
         if std::env::var_os("REFRESH").is_some() {
             std::fs::write(&path, &now).expect("a file");
@@ -138,7 +141,7 @@ fn each_picture_equals_its_file_and_is_readable_in_a_readme() {
             "{name} has changed. If this is intended: \
              REFRESH=1 cargo test --test stories"
         );
-        // A README shows the picture 900 pixels wide. As an image, it can load no other file.
+        // A README shows the picture 900 pixels wide, as an image that cannot load other files.
         let width = number_after("width=", &now.replace('"', " ").replace("= ", "="));
         assert!(width.is_some_and(|width| width <= 900.0), "{name}");
         for size in now.split("font-size=\"").skip(1) {
@@ -154,24 +157,24 @@ fn each_picture_equals_its_file_and_is_readable_in_a_readme() {
     }
 }
 
-/// A line of a transcript in which a node does or decides something.
+/// A transcript line in which a node does or decides something.
 struct Action {
-    /// Unit: seconds.
+    /// In seconds.
     at: f64,
     node: usize,
-    /// The sign in the node's column.
+    /// The symbol in the node's column.
     mark: char,
     /// The explanation, which may continue on the next lines.
     text: String,
 }
 
-/// Returns the decisions of the nodes in a transcript, and the events of its story.
+/// Returns the node decisions and story events in a transcript.
 fn parse_actions(transcript: &str) -> Vec<Action> {
-    // The explanations begin in the column in which the header names the hub.
+    // Explanations start in the column where the header names the hub.
     let column = transcript
         .lines()
-        .find_map(|line| line.find("n0 is the hub"));
-    let column = column.expect("a header");
+        .find_map(|line| line.find("n0 is the hub"))
+        .expect("a header");
     let mut actions: Vec<Action> = Vec::new();
     let mut may_continue = false;
     for line in transcript.lines() {
@@ -202,8 +205,8 @@ fn number_after(words: &str, text: &str) -> Option<f64> {
 }
 
 #[test]
-fn each_batch_departs_at_the_time_that_was_announced_last() {
-    let (mut departures, mut changes) = (0, 0);
+fn each_batch_is_flushed_at_the_last_announced_time() {
+    let (mut flushes, mut changes) = (0, 0);
     for (name, _, transcript) in run_stories() {
         let mut announced: Option<f64> = None;
         for Action { at, mark, text, .. } in hub_actions(&transcript) {
@@ -212,7 +215,7 @@ fn each_batch_departs_at_the_time_that_was_announced_last() {
                 announced = Some(time);
             } else if text.contains("'s batch departs: ") {
                 let time = announced.take();
-                departures += 1;
+                flushes += 1;
                 assert!(
                     time.is_some_and(|time| (time - at).abs() < 0.0015),
                     "{name}: a batch departs at {at} s, and {time:?} was announced last"
@@ -224,19 +227,20 @@ fn each_batch_departs_at_the_time_that_was_announced_last() {
         assert_eq!(announced, None, "{name}: an announced batch did not depart");
     }
     assert!(
-        departures > 12 && changes > 0,
-        "{departures} departures, {changes} changes"
+        flushes > 12 && changes > 0,
+        "{flushes} departures, {changes} changes"
     );
 }
 
-/// Returns the actions of n0.
+/// Returns n0's actions.
 fn hub_actions(transcript: &str) -> impl Iterator<Item = Action> {
-    let actions = parse_actions(transcript).into_iter();
-    actions.filter(|action| action.node == 0)
+    parse_actions(transcript)
+        .into_iter()
+        .filter(|action| action.node == 0)
 }
 
 #[test]
-fn each_probe_is_sent_at_the_announced_time_or_names_the_reason_to_be_early() {
+fn each_probe_is_on_time_or_says_why_it_is_early() {
     let mut probes = 0;
     for (name, _, transcript) in run_stories() {
         // For each node and peer: when the next probe is due.
@@ -270,8 +274,8 @@ fn each_probe_is_sent_at_the_announced_time_or_names_the_reason_to_be_early() {
 }
 
 #[test]
-fn an_invalid_story_is_refused_with_its_line_and_no_transcript() {
-    let invalid = empty_folder("invalid").join("invalid.story");
+fn an_invalid_story_is_rejected_with_its_line_number() {
+    let invalid = empty_dir("invalid").join("invalid.story");
     std::fs::write(&invalid, "0 broadcast n1 11\n5 heal\n").expect("a file");
     let output = trace(&[&invalid]);
     let stderr = text(&output.stderr);
@@ -289,16 +293,16 @@ fn an_invalid_story_is_refused_with_its_line_and_no_transcript() {
 }
 
 #[test]
-fn the_story_of_a_log_ends_with_polls_which_show_who_lacks_what() {
+fn a_log_story_ends_with_polls_that_show_what_is_missing() {
     let story = "nodes 3\n0 send n1 11\n1000 cut n2\n1500 send n0 12\n2500 end\nexpect all\n";
-    let (output, folder) = trace_text(story, &[]);
+    let (output, dir) = trace_text(story, &[]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     let transcript = text(&output.stdout);
     for part in ["n0 sends n1 commit 2, term 0", "FAIL: n2 is missing 12\n"] {
         assert!(transcript.contains(part), "{part}:\n{transcript}");
     }
-    let page = std::fs::read_to_string(folder.join("target/runs/trace/report.html"));
-    let page = page.expect("trace writes it");
+    let page = std::fs::read_to_string(dir.join("target/runs/trace/report.html"))
+        .expect("trace writes it");
     let why = "It is missing from n2's last poll.";
     assert!(page.contains(why), "the page says why n2 lacks 12");
     let (_, rest) = page.split_once(r#""event":"end""#).expect("an end");
@@ -309,7 +313,7 @@ fn the_story_of_a_log_ends_with_polls_which_show_who_lacks_what() {
 }
 
 #[test]
-fn a_story_ends_with_its_end_for_other_programs_too() {
+fn end_stops_a_story_for_other_programs_too() {
     let story = "nodes 3\n0 broadcast n1 11\n150 end\nexpect all\n";
     let (output, _) = trace_text(story, &["--bin", "star"]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
@@ -317,7 +321,7 @@ fn a_story_ends_with_its_end_for_other_programs_too() {
 }
 
 #[test]
-fn the_times_of_a_warm_story_are_those_of_its_steps() {
+fn a_warm_story_keeps_the_times_of_its_steps() {
     let story = "nodes 3\nwarm\n300 broadcast n1 11\n";
     let (output, _) = trace_text(story, &["--bin", "star"]);
     let request = "0.300 s  |    @    |     c1 sends it to n1";
@@ -325,7 +329,7 @@ fn the_times_of_a_warm_story_are_those_of_its_steps() {
 }
 
 #[test]
-fn the_lessons_nodes_refuse_stories_of_other_workloads() {
+fn the_lessons_nodes_reject_stories_for_other_workloads() {
     let (output, _) = trace_text("0 send n1 11\n", &["--bin", "star"]);
     assert_eq!(output.status.code(), Some(2), "{output:?}");
     let reason = "star only supports broadcast, but the story is for kafka";
@@ -333,7 +337,7 @@ fn the_lessons_nodes_refuse_stories_of_other_workloads() {
 }
 
 #[test]
-fn the_story_of_transactions_says_that_they_fit_together() {
+fn a_transaction_story_reports_no_anomalies() {
     let (output, _) = trace_text("nodes 3\n0 txn n1 r 1 w 1 6\n500 txn n2 r 1\n", &[]);
     let way = "T1: n2 acknowledged it, and it is in none of the reported anomalies.";
     assert!(text(&output.stdout).contains(way), "{output:?}");
@@ -354,7 +358,7 @@ fn each_workload_has_a_built_in_story() {
 }
 
 #[test]
-fn the_help_lists_the_commands_of_a_story() {
+fn the_help_lists_the_story_commands() {
     let help = trace(&[Path::new("--help")]);
     assert_eq!(help.status.code(), Some(0));
     let help = text(&help.stdout);
@@ -384,7 +388,7 @@ fn trace_without_a_file_runs_the_default_story() {
 }
 
 #[test]
-fn another_program_can_run_a_story_and_the_way_of_each_value_is_told() {
+fn a_story_on_another_program_traces_each_value() {
     let story = stories().join("hole.story");
     let output = trace(&[&story, Path::new("--bin"), Path::new("flood")]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
@@ -393,9 +397,9 @@ fn another_program_can_run_a_story_and_the_way_of_each_value_is_told() {
 }
 
 #[test]
-fn after_a_failed_run_trace_tells_the_story_of_a_lost_value() {
-    let folder = empty_folder("lost");
-    let run = |args: &str| testbed(&folder, args).output().expect("the testbed starts");
+fn trace_explains_a_lost_value_after_a_failed_run() {
+    let dir = empty_dir("lost");
+    let run = |args: &str| testbed(&dir, args).output().expect("the testbed starts");
     let options = "--virtual --bin flood --node-count 5 --time-limit 4 --rate 10 --quiet 1";
     let failed = text(&run(&format!("partition {options}")).stdout);
     let cause = failed

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 #[path = "support/processes.rs"]
 mod processes;
-use processes::{empty_folder, shell_node, testbed, text, write_script};
+use processes::{empty_dir, shell_node, testbed, text, write_script};
 
 /// The exit status of `trace`, its output as one line, and its working directory.
 struct Traced {
     status: Option<i32>,
     output: String,
-    folder: PathBuf,
+    dir: PathBuf,
 }
 
 impl Traced {
@@ -22,7 +22,7 @@ impl Traced {
 
     /// The types of the requests that a shell node received after `init`.
     fn requests(&self, node: &str) -> Vec<String> {
-        let log = std::fs::read_to_string(self.folder.join(node)).expect("the node's log");
+        let log = std::fs::read_to_string(self.dir.join(node)).expect("the node's log");
         let kind = |line: &str| Some(line.split_once(r#""type":""#)?.1.split('"').next()?.into());
         log.lines().filter_map(kind).collect()
     }
@@ -30,11 +30,11 @@ impl Traced {
 
 /// Traces a story on hubcast, or on a shell node with these `case` branches.
 fn trace(name: &str, story: &str, cases: Option<&str>) -> Traced {
-    let folder = empty_folder(name);
-    std::fs::write(folder.join("my.story"), story).expect("a story");
-    let mut command = testbed(&folder, "trace my.story");
+    let dir = empty_dir(name);
+    std::fs::write(dir.join("my.story"), story).expect("a story");
+    let mut command = testbed(&dir, "trace my.story");
     if let Some(cases) = cases {
-        write_node(&folder, cases);
+        write_node(&dir, cases);
         command.args(["--bin", "./node"]);
     }
     let output = command.output().expect("the testbed starts");
@@ -42,26 +42,26 @@ fn trace(name: &str, story: &str, cases: Option<&str>) -> Traced {
     Traced {
         status: output.status.code(),
         output: printed.split_whitespace().collect::<Vec<_>>().join(" "),
-        folder,
+        dir,
     }
 }
 
 /// Writes a node that logs each request to a file named after it.
-fn write_node(folder: &Path, cases: &str) {
+fn write_node(dir: &Path, cases: &str) {
     let cases = format!(
         r#"*) printf '%s\n' "$line" >>"{}/$node"
         case $line in
         *'"topology"'*) body='"type":"topology_ok"' ;;
         {cases}
         esac ;;"#,
-        folder.display()
+        dir.display()
     );
-    write_script(&folder.join("node"), &shell_node(&cases));
+    write_script(&dir.join("node"), &shell_node(&cases));
 }
 
 const ACCEPTS: &str = r#"*'"broadcast"'*) body='"type":"broadcast_ok"' ;;"#;
 const SHOWS_11: &str = r#"*) body='"type":"read_ok","messages":[11]' ;;"#;
-const REFUSES: &str = r#"*) body='"type":"error","code":11' ;;"#;
+const REJECTS: &str = r#"*) body='"type":"error","code":11' ;;"#;
 
 #[test]
 fn a_node_gets_only_the_storys_requests_and_one_final_read() {
@@ -75,9 +75,9 @@ fn a_node_gets_only_the_storys_requests_and_one_final_read() {
 }
 
 #[test]
-fn a_node_that_refuses_everything_fails() {
+fn a_node_that_rejects_everything_fails() {
     let story = "nodes 2\nexpect all\n0 broadcast n0 11\n100 end";
-    trace("refuses", story, Some(REFUSES)).assert(1, "FAIL: nothing was acknowledged");
+    trace("refuses", story, Some(REJECTS)).assert(1, "FAIL: nothing was acknowledged");
 }
 
 #[test]
@@ -121,7 +121,7 @@ fn a_request_that_hangs_without_a_fault_fails_a_story() {
 }
 
 #[test]
-fn a_forgotten_commit_fails_on_the_same_node_and_is_a_warning_on_another() {
+fn a_forgotten_commit_fails_locally_but_only_warns_elsewhere() {
     let forgets = r#"*'"send"'*) body='"type":"send_ok","offset":0' ;;
         *'"poll"'*) body='"type":"poll_ok","msgs":{"0":[[0,11]]}' ;;
         *'"commit_offsets"'*) body='"type":"commit_offsets_ok"' ;;
@@ -203,19 +203,19 @@ fn hubcast_passes_without_warnings_when_the_faults_take_effect() {
 }
 
 #[test]
-fn the_seed_is_that_of_the_run() {
+fn a_storys_seed_is_used_for_the_run() {
     let traced = trace("seed", "seed 77\n0 add n1 1", None);
     let page = traced.output.rsplit("report: ").next().expect("a page");
-    let results = traced.folder.join(page).with_file_name("results.json");
+    let results = traced.dir.join(page).with_file_name("results.json");
     let results = std::fs::read_to_string(results).expect("the results");
     assert!(results.contains(r#""seed":77"#), "{results}");
 }
 
 #[test]
 fn a_story_with_25_nodes_fits_in_80_columns() {
-    let folder = empty_folder("wide");
-    std::fs::write(folder.join("my.story"), "nodes 25\n0 broadcast n24 11").expect("a story");
-    let output = testbed(&folder, "trace my.story").output();
+    let dir = empty_dir("wide");
+    std::fs::write(dir.join("my.story"), "nodes 25\n0 broadcast n24 11").expect("a story");
+    let output = testbed(&dir, "trace my.story").output();
     let printed = text(&output.expect("the testbed starts").stdout);
     assert!(printed.contains("all nodes have 11"), "{printed}");
     assert!(printed.lines().all(|line| line.len() <= 80), "{printed}");

@@ -8,11 +8,11 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use processes::{empty_folder, shell_node, testbed, text, write_script};
+use processes::{empty_dir, shell_node, testbed, text, write_script};
 
-/// Runs the testbed in `folder`, checks its exit status, and returns stdout followed by stderr.
-fn run(status: i32, folder: &Path, args: &str) -> String {
-    let output = testbed(folder, args).output().unwrap();
+/// Runs the testbed in `dir`, checks its exit status, and returns stdout followed by stderr.
+fn run(status: i32, dir: &Path, args: &str) -> String {
+    let output = testbed(dir, args).output().unwrap();
     let printed = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(status), "{printed}");
     printed
@@ -25,9 +25,9 @@ fn verdict(output: &str) -> String {
 }
 
 #[test]
-fn a_node_that_never_retries_is_broken_by_a_story_that_trace_can_replay() {
-    let folder = empty_folder("flood");
-    let output = run(1, &folder, "torture -w broadcast --bin flood");
+fn a_node_that_never_retries_fails_a_replayable_story() {
+    let dir = empty_dir("flood");
+    let output = run(1, &dir, "torture -w broadcast --bin flood");
     let verdict = verdict(&output);
     assert!(
         verdict.starts_with("FAIL: in 'away' (partition), "),
@@ -46,13 +46,13 @@ fn a_node_that_never_retries_is_broken_by_a_story_that_trace_can_replay() {
     );
     let trace = "trace target/runs/torture/broadcast/away.story --bin flood";
     assert!(output.contains(trace), "{output}");
-    assert!(run(1, &folder, trace).contains("\nFAIL: "));
+    assert!(run(1, &dir, trace).contains("\nFAIL: "));
 }
 
 #[test]
 fn a_sound_node_passes() {
-    let folder = empty_folder("sound");
-    let output = run(0, &folder, "torture -w broadcast --bin star");
+    let dir = empty_dir("sound");
+    let output = run(0, &dir, "torture -w broadcast --bin star");
     assert_eq!(verdict(&output), "PASS: 6 stories did not break star");
 }
 
@@ -78,9 +78,9 @@ fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
             .replace("ON_SEND", on_send)
             .replace("ON_POLL", on_poll),
     );
-    let folder = empty_folder(name);
-    write_script(&folder.join("node"), &format!("born=$(date +%s)\n{node}"));
-    verdict(&run(0, &folder, "torture -w kafka --bin ./node"))
+    let dir = empty_dir(name);
+    write_script(&dir.join("node"), &format!("born=$(date +%s)\n{node}"));
+    verdict(&run(0, &dir, "torture -w kafka --bin ./node"))
 }
 
 #[test]
@@ -112,12 +112,12 @@ fn a_node_whose_timeouts_are_too_short_for_the_latency_is_slow() {
 
 #[test]
 fn a_crash_breaks_the_simplest_story_and_the_commands_are_quoted() {
-    let folder = empty_folder("crash");
+    let dir = empty_dir("crash");
     write_script(
-        &folder.join("my node"),
+        &dir.join("my node"),
         &shell_node("*) echo oops >&2; exit 3 ;;"),
     );
-    let mut command = testbed(&folder, "torture -w kafka --bin");
+    let mut command = testbed(&dir, "torture -w kafka --bin");
     let output = command.arg("./my node").output().unwrap();
     let stdout = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{stdout}");
@@ -132,30 +132,30 @@ fn a_crash_breaks_the_simplest_story_and_the_commands_are_quoted() {
 
 #[test]
 fn a_node_that_rejects_everything_is_broken() {
-    let folder = empty_folder("rejects");
+    let dir = empty_dir("rejects");
     let node = shell_node(r#"*) body='"type":"error","code":11' ;;"#);
-    write_script(&folder.join("node"), &node);
-    let output = run(1, &folder, "torture -w kafka --bin ./node");
+    write_script(&dir.join("node"), &node);
+    let output = run(1, &dir, "torture -w kafka --bin ./node");
     let expected = "FAIL: in 'one' (no fault), nothing was acknowledged";
     assert!(verdict(&output).starts_with(expected), "{output}");
 }
 
 #[test]
 fn a_node_that_cannot_start_fails_and_evicts_no_run() {
-    let folder = empty_folder("no-start");
-    write_script(&folder.join("node"), "exit 1");
+    let dir = empty_dir("no-start");
+    write_script(&dir.join("node"), "exit 1");
     let hubcast = |args: &str| {
         let mut command = Command::new(env!("CARGO_BIN_EXE_hubcast"));
         command
             .args(args.split(' '))
-            .current_dir(&folder)
+            .current_dir(&dir)
             .output()
             .unwrap()
     };
     hubcast("test -w echo --virtual --time-limit 1");
     let store = || {
-        let list = fs::read_to_string(folder.join("store/runs.js")).unwrap();
-        (list, fs::read_link(folder.join("store/latest")).unwrap())
+        let list = fs::read_to_string(dir.join("store/runs.js")).unwrap();
+        (list, fs::read_link(dir.join("store/latest")).unwrap())
     };
     let before = store();
     let output = hubcast("torture -w g-counter --bin ./node");
@@ -166,17 +166,17 @@ fn a_node_that_cannot_start_fails_and_evicts_no_run() {
 }
 
 #[test]
-fn a_node_that_never_answers_init_is_inconclusive() {
-    let folder = empty_folder("mute");
-    write_script(&folder.join("node"), "exec sleep 100");
-    let output = run(1, &folder, "torture -w kafka --bin ./node");
+fn a_node_that_never_replies_to_init_is_inconclusive() {
+    let dir = empty_dir("mute");
+    write_script(&dir.join("node"), "exec sleep 100");
+    let output = run(1, &dir, "torture -w kafka --bin ./node");
     assert!(output.contains("did not reply to init"), "{output}");
     assert!(verdict(&output).starts_with("INCONCLUSIVE: "), "{output}");
 }
 
 #[test]
 fn options_that_do_not_fit_are_rejected() {
-    let folder = empty_folder("usage");
+    let dir = empty_dir("usage");
     for (args, reason) in [
         ("--bin star", "needs -w broadcast"),
         ("-w echo --bin star", "needs -w broadcast"),
@@ -184,21 +184,21 @@ fn options_that_do_not_fit_are_rejected() {
         ("-w broadcast --bin star --runs 5", "takes no --runs"),
         ("-w broadcast --bin ./missing", "no node program"),
     ] {
-        let output = run(2, &folder, &format!("torture {args}"));
+        let output = run(2, &dir, &format!("torture {args}"));
         assert!(output.contains(reason), "{args}: {output}");
     }
 }
 
 #[test]
 fn ctrl_c_leaves_no_process() {
-    let folder = empty_folder("signal");
-    let pids = folder.join("pids");
+    let dir = empty_dir("signal");
+    let pids = dir.join("pids");
     let node = shell_node(r#"*) sleep 100 ;;"#);
     write_script(
-        &folder.join("node"),
+        &dir.join("node"),
         &format!("echo $$ >> '{}'\n{node}", pids.display()),
     );
-    let mut command = testbed(&folder, "torture -w kafka --bin ./node");
+    let mut command = testbed(&dir, "torture -w kafka --bin ./node");
     let child = command
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

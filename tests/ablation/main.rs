@@ -1,7 +1,6 @@
-//! Measures the effect of each mechanism of the protocol: the same runs are repeated, each time without
-//! another mechanism, in a copy of the sources. `./run.sh ablation` measures all mechanisms, and
-//! `./run.sh ablation slot` those that have this word in their names. All runs are in virtual time,
-//! but take some minutes.
+//! Measures what each protocol mechanism contributes, by repeating the same runs on a copy of the
+//! source with one mechanism disabled. `./run.sh ablation` measures them all, and `./run.sh
+//! ablation slot` those with "slot" in their names. The runs are virtual, but still take minutes.
 
 mod metrics;
 #[path = "../support/patched/mod.rs"]
@@ -19,15 +18,13 @@ use patched::{Copy, MECHANISMS, Patch};
 use runs::{Group, WITH_FAULTS, WITHOUT_FAULTS};
 use table::{Cell, Row, format_table};
 
-/// The number of seeds of each command, from 1 on. A cell has the mean of their messages and
-/// medians, and the maximum of their maxima.
+/// Each command runs with seeds 1 to this. A cell averages their message counts and medians, and
+/// takes the largest maximum.
 const SEEDS: u64 = 3;
 
-/// The maximum number of runs of the torture test.
 const TORTURE_RUNS: u32 = 150;
 
-/// Measures all cells of a row with the present state of the copy. Returns no cells if the copy does
-/// not build.
+/// Measures one row with the copy as it stands. The row is empty if the copy does not build.
 fn measure_row(copy: &Copy) -> Vec<Cell> {
     let testbed = match copy.testbed() {
         Ok(testbed) => testbed,
@@ -36,8 +33,9 @@ fn measure_row(copy: &Copy) -> Vec<Cell> {
             return Vec::new();
         }
     };
-    let groups = WITHOUT_FAULTS.iter().chain(WITH_FAULTS);
-    let mut cells: Vec<Cell> = groups
+    let mut cells: Vec<Cell> = WITHOUT_FAULTS
+        .iter()
+        .chain(WITH_FAULTS)
         .flat_map(|group| group.measure(copy, &testbed))
         .collect();
     let first_failure = copy.torture_test(&testbed, TORTURE_RUNS);
@@ -50,11 +48,11 @@ fn measure_row(copy: &Copy) -> Vec<Cell> {
 }
 
 impl Group {
-    /// Runs the command with each seed. Returns a cell for each column.
+    /// Runs the command with each seed, and returns a cell per column.
     fn measure(&self, copy: &Copy, testbed: &Path) -> Vec<Cell> {
         let subcommand = self.args.split(' ').next().unwrap_or_default();
         let results = copy
-            .folder
+            .dir
             .join("target/runs")
             .join(subcommand)
             .join("results.json");
@@ -66,8 +64,11 @@ impl Group {
             let seed = seed.to_string();
             args.splice(1..1, ["--virtual", "--seed", &seed]);
             let mut command = Command::new(testbed);
-            let output = command.args(args).current_dir(&copy.folder).output();
-            output.expect("the testbed runs");
+            command
+                .args(args)
+                .current_dir(&copy.dir)
+                .output()
+                .expect("the testbed runs");
             let text = std::fs::read(&results).unwrap_or_default();
             let json = Json::parse(&text).unwrap_or(Json::Null);
             is_invalid |= json.get("valid") != Some(&Json::Bool(true));
@@ -75,8 +76,9 @@ impl Group {
                 values.extend(column.read(&json));
             }
         }
-        let columns = values.iter().zip(self.columns);
-        columns
+        values
+            .iter()
+            .zip(self.columns)
             .map(|(values, column)| Cell {
                 value: column.combine(values),
                 is_invalid,
@@ -91,7 +93,7 @@ fn measure_the_runs_without_each_mechanism() {
     let patches = patched::chosen(MECHANISMS.iter(), |patch| patch);
     let patches: Vec<Option<&Patch>> = std::iter::once(None).chain(patches.map(Some)).collect();
     let (next, started) = (AtomicUsize::new(0), Instant::now());
-    // Two copies work in parallel, because a build uses one core most of the time, and so do runs.
+    // Two copies work in parallel, because builds and runs are both mostly single-threaded.
     let work = |copy: Copy| {
         let mut rows = Vec::new();
         while let index = next.fetch_add(1, Ordering::Relaxed)
@@ -108,11 +110,13 @@ fn measure_the_runs_without_each_mechanism() {
         rows
     };
     let mut rows: Vec<(usize, Row)> = std::thread::scope(|scope| {
-        let workers = ["ablation/0", "ablation/1"].map(|name| {
-            let copy = Copy::new(name);
-            scope.spawn(|| work(copy))
-        });
-        let rows = workers.into_iter().map(|worker| worker.join());
+        let rows = ["ablation/0", "ablation/1"]
+            .map(|name| {
+                let copy = Copy::new(name);
+                scope.spawn(|| work(copy))
+            })
+            .into_iter()
+            .map(|worker| worker.join());
         rows.flat_map(|rows| rows.expect("a worker")).collect()
     });
     rows.sort_by_key(|(index, _)| *index);

@@ -1,26 +1,25 @@
-//! The metrics of a run. They are read from its results, and combined over all seeds.
+//! Reads metrics from a run's results, and combines them across seeds.
 
 use hubcast::json::Json;
 
-/// A metric of a run.
+/// Something measured in a run. Times are in milliseconds.
 #[derive(Clone, Copy)]
 pub enum Metric {
     /// Messages per operation.
     Messages,
-    /// The maximum stable latency. Unit: ms.
+    /// The maximum stable latency.
     Max,
-    /// The 99th percentile of the stable latency. Unit: ms.
+    /// The 99th percentile of stable latency.
     P99,
-    /// The median time from the end of a fault until all nodes have all values. Unit: ms.
+    /// The median time from the end of a fault until every node has every value.
     Recovery,
-    /// The maximum of the same times. Unit: ms.
+    /// The maximum of those times.
     MaxRecovery,
-    /// The maximum time in which a value reaches all nodes of its component during a fault. It is
-    /// infinite if a value does not reach them all. Unit: ms.
+    /// The longest that a value takes to reach its whole component during a fault, or infinity if
+    /// one never does.
     Spread,
 }
 
-/// Returns the number at this path of fields.
 fn number(json: &Json<'_>, path: &[&str]) -> Option<f64> {
     let mut json = Some(json);
     for name in path {
@@ -33,14 +32,13 @@ fn number(json: &Json<'_>, path: &[&str]) -> Option<f64> {
     }
 }
 
-/// Returns the maximum of a metric over all faults of a run.
+/// Returns a metric's maximum across a run's faults.
 fn max_of_faults(results: &Json<'_>, metric: impl Fn(&Json<'_>) -> Option<f64>) -> Option<f64> {
     let faults = results.get("faults").and_then(Json::as_array)?;
     faults.iter().filter_map(metric).reduce(f64::max)
 }
 
 impl Metric {
-    /// Returns the value of this metric in a run's results.
     pub fn read(self, results: &Json<'_>) -> Option<f64> {
         match self {
             Metric::Messages => number(results, &["msgs_per_op"]),
@@ -50,15 +48,16 @@ impl Metric {
             Metric::MaxRecovery => max_of_faults(results, |f| number(f, &["recovery_ms"])),
             Metric::Spread => max_of_faults(results, |f| {
                 let has_reached_all = number(f, &["reached"])? == number(f, &["given"])?;
-                match has_reached_all {
-                    true => number(f, &["spread_max_ms"]),
-                    false => Some(f64::INFINITY),
+                if has_reached_all {
+                    number(f, &["spread_max_ms"])
+                } else {
+                    Some(f64::INFINITY)
                 }
             }),
         }
     }
 
-    /// Combines the values of all seeds into one.
+    /// Combines the values from all seeds.
     pub fn combine(self, each: &[f64]) -> Option<f64> {
         match self {
             Metric::Max | Metric::MaxRecovery | Metric::Spread => {
@@ -68,7 +67,6 @@ impl Metric {
         }
     }
 
-    /// Returns the heading of the metric's column.
     pub fn heading(self) -> &'static str {
         match self {
             Metric::Messages => "msgs",

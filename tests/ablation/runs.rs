@@ -1,20 +1,20 @@
-//! The runs that are repeated without each mechanism. Each one has some columns of the table.
+//! The runs to repeat with each mechanism disabled.
 
 use crate::metrics::Metric;
 
-/// A command, and the neighbouring columns of the table that it measures.
+/// A command, and the adjacent table columns that it fills.
 pub struct Group {
     pub name: &'static str,
-    /// The command of the testbed and its options.
+    /// The testbed's command and options.
     pub args: &'static str,
     pub columns: &'static [Metric],
 }
 
-/// The columns of a run without partitions.
+/// Columns for a run without partitions.
 const LATENCY: &[Metric] = &[Metric::Messages, Metric::Max];
-/// The columns of a run with faults.
+/// Columns for a run with faults.
 const RECOVERY: &[Metric] = &[Metric::Messages, Metric::Recovery, Metric::MaxRecovery];
-/// The columns of a run in which the hub is away for a while.
+/// Columns for a run with a hub outage.
 const SPREAD: &[Metric] = &[Metric::Messages, Metric::Spread];
 
 const fn group(name: &'static str, args: &'static str, columns: &'static [Metric]) -> Group {
@@ -25,7 +25,7 @@ const fn group(name: &'static str, args: &'static str, columns: &'static [Metric
     }
 }
 
-/// Runs without faults: three promises, on ideal machines and on machines that stall.
+/// Three latency targets, on ideal machines and on stalling ones.
 pub const WITHOUT_FAULTS: &[Group] = &[
     group("400 ms", "efficient -- --within-ms 400", LATENCY),
     group("585 ms", "efficient -- --within-ms 585", LATENCY),
@@ -47,7 +47,7 @@ pub const WITHOUT_FAULTS: &[Group] = &[
     ),
 ];
 
-/// Runs with uneven networks, losses and faults. The torture test has the last column of this table.
+/// Runs with jitter, packet loss and faults. The torture test fills this table's last column.
 pub const WITH_FAULTS: &[Group] = &[
     group("uneven", "efficient --latency-dist exponential", LATENCY),
     group(

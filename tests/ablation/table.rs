@@ -1,22 +1,21 @@
-//! The table of the results. It has a row for each missing mechanism.
+//! The results table, with a row for each disabled mechanism.
 
 use std::fmt::Write;
 
 use crate::runs::Group;
 
-/// Two results count as equal if their difference is at most this part of the first one.
+/// The relative difference up to which a result counts as equal to the baseline.
 const TOLERANCE: f64 = 0.02;
 
-/// A cell of the table.
 #[derive(Clone, Copy)]
 pub struct Cell {
     pub value: Option<f64>,
-    /// Whether a run was not valid: a value was lost or late.
+    /// Whether a run failed because a value was lost or late.
     pub is_invalid: bool,
 }
 
 impl Cell {
-    /// Returns the cell's text. `first` is the cell above it in the first row, if this is another.
+    /// Formats the cell. `first` is the baseline to compare with, or `None` in the baseline row.
     fn text(self, first: Option<Cell>) -> String {
         let Some(value) = self.value else {
             return "-".into();
@@ -29,18 +28,18 @@ impl Cell {
         };
         match value {
             _ if is_same => format!("={mark}"),
-            // Only messages per operation are that few.
+            // Only messages per operation are this small.
             _ if value.fract() != 0.0 && value < 100.0 => format!("{value:.2}{mark}"),
             _ => format!("{value:.0}{mark}"),
         }
     }
 }
 
-/// A row of the table: the name of the missing mechanism, and the cells.
+/// The disabled mechanism's name, and its cells.
 pub type Row = (&'static str, Vec<Cell>);
 
-/// Formats some columns of all rows, from the column `from` on. `last` is the heading of a column
-/// after those of the groups, or empty. All rows are compared with the first one.
+/// Formats the columns of `groups`, which start at index `from`, comparing each row with the first.
+/// `last` is the heading of an extra final column, or empty.
 pub fn format_table(groups: &[Group], last: &str, from: usize, rows: &[Row]) -> String {
     let (mut names, mut headings) = (String::new(), String::new());
     for group in groups {

@@ -1,9 +1,8 @@
-//! Valid and invalid JSON texts, in the order of the sections of RFC 8259. Each verdict comes from
-//! there, or from the table in the documentation of `hubcast::json`.
+//! Valid and invalid JSON, in the section order of RFC 8259. Each verdict comes from the RFC or
+//! from the table in the `hubcast::json` docs.
 
 use hubcast::json::Json;
 
-/// Texts that the parser must accept.
 const VALID_JSON: &[&[u8]] = &[
     // Structure and white space.
     b"[]",
@@ -71,7 +70,6 @@ const VALID_JSON: &[&[u8]] = &[
     b"\"\\u0022\"",
 ];
 
-/// Texts that the parser must refuse.
 const INVALID_JSON: &[&[u8]] = &[
     // Missing parts.
     b"",
@@ -95,7 +93,7 @@ const INVALID_JSON: &[&[u8]] = &[
     b"f",
     b"fals",
     b"-",
-    // Additional or misplaced parts.
+    // Extra or misplaced parts.
     b"[]]",
     b"{}}",
     b"[][]",
@@ -136,7 +134,7 @@ const INVALID_JSON: &[&[u8]] = &[
     b"[\x0c]",
     b"\xc2\xa01",
     b"\xe2\x81\xa0[]",
-    // Words.
+    // Literals.
     b"True",
     b"NULL",
     b"nil",
@@ -204,8 +202,8 @@ const INVALID_JSON: &[&[u8]] = &[
     b"a",
     b"\\u0022a\\u0022",
     b"\"\\\xc3\xa9\"",
-    // Encodings: lone continuation bytes, overlong forms, surrogates, code points above Unicode's
-    // last one, incomplete characters, UTF-16, byte-order marks.
+    // Encodings: lone continuation bytes, overlong forms, surrogates, code points beyond Unicode,
+    // truncated characters, UTF-16 and byte-order marks.
     b"\"\x80\"",
     b"\"\xc0\x80\"",
     b"\"\xe0\x80\x80\"",
@@ -222,7 +220,7 @@ const INVALID_JSON: &[&[u8]] = &[
 ];
 
 #[test]
-fn valid_json_is_accepted_and_the_same_after_encoding() {
+fn valid_json_round_trips() {
     for text in VALID_JSON {
         let shown = String::from_utf8_lossy(text);
         let value = Json::parse(text).unwrap_or_else(|error| panic!("{shown}: {error}"));
@@ -233,7 +231,7 @@ fn valid_json_is_accepted_and_the_same_after_encoding() {
 }
 
 #[test]
-fn invalid_json_is_refused() {
+fn invalid_json_is_rejected() {
     for text in INVALID_JSON {
         assert!(
             Json::parse(text).is_err(),
@@ -244,7 +242,7 @@ fn invalid_json_is_refused() {
 }
 
 #[test]
-fn each_incomplete_beginning_of_a_valid_text_is_refused() {
+fn every_truncation_of_valid_json_is_rejected() {
     let text = br#"{"a":[1,-2.5e3,"x\u00e9\ud83d\ude00\n"],"b":{"c":null,"d":[true,false]}}"#;
     assert!(Json::parse(text).is_ok());
     for end in 0..text.len() {
@@ -253,7 +251,7 @@ fn each_incomplete_beginning_of_a_valid_text_is_refused() {
 }
 
 #[test]
-fn deeply_nested_texts_of_any_shape_are_refused() {
+fn deep_nesting_of_any_shape_is_rejected() {
     for part in ["[", "{\"\":", "[[],", "[{\"a\":", "{\"a\":["] {
         let text = part.repeat((16 << 20) / part.len());
         let error = Json::parse(text.as_bytes()).expect_err(part);

@@ -1,26 +1,31 @@
-//! The command lines of the pages, of the documentation in the sources, and of the texts that the
-//! programs print. Readers paste them into their shell.
+//! Checks the command lines in the docs, in doc comments and in program output, since readers paste
+//! them into a shell.
 
 use std::collections::BTreeSet;
 
 use crate::pages::{code_blocks, find_files, lesson, read};
 
-/// The beginnings of a command line. In a block of commands, every line is one.
+/// How a command starts in prose. In an `sh` block, every line is a command.
 const PROGRAMS: [&str; 5] = ["./run.sh ", "hubcast ", "testbed ", "cargo ", "git "];
 
 fn has_comment(command: &str) -> bool {
-    let mut words = command.split_whitespace();
-    words.any(|word| word.starts_with('#') && !word.starts_with("#!"))
+    command
+        .split_whitespace()
+        .any(|word| word.starts_with('#') && !word.starts_with("#!"))
 }
 
-/// Returns the part of a line that is a command, if it has one.
+/// Returns the command within a line, if any.
 fn find_command(line: &str) -> Option<&str> {
-    let starts = PROGRAMS.iter().filter_map(|program| line.find(program));
-    starts.min().map(|start| &line[start..])
+    PROGRAMS
+        .iter()
+        .filter_map(|program| line.find(program))
+        .min()
+        .map(|start| &line[start..])
 }
 
+/// zsh would pass the comment on as arguments.
 #[test]
-fn no_command_has_a_comment_behind_it_because_zsh_passes_it_on_as_arguments() {
+fn no_command_ends_in_a_comment() {
     let pages = lesson().into_iter().chain(["README.md".into()]);
     let (mut commands, mut comments) = (0, BTreeSet::new());
     for path in pages {
@@ -38,8 +43,10 @@ fn no_command_has_a_comment_behind_it_because_zsh_passes_it_on_as_arguments() {
     let paths = find_files("src").into_iter().chain(files);
     for path in paths.filter(|path| !path.ends_with(".png")) {
         let text = read(&path);
-        let lines = text.lines().filter_map(find_command);
-        let lines = lines.filter(|command| has_comment(command));
+        let lines = text
+            .lines()
+            .filter_map(find_command)
+            .filter(|command| has_comment(command));
         comments.extend(lines.map(|line| format!("{path}: {line}")));
     }
     assert!(comments.is_empty(), "{comments:#?}");

@@ -1,4 +1,4 @@
-//! The comparison of an output that a page shows with the printed one.
+//! Compares the output shown in the docs with the real output.
 
 use std::fmt;
 
@@ -9,11 +9,11 @@ pub enum Tolerance {
     Nothing,
     /// Times, because the nodes share a real machine.
     Times,
-    /// All times, and each other figure by a quarter, because many clients share a real machine.
+    /// All times, and other figures by up to 25%, because many clients share a real machine.
     Figures,
 }
 
-/// A line of an output, or a sentence that was wrapped.
+/// A line of output, with its continuation lines if it was wrapped.
 #[derive(Clone, Debug)]
 pub struct Sentence {
     /// The index of its first line in the page.
@@ -23,15 +23,16 @@ pub struct Sentence {
 
 impl Sentence {
     fn text(&self) -> String {
-        let lines = self.lines.iter();
-        let lines: Vec<&str> = lines
+        let lines: Vec<&str> = self
+            .lines
+            .iter()
             .map(|line| continuation(line).unwrap_or(line))
             .collect();
         lines.join(" ")
     }
 }
 
-/// The text of a diagram's line that continues the one above: it has lanes, but no time.
+/// The text of a diagram's continuation line, which has lanes but no time.
 fn continuation(line: &str) -> Option<&str> {
     let rest = line.strip_prefix("           |")?;
     Some(rest.trim_start_matches([' ', '|']))
@@ -46,9 +47,9 @@ fn note_indent(line: &str) -> Option<usize> {
     is_note.then_some(line.len() - text.len())
 }
 
-/// Splits an output into sentences. Those in a diagram, those about a value and the notes below a
-/// table of challenges are wrapped, at a place that depends on the figures in them. A line `...`
-/// marks a gap in an excerpt, and is skipped.
+/// Splits output into sentences. Diagram rows, value traces and the notes below a challenge table
+/// wrap at points that depend on their figures. A `...` line marks a gap in an excerpt, and is
+/// skipped.
 pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = Vec::new();
     // The indentation with which the next line would continue the current sentence.
@@ -78,7 +79,7 @@ pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Ve
 /// A sentence that a page shows.
 pub struct Match {
     shown: Sentence,
-    /// The printed sentence that is the same, or else the most similar one, if there is one.
+    /// The printed sentence that matches, or failing that the most similar one.
     printed: Option<Sentence>,
     pub is_same: bool,
 }
@@ -86,14 +87,17 @@ pub struct Match {
 impl fmt::Display for Match {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (line, shown) = (self.shown.index + 1, self.shown.text());
-        let printed = self.printed.as_ref().map(Sentence::text);
-        let printed = printed.unwrap_or("no similar line".into());
+        let printed = self
+            .printed
+            .as_ref()
+            .map(Sentence::text)
+            .unwrap_or("no similar line".into());
         write!(f, "  line {line}: {shown}\n  it prints: {printed}")
     }
 }
 
-/// Finds each sentence of a page in the printed output. The page may leave sentences out. All others
-/// must be printed, in the same order.
+/// Finds each shown sentence in the printed output. A page may omit sentences, but not reorder
+/// them.
 pub fn compare(shown: &[Sentence], printed: &[Sentence], tolerance: Tolerance) -> Vec<Match> {
     let mut rest = printed;
     let mut matches = Vec::new();
@@ -103,10 +107,12 @@ pub fn compare(shown: &[Sentence], printed: &[Sentence], tolerance: Tolerance) -
         let same = rest.iter().position(same);
         let position = same.or_else(|| {
             let similarities = rest.iter().map(|other| similarity(&text, &other.text()));
-            // Of several that are equally similar, the first one.
-            let similarities = similarities.enumerate().rev();
-            let best = similarities.max_by_key(|(_, percent)| *percent);
-            best.filter(|(_, percent)| *percent >= 50)
+            // Break ties in favour of the first.
+            similarities
+                .enumerate()
+                .rev()
+                .max_by_key(|(_, percent)| *percent)
+                .filter(|(_, percent)| *percent >= 50)
                 .map(|(position, _)| position)
         });
         matches.push(Match {
@@ -119,7 +125,7 @@ pub fn compare(shown: &[Sentence], printed: &[Sentence], tolerance: Tolerance) -
     matches
 }
 
-/// Replaces the shown sentences by the printed ones. `lines` are those of the page.
+/// Replaces the shown sentences in a page's `lines` with the printed ones.
 pub fn correct(lines: &mut Vec<String>, matches: Vec<Match>) {
     for Match { shown, printed, .. } in matches.into_iter().rev() {
         if let Some(printed) = printed {
@@ -129,13 +135,13 @@ pub fn correct(lines: &mut Vec<String>, matches: Vec<Match>) {
     }
 }
 
-/// Returns how many of the words of two sentences are the same. Unit: percent.
+/// Returns the percentage of words that two sentences share.
 fn similarity(one: &str, other: &str) -> usize {
     let words = |text: &str| -> Vec<String> {
-        let words = text
-            .split_whitespace()
-            .filter(|word| number(word).is_none());
-        words.map(str::to_owned).collect()
+        text.split_whitespace()
+            .filter(|word| number(word).is_none())
+            .map(str::to_owned)
+            .collect()
     };
     let (one, mut other) = (words(one), words(other));
     let count = one.len().max(other.len()).max(1);
@@ -162,7 +168,7 @@ fn is_same(shown: &str, printed: &str, tolerance: Tolerance) -> bool {
         return shown == printed;
     }
     let words = |text: &str| -> Vec<String> {
-        // How long a node has kept a value, and which values are lost, depends on the machine.
+        // How long a node held a value, and which values are lost, depend on the machine.
         let end = match tolerance {
             Tolerance::Times => text.find(" (held for "),
             _ => text.find(" lost: "),
@@ -174,7 +180,7 @@ fn is_same(shown: &str, printed: &str, tolerance: Tolerance) -> bool {
     let is_same_word = |index: usize| {
         let (one, other) = (&shown[index], &printed[index]);
         let (Some(expected), Some(found)) = (number(one), number(other)) else {
-            // What a message had depends on chance, too.
+            // So do the contents of a message.
             let is_json = |word: &str| tolerance == Tolerance::Figures && word.starts_with('{');
             return one == other || is_json(one) && is_json(other);
         };

@@ -1,8 +1,8 @@
-//! The figures in the sentences of a page, and the marks that say where they come from.
+//! Checks the figures in a page's prose against the marks that say where they come from.
 
 /// A figure with its mark.
 pub struct Figure<'a> {
-    /// The position of the number in the page. Unit: bytes.
+    /// The number's byte offset in the page.
     pub start: usize,
     pub number: &'a str,
     /// The mark without its brackets: `out`, or a formula after `=`.
@@ -13,7 +13,7 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
     let mut figures = Vec::new();
     for (mark_start, _) in text.match_indices("<!--") {
         let rest = &text[mark_start + 4..];
-        // The marks of code blocks begin with a space.
+        // Code block marks start with a space.
         if rest.starts_with(' ') {
             continue;
         }
@@ -33,24 +33,24 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
 }
 
 /// A figure that does not agree with the printed outputs.
-pub struct Mistake {
+pub struct Mismatch {
     pub reason: String,
-    /// The right number, if the mark has a formula.
+    /// The correct number, if the mark is a formula.
     pub right_number: Option<String>,
 }
 
-/// Checks a figure. `printed` is the output of all commands of the page.
-pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mistake> {
+/// Checks a figure against `printed`, the output of all the page's commands.
+pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mismatch> {
     let Some(formula) = figure.mark.strip_prefix('=') else {
         assert_eq!(figure.mark, "out", "a mark is out or a formula");
-        return (!has_number(printed, figure.number)).then(|| Mistake {
+        return (!has_number(printed, figure.number)).then(|| Mismatch {
             reason: "is not printed".into(),
             right_number: None,
         });
     };
     let rest = formula.trim();
     match (Formula { rest, printed }).sum() {
-        Err(reason) => Some(Mistake {
+        Err(reason) => Some(Mismatch {
             reason,
             right_number: None,
         }),
@@ -58,7 +58,7 @@ pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mistake> {
             let decimals = figure.number.split_once('.');
             let decimals = decimals.map_or(0, |(_, decimals)| decimals.len());
             let result = format!("{result:.decimals$}");
-            (result != figure.number).then(|| Mistake {
+            (result != figure.number).then(|| Mismatch {
                 reason: format!("is {result}"),
                 right_number: Some(result),
             })
@@ -66,7 +66,7 @@ pub fn check_figure(figure: &Figure<'_>, printed: &str) -> Option<Mistake> {
     }
 }
 
-/// Returns whether a text has this number, and not only as a part of a longer one.
+/// Whether `text` contains `number`, other than as part of a longer one.
 fn has_number(text: &str, number: &str) -> bool {
     let is_no_digit = |c: char| !c.is_ascii_digit();
     text.match_indices(number).any(|(at, _)| {
@@ -77,16 +77,16 @@ fn has_number(text: &str, number: &str) -> bool {
     })
 }
 
-/// A formula while it is evaluated. It has numbers, the four operations and parentheses. A number in
-/// braces must be printed. Each method fails with the reason why the formula has no result.
+/// Evaluates arithmetic with `+ - * /` and parentheses. A number in braces must appear in
+/// `printed`.
 struct Formula<'a> {
-    /// The part that is not evaluated yet.
+    /// The input still to evaluate.
     rest: &'a str,
     printed: &'a str,
 }
 
 impl Formula<'_> {
-    /// Skips this sign. Returns whether it was there.
+    /// Consumes `sign` if it comes next, and returns whether it did.
     fn skip(&mut self, sign: char) -> bool {
         let rest = self.rest.trim_start().strip_prefix(sign);
         self.rest = rest.unwrap_or(self.rest);

@@ -1,5 +1,4 @@
-//! The outputs of `./run.sh` in the README and the reference pages, compared with what the commands
-//! print.
+//! Checks the `./run.sh` output shown in the README and the reference.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -9,10 +8,10 @@ use crate::compare::{Sentence, Tolerance, compare, correct, split};
 use crate::figures::{check_figure, find_figures};
 use crate::pages::{CodeBlock, code_blocks, may_refresh, read, reference, root, write};
 
-/// The tests that run commands hold this, because two runs of a command cannot share its folder.
+/// Held by tests that run commands, because two runs of a command cannot share its directory.
 pub static RUNS: Mutex<()> = Mutex::new(());
 
-/// A command of a page, and the part of its output that the page shows.
+/// A command on a page, and the output shown for it.
 pub struct Example {
     /// The index of the command's line in the page.
     pub line: usize,
@@ -30,7 +29,7 @@ impl Example {
     }
 }
 
-/// Returns whether a command prints the same in each run.
+/// Whether a command's output is deterministic.
 pub fn is_reproducible(command: &str) -> bool {
     let reproducible = [
         "--virtual",
@@ -42,10 +41,11 @@ pub fn is_reproducible(command: &str) -> bool {
     command.starts_with("./run.sh") && is_reproducible
 }
 
-/// Returns the lines of a block that are not empty, each with its index in the page.
+/// Returns a block's non-blank lines, each with its index in the page.
 fn numbered_lines<'a>(block: &CodeBlock<'a>) -> impl Iterator<Item = (usize, &'a str)> {
-    let lines = (block.start..).zip(block.lines.clone());
-    lines.filter(|(_, line)| !line.trim().is_empty())
+    (block.start..)
+        .zip(block.lines.clone())
+        .filter(|(_, line)| !line.trim().is_empty())
 }
 
 /// Finds the commands in a page's `sh` blocks. If the next block is `text`, it holds the output of the
@@ -70,7 +70,7 @@ pub fn find_examples(text: &str) -> Vec<Example> {
     examples
 }
 
-/// Runs a command. Returns the lines that it prints.
+/// Runs a command and returns its output lines.
 pub fn run(command: &str) -> Vec<String> {
     let output = Command::new("sh")
         .args(["-c", command])
@@ -80,14 +80,16 @@ pub fn run(command: &str) -> Vec<String> {
         .expect("a shell");
     let printed = [output.stdout, output.stderr].concat();
     let printed = String::from_utf8_lossy(&printed);
-    let lines = printed.lines().map(|line| line.trim_end().to_owned());
-    lines.collect()
+    printed
+        .lines()
+        .map(|line| line.trim_end().to_owned())
+        .collect()
 }
 
-/// The comparison of all pages with the outputs of their commands.
+/// State and totals for checking all the pages.
 #[derive(Default)]
 struct Comparison {
-    /// The lines that each command has printed. Some commands are on several pages.
+    /// Each command's output, cached because some appear on several pages.
     printed: BTreeMap<String, Vec<String>>,
     examples: usize,
     lines: usize,
@@ -96,7 +98,7 @@ struct Comparison {
 }
 
 impl Comparison {
-    /// Compares a page, and prints each difference. Returns the corrected page.
+    /// Checks a page, prints each difference, and returns the corrected page.
     fn check_page(&mut self, path: &str) -> String {
         let text = read(path);
         let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
@@ -104,8 +106,10 @@ impl Comparison {
         let examples = find_examples(&text).into_iter();
         for example in examples.filter(|example| is_reproducible(&example.command)) {
             let command = &example.command;
-            let printed = self.printed.entry(command.clone());
-            let printed = printed.or_insert_with(|| run(command));
+            let printed = self
+                .printed
+                .entry(command.clone())
+                .or_insert_with(|| run(command));
             all_printed += &(printed.join("\n") + "\n");
             let printed = split(0, printed.iter().map(String::as_str));
             let matches = compare(&example.output, &printed, Tolerance::Nothing);
@@ -122,20 +126,20 @@ impl Comparison {
         self.check_figures(path, lines.join("\n") + "\n", &all_printed)
     }
 
-    /// Does the same with the figures in the sentences of a page.
+    /// Like `check_page`, for the figures in the prose.
     fn check_figures(&mut self, path: &str, text: String, printed: &str) -> String {
         let mut corrected = text.clone();
-        // From the end on, because a correction moves what follows it.
+        // Work backwards, because a correction shifts what follows it.
         for figure in find_figures(&text).iter().rev() {
             self.figures += 1;
-            let Some(mistake) = check_figure(figure, printed) else {
+            let Some(mismatch) = check_figure(figure, printed) else {
                 continue;
             };
             self.differences += 1;
             let line = text[..figure.start].matches('\n').count() + 1;
             let (number, mark) = (figure.number, figure.mark);
-            println!("  {path}:{line}: {number} {} ({mark})", mistake.reason);
-            if let Some(right) = mistake.right_number {
+            println!("  {path}:{line}: {number} {} ({mark})", mismatch.reason);
+            if let Some(right) = mismatch.right_number {
                 corrected.replace_range(figure.start..figure.start + number.len(), &right);
             }
         }
@@ -145,7 +149,7 @@ impl Comparison {
 
 #[test]
 #[ignore = "runs every command of the pages: ./run.sh lesson"]
-fn the_commands_print_each_output_and_each_figure_of_the_pages() {
+fn documented_outputs_and_figures_match_the_commands() {
     let _alone = RUNS.lock();
     let mut all = Comparison::default();
     for path in reference() {

@@ -1,18 +1,16 @@
-//! The pages of the lesson, and the parts of a page: prose, code blocks and definitions of links.
+//! Finds the documentation pages, and splits them into prose, code blocks and link definitions.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-/// Locked by each access to a file. The tests run in parallel, and with `REFRESH=1` one test writes
-/// a page while another one may read it.
+/// Guards file access, because with `REFRESH=1` one test may write a page while another reads it.
 static FILES: Mutex<()> = Mutex::new(());
 
-/// Returns the folder of the project.
 pub fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).to_owned()
 }
 
-/// Reads a file. All paths begin in the folder of the project.
+/// Reads a file. All paths are relative to the project root.
 pub fn read(path: &str) -> String {
     let _lock = FILES.lock().unwrap_or_else(PoisonError::into_inner);
     std::fs::read_to_string(root().join(path)).expect(path)
@@ -23,7 +21,7 @@ pub fn write(path: &str, text: &str) {
     std::fs::write(root().join(path), text).expect(path);
 }
 
-/// Returns whether the tests may correct the pages.
+/// Whether the tests may update the pages.
 pub fn may_refresh() -> bool {
     std::env::var_os("REFRESH").is_some()
 }
@@ -39,12 +37,12 @@ fn find_pages(directory: &str) -> Vec<String> {
     pages
 }
 
-/// Returns the paths of all reference pages and of the README.
+/// Returns the paths of the reference pages and the README.
 pub fn reference() -> Vec<String> {
     [find_pages("src/docs"), vec!["README.md".into()]].concat()
 }
 
-/// Returns the paths of all chapters and of the lesson's front page, in order.
+/// Returns the paths of the chapters and the lesson's front page, in order.
 pub fn chapters() -> Vec<String> {
     find_pages("src/lesson")
 }
@@ -54,7 +52,7 @@ pub fn lesson() -> Vec<String> {
     [chapters(), find_pages("src/docs")].concat()
 }
 
-/// Returns the path of the file to which a page links.
+/// Resolves a link target against the page that contains it.
 pub fn resolve(page: &str, target: &str) -> String {
     let (file, _) = target.split_once('#').unwrap_or((target, ""));
     if file.is_empty() {
@@ -71,34 +69,40 @@ pub fn resolve(page: &str, target: &str) -> String {
     parts.join("/")
 }
 
-/// Returns the paths of all files in a folder and in its subfolders.
-pub fn find_files(folder: &str) -> Vec<String> {
-    let entries = std::fs::read_dir(root().join(folder)).expect("a folder");
-    let names = entries.map(|entry| entry.expect("an entry").file_name());
-    let paths = names.map(|name| format!("{folder}/{}", name.to_string_lossy()));
-    let paths = paths.flat_map(|path| match root().join(&path).is_dir() {
-        true => find_files(&path),
-        false => vec![path],
-    });
-    paths.collect()
+/// Lists the files in a directory, recursively.
+pub fn find_files(dir: &str) -> Vec<String> {
+    std::fs::read_dir(root().join(dir))
+        .expect("a folder")
+        .map(|entry| entry.expect("an entry").file_name())
+        .map(|name| format!("{dir}/{}", name.to_string_lossy()))
+        .flat_map(|path| {
+            if root().join(&path).is_dir() {
+                find_files(&path)
+            } else {
+                vec![path]
+            }
+        })
+        .collect()
 }
 
-/// Returns the lines outside code blocks, each with its number. The first line has the number 1.
+/// Returns the lines outside code blocks, numbered from 1.
 pub fn prose(text: &str) -> Vec<(usize, &str)> {
     let mut is_in_code = false;
-    let lines = text.lines().enumerate().filter(|(_, line)| {
-        let is_fence = line.starts_with("```");
-        is_in_code ^= is_fence;
-        !is_in_code && !is_fence
-    });
-    lines.map(|(index, line)| (index + 1, line)).collect()
+    text.lines()
+        .enumerate()
+        .filter(|(_, line)| {
+            let is_fence = line.starts_with("```");
+            is_in_code ^= is_fence;
+            !is_in_code && !is_fence
+        })
+        .map(|(index, line)| (index + 1, line))
+        .collect()
 }
 
-/// A code block of a page.
 pub struct CodeBlock<'a> {
     /// The word after the opening fence: `sh`, `text` or `rust,ignore`.
     pub language: &'a str,
-    /// The last line between the previous block and this one that is not empty.
+    /// The last non-empty line between the previous block and this one.
     pub line_above: &'a str,
     /// The index of the first line in the page.
     pub start: usize,
@@ -129,7 +133,7 @@ pub fn code_blocks(text: &str) -> Vec<CodeBlock<'_>> {
     blocks
 }
 
-/// Parses the definition of a link, `[name]: target`. Returns the name and the target.
+/// Parses a link definition, `[name]: target`.
 pub fn parse_definition(line: &str) -> Option<(&str, &str)> {
     let (name, target) = line.strip_prefix('[')?.split_once("]: ")?;
     (!name.contains(']')).then_some((name, target))

@@ -1,11 +1,11 @@
-//! The moving picture of the README. It is drawn from two runs, and must be the same byte for byte.
+//! Checks that the README's animation matches, byte for byte, the two runs that it is drawn from.
 
 use crate::outputs::{RUNS, run};
 use crate::pages::{may_refresh, root};
 
 const PICTURE: &str = "src/lesson/pictures/flooding-and-hubcast.svg";
 
-/// The arguments of `./run.sh` that make the runs, and then the picture.
+/// `./run.sh` arguments that produce the runs and then the picture.
 const COMMANDS: [&str; 3] = [
     "efficient --virtual --bin flood --topology grid --rate 60 --time-limit 2",
     "workload broadcast --virtual --rate 60 --time-limit 2",
@@ -15,7 +15,7 @@ const COMMANDS: [&str; 3] = [
 
 #[test]
 #[ignore = "runs the commands of the pages: ./run.sh lesson"]
-fn the_moving_picture_is_that_of_its_runs() {
+fn the_animation_matches_its_runs() {
     let _alone = RUNS.lock();
     for command in COMMANDS {
         run(&format!("./run.sh {command}"));

@@ -1,6 +1,6 @@
-//! The programs and stories of the chapters, and what `hubcast` prints about them.
+//! Checks the chapters' programs and stories, and the output shown for them.
 //!
-//! A mark above a code block, which readers do not see, says what the block has:
+//! A hidden mark above each code block says what it holds:
 //!
 //! | mark | content of the block |
 //! |---|---|
@@ -8,7 +8,7 @@
 //! | `part FILE` | some paragraphs of this program |
 //! | `run STORY PROGRAM...` | what `hubcast trace` prints if any of these programs plays the story |
 //! | `log STORY PROGRAM NODE` | what this node then writes to stderr |
-//! | `break STORY PROGRAM` | what the program of chapter 12 prints about this one |
+//! | `break STORY PROGRAM` | what chapter 12's program prints about this one |
 //! | `hubcast ARGUMENTS` | what this command prints |
 //! | `excerpt` | code that needs a package, and so is not tested here |
 //!
@@ -29,13 +29,12 @@ use crate::processes::require;
 const PROGRAMS: &str = "src/lesson/programs";
 const STORIES: &str = "src/lesson/stories";
 
-/// How many stories are played at the same time. Their nodes mostly wait for messages.
+/// How many stories run concurrently. Their nodes mostly wait for messages.
 const PLAYERS: usize = 12;
 
 /// A code block with a mark.
 struct Block {
     page: String,
-    /// The words of the mark.
     mark: Vec<String>,
     /// The index of the first line in the page.
     start: usize,
@@ -52,7 +51,6 @@ impl Block {
     }
 }
 
-/// Returns all blocks with a mark.
 fn blocks() -> Vec<Block> {
     let mut blocks = Vec::new();
     for page in [chapters(), reference()].concat() {
@@ -87,12 +85,12 @@ fn each_listing_is_the_file_that_the_tests_run() {
             files.remove(&format!("{PROGRAMS}/{word}"));
             files.remove(&format!("{STORIES}/{word}"));
         }
-        let folder = if kind == "story" { STORIES } else { PROGRAMS };
+        let dir = if kind == "story" { STORIES } else { PROGRAMS };
         let text = block.text();
         let is_same = match kind.as_str() {
-            "program" | "story" => read(&format!("{folder}/{}", words[0])) == text,
+            "program" | "story" => read(&format!("{dir}/{}", words[0])) == text,
             "part" => {
-                let program = read(&format!("{folder}/{}", words[0]));
+                let program = read(&format!("{dir}/{}", words[0]));
                 text.split("\n\n")
                     .all(|part| program.contains(part.trim_matches('\n')))
             }
@@ -111,21 +109,26 @@ fn each_listing_is_the_file_that_the_tests_run() {
 
 /// Returns the challenges that a chapter's `hubcast challenges` listings show as passed.
 fn passed_challenges(blocks: &[Block], page: &str) -> BTreeSet<String> {
-    let listings = blocks.iter().filter(|block| {
-        block.page == page && block.mark.join(" ").starts_with("hubcast challenges ")
-    });
-    let lines = listings.flat_map(|block| &block.lines);
-    let rows = lines.filter_map(|line| line.strip_prefix("PASS "));
-    let ids = rows.filter_map(|row| row.split_whitespace().next());
-    ids.map(str::to_owned).collect()
+    blocks
+        .iter()
+        .filter(|block| {
+            block.page == page && block.mark.join(" ").starts_with("hubcast challenges ")
+        })
+        .flat_map(|block| &block.lines)
+        .filter_map(|line| line.strip_prefix("PASS "))
+        .filter_map(|row| row.split_whitespace().next())
+        .map(str::to_owned)
+        .collect()
 }
 
 #[test]
 fn the_contents_claim_only_challenges_that_the_chapter_passes() {
     let (contents, blocks) = (read("src/lesson/README.md"), blocks());
-    let rows = contents.lines().skip_while(|line| !line.starts_with('|'));
-    let rows = rows.take_while(|line| line.starts_with('|'));
-    let mut rows = rows.map(|row| Vec::from_iter(row.split('|').map(str::trim)));
+    let mut rows = contents
+        .lines()
+        .skip_while(|line| !line.starts_with('|'))
+        .take_while(|line| line.starts_with('|'))
+        .map(|row| Vec::from_iter(row.split('|').map(str::trim)));
     let header = rows.next().expect("a table of contents");
     let is_solves = |title: &&str| title.to_lowercase().contains("solves");
     let column = header.iter().position(is_solves).expect("a solves column");
@@ -162,46 +165,46 @@ fn prepare(program: &str) -> PathBuf {
     let Some(name) = program.strip_suffix(".go") else {
         return path;
     };
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
-    let built = folder.join(name);
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("programs");
+    let built = dir.join(name);
     let mut go = Command::new("go");
     go.args(["build", "-o"]).args([&built, &path]);
-    go.env("GOCACHE", folder.join("go")).env("GOPROXY", "off");
+    go.env("GOCACHE", dir.join("go")).env("GOPROXY", "off");
     let status = go.status().expect("go starts");
     assert!(status.success(), "{program} does not compile");
     built
 }
 
-/// Returns the `PATH` of all runs. It begins with `hubcast`, and with the program that `python3` stands
-/// for. That may be a script of a version manager, which takes longer to start than the node.
+/// Returns the `PATH` for all runs, starting with `hubcast` and the real Python interpreter.
+/// `python3` may be a version manager's shim, which starts more slowly than the node.
 fn search_path() -> &'static OsStr {
     static PATH: OnceLock<OsString> = OnceLock::new();
     PATH.get_or_init(|| {
         let mut python = Command::new("python3");
         let python = python
             .args(["-c", "import sys; print(sys.executable)"])
-            .output();
-        let python = python.map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
+            .output()
+            .map(|output| String::from_utf8_lossy(&output.stdout).into_owned());
         let programs = [
             env!("CARGO_BIN_EXE_hubcast"),
             python.as_deref().unwrap_or_default(),
         ];
-        let folders = programs
+        let dirs = programs
             .iter()
             .filter_map(|program| Path::new(program).parent());
         let present = std::env::var_os("PATH").unwrap_or_default();
-        let folders = folders
+        let dirs = dirs
             .map(Path::to_owned)
             .chain(std::env::split_paths(&present));
-        std::env::join_paths(folders).expect("no colon in a path")
+        std::env::join_paths(dirs).expect("no colon in a path")
     })
 }
 
-/// Runs a command in this folder, where `hubcast` is on the `PATH`. Returns what it prints.
-fn execute(folder: &Path, command: &[String]) -> String {
+/// Runs a command in `dir` with `hubcast` on the `PATH`, and returns its output.
+fn execute(dir: &Path, command: &[String]) -> String {
     let output = Command::new(&command[0])
         .args(&command[1..])
-        .current_dir(folder)
+        .current_dir(dir)
         .env("PATH", search_path())
         .env("NO_COLOR", "1")
         .env_remove("RUN_SH")
@@ -224,23 +227,19 @@ impl Run<'_> {
         compare(&self.block.output(), &printed, self.tolerance)
     }
 
-    /// Runs the command in a new folder.
-    ///
-    /// # Errors
-    ///
-    /// What it prints, if the page shows something else.
-    fn check(&self, folder: &Path) -> Result<(), String> {
-        let _ = std::fs::remove_dir_all(folder);
-        std::fs::create_dir_all(folder).expect("a folder");
+    /// Runs the command in a fresh directory. Fails with its output if the page disagrees.
+    fn check(&self, dir: &Path) -> Result<(), String> {
+        let _ = std::fs::remove_dir_all(dir);
+        std::fs::create_dir_all(dir).expect("a folder");
         let mark = &self.block.mark;
         if mark[0] == "break" {
             let program = root().join(PROGRAMS).join(&mark[2]);
-            std::fs::copy(program, folder.join("node.py")).expect("a program");
+            std::fs::copy(program, dir.join("node.py")).expect("a program");
         }
-        let mut printed = execute(folder, &self.command);
+        let mut printed = execute(dir, &self.command);
         if mark[0] == "log" {
             let log = format!("store/trace/latest/node-logs/{}.log", mark[3]);
-            printed = std::fs::read_to_string(folder.join(log)).unwrap_or(printed);
+            printed = std::fs::read_to_string(dir.join(log)).unwrap_or(printed);
         }
         let matches = self.find_matches(&printed);
         let is_same = matches.iter().all(|sentence| sentence.is_same);
@@ -248,9 +247,9 @@ impl Run<'_> {
     }
 }
 
-/// Checks these runs, so many at the same time. Returns those that differ, and what they print.
+/// Checks the runs, `players` at a time. Returns those that differ, with their output.
 fn find_failures<'a>(
-    folder: &Path,
+    dir: &Path,
     runs: &[&'a Run<'a>],
     players: usize,
 ) -> Vec<(&'a Run<'a>, String)> {
@@ -263,7 +262,7 @@ fn find_failures<'a>(
                     let Some((index, run)) = next.lock().expect("no panic").next() else {
                         return;
                     };
-                    if let Err(printed) = run.check(&folder.join(index.to_string())) {
+                    if let Err(printed) = run.check(&dir.join(index.to_string())) {
                         failures.lock().expect("no panic").push((*run, printed));
                     }
                 }
@@ -273,26 +272,22 @@ fn find_failures<'a>(
     failures.into_inner().expect("no panic")
 }
 
-/// Returns the path of a file of the lesson, or the argument itself.
+/// Expands a lesson file's name to its path, and leaves other arguments alone.
 fn find_argument(word: &str) -> String {
-    let folder = match word.rsplit_once('.') {
+    let dir = match word.rsplit_once('.') {
         Some((_, "story")) => STORIES,
         Some((_, "py" | "js")) => PROGRAMS,
         _ => return word.to_owned(),
     };
-    root()
-        .join(folder)
-        .join(word)
-        .to_string_lossy()
-        .into_owned()
+    root().join(dir).join(word).to_string_lossy().into_owned()
 }
 
-/// Runs all of these side by side, and checks their outputs. With `REFRESH=1` the pages follow.
+/// Checks the runs concurrently. With `REFRESH=1`, updates the pages to match.
 fn check_all(name: &str, runs: &[Run<'_>], players: usize) {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     let all: Vec<&Run<'_>> = runs.iter().collect();
-    let mut failures = find_failures(&folder, &all, players);
-    // The nodes may have disturbed each other, so these runs get another chance with less company.
+    let mut failures = find_failures(&dir, &all, players);
+    // The nodes may have slowed each other down, so retry with less concurrency.
     for players in [4, 1] {
         let is_real = |run: &&Run<'_>| run.tolerance != Tolerance::Nothing;
         let again: Vec<&Run<'_>> = failures
@@ -304,9 +299,9 @@ fn check_all(name: &str, runs: &[Run<'_>], players: usize) {
             println!("differs, so it runs again: {}", run.command.join(" "));
         }
         failures.retain(|(run, _)| !is_real(run));
-        failures.extend(find_failures(&folder, &again, players));
+        failures.extend(find_failures(&dir, &again, players));
     }
-    // From the end on, because a correction can move what follows it.
+    // Work backwards, because a correction can shift what follows it.
     failures.sort_by_key(|(run, _)| Reverse((&run.block.page, run.block.start)));
     let mut corrected = None;
     for (run, printed) in &failures {
@@ -374,23 +369,23 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
 
 #[test]
 #[ignore = "plays dozens of stories in real time: ./run.sh lesson"]
-fn each_python_program_plays_its_stories_as_the_page_shows() {
+fn python_programs_play_their_stories_as_shown() {
     play_stories("py", "python3", 30);
 }
 
 #[test]
 #[ignore = "plays stories in real time: ./run.sh lesson"]
-fn each_javascript_program_plays_its_stories_as_the_page_shows() {
+fn javascript_programs_play_their_stories_as_shown() {
     play_stories("js", "node", 2);
 }
 
 #[test]
 #[ignore = "compiles Go: ./run.sh lesson"]
-fn each_go_program_plays_its_stories_as_the_page_shows() {
+fn go_programs_play_their_stories_as_shown() {
     play_stories("go", "go", 2);
 }
 
-/// Runs the commands of the chapters for which this is true.
+/// Runs the chapters' commands whose tolerance `is_chosen` accepts.
 fn run_commands(name: &str, players: usize, is_chosen: impl Fn(Tolerance) -> bool) {
     let blocks = blocks();
     let runs = blocks.iter().filter_map(|block| {

@@ -99,34 +99,51 @@ fn run_tests(
 ) -> Outcome {
     let binary = build(copy, target)?;
     let list = |options: &[&str]| -> Vec<String> {
-        let output = copy.run(&binary).args(options).args(filters).output();
-        let output = output.expect("the test binary starts").stdout;
+        let output = copy
+            .run(&binary)
+            .args(options)
+            .output()
+            .expect("the test binary starts")
+            .stdout;
         let output = String::from_utf8_lossy(&output);
-        let names = output.lines().filter_map(|l| l.strip_suffix(": test"));
-        names.map(str::to_owned).collect()
+        output
+            .lines()
+            .filter_map(|l| l.strip_suffix(": test"))
+            .map(str::to_owned)
+            .collect()
     };
-    let (all, ignored) = (list(&["--list"]), list(&["--list", "--ignored"]));
+    let every_test = list(&["--list"]);
+    for filter in filters.iter().filter(|filter| **filter != "--skip") {
+        if !every_test.iter().any(|name| name.contains(filter)) {
+            return Err(format!("no test in {target:?} matches {filter:?}"));
+        }
+    }
+    let all = list(&[&["--list"], filters].concat());
     if all.is_empty() {
         return Err(format!("no test in {target:?} matches {filters:?}"));
     }
+    let ignored = list(&["--list", "--ignored"]);
     let mut groups: BTreeMap<_, Vec<&String>> = BTreeMap::new();
     for name in all.iter().filter(|name| ignored.contains(name) == long) {
         let is_slow = SLOW_MODULES.iter().any(|module| name.contains(module));
         let rank = (is_slow, Reverse(shared_modules(mutant.file, name)));
         groups.entry(rank).or_default().push(name);
     }
-    let mut outcomes = groups
+    groups
         .values()
-        .map(|names| first_failure(copy, target, &binary, names));
-    outcomes.find_map(Result::transpose).transpose()
+        .map(|names| first_failure(copy, target, &binary, names))
+        .find_map(Result::transpose)
+        .transpose()
 }
 
 /// Counts the leading modules that a source file and a test have in common.
 fn shared_modules(file: &str, test: &str) -> usize {
     let file = file.trim_start_matches("src/").trim_end_matches(".rs");
-    let modules = file.trim_start_matches("testbed/").split('/');
-    let pairs = modules.zip(test.split("::"));
-    pairs.take_while(|(ours, theirs)| ours == theirs).count()
+    file.trim_start_matches("testbed/")
+        .split('/')
+        .zip(test.split("::"))
+        .take_while(|(ours, theirs)| ours == theirs)
+        .count()
 }
 
 /// Runs the named tests until one fails.

@@ -1,5 +1,5 @@
 //! Bugs that stall the replicated log on a broken, slow or narrow network, or make catching up
-//! expensive. The tests of the transport and of whole nodes must catch them.
+//! expensive. The transport tests and the whole-node tests must catch them.
 
 use crate::patched::Patch;
 
@@ -186,7 +186,7 @@ pub const PROGRESS: &[Patch] = &[
     },
 ];
 
-/// Bugs that only rare runs of the torture test show. Its recorded seeds must catch them.
+/// Bugs that only rare torture runs expose. The recorded seeds must catch them.
 pub const LIVELOCKS: &[Patch] = &[
     Patch {
         mistake: "a voter without its memory counts its own pre-vote",

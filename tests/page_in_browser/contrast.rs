@@ -1,16 +1,16 @@
-//! Checks of the contrasts.
+//! Colour contrast checks.
 
 use crate::page::Page;
 
-/// Checks the contrasts that WCAG 2.2 requires. Text needs 4.5 to 1 with its background (1.4.3),
-/// and other visible parts need 3 to 1 (1.4.11).
+/// Checks the contrast that WCAG 2.2 requires: 4.5:1 for text (1.4.3), and 3:1 for other visible
+/// parts (1.4.11).
 pub fn check_contrast(page: &mut Page, scheme: &str) {
     page.set_media(scheme, "no-preference");
     page.eval("all('details').forEach(each => { each.open = true; }); drawn()");
     page.eval(CONTRAST);
-    page.check(
+    page.check_none(
         &format!("{scheme}: all text has a contrast of 4.5"),
-        "window.found = texts(); found.filter(each => each[0] < 4.5).slice(0, 6)",
+        "window.found = nonEmpty(texts()); found.filter(each => each[0] < 4.5).slice(0, 6)",
     );
     let minimum = page.eval_number("Math.min(...found.map(each => each[0]))");
     let count = page.eval_number("found.length");
@@ -20,7 +20,7 @@ pub fn check_contrast(page: &mut Page, scheme: &str) {
         4.5..22.0,
         "to 1",
     );
-    page.check(
+    page.check_none(
         &format!("{scheme}: the edge of each control has a contrast of 3"),
         "window.found = controls(); found.length > 8 && found.filter(each => each[0] < 3)",
     );
@@ -31,14 +31,14 @@ pub fn check_contrast(page: &mut Page, scheme: &str) {
         3.0..22.0,
         "to 1",
     );
-    page.check(
+    page.check_none(
         &format!("{scheme}: texts in the pictures have a contrast of 4.5, and marks one of 3"),
         "inks().filter(([ratio, name, least]) => ratio < least)",
     );
     page.eval("all('details').forEach(each => { each.open = false; })");
 }
 
-/// JavaScript that computes contrasts as WCAG 2.2 defines them, also for transparent colours.
+/// JavaScript that computes WCAG 2.2 contrast, including for translucent colours.
 const CONTRAST: &str = r"
 window.parse = text => { const [r, g, b, a = 1] = text.match(/[\d.]+/g).map(Number); return [r, g, b, a]; };
 window.over = (top, below) => [0, 1, 2].map(k => top[k] * top[3] + below[k] * (1 - top[3])).concat(1);

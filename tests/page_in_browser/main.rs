@@ -1,9 +1,9 @@
-//! The report page in a real browser: `./run.sh test-page`.
+//! Tests the report and the playground in a real browser: `./run.sh test-page`.
 //!
-//! This test makes pages, mostly with virtual runs, and opens them in a headless Chromium. It uses
-//! them as a reader does: it plays, scrubs, steps, and picks a value, a message and a node. Some
-//! checks run in light and in dark colours, and in a wide and in a narrow window. The test needs a
-//! browser, so `cargo test` ignores it by default.
+//! The tests generate pages, mostly from virtual runs, and use them in headless Chromium as a
+//! reader would: playing, scrubbing, stepping and picking. Some checks repeat in light and dark
+//! mode, and in wide and narrow windows. They need a browser, so `cargo test` ignores them by
+//! default.
 
 mod contrast;
 mod malformed;
@@ -25,7 +25,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use contrast::check_contrast;
 use mechanisms::*;
-use page::{FOLDER, Page, WIDE};
+use page::{DIR, Page, WIDE};
 use picking::*;
 use play::*;
 use replay::*;
@@ -34,15 +34,15 @@ use strange::*;
 use talk::check_talk_mode;
 use test_size::full_or_reduced;
 
-/// There is one browser at a time. The value is whether the folder of the screenshots is new.
+/// Allows one browser at a time, and records whether the screenshot directory has been cleared.
 static BROWSER: Mutex<bool> = Mutex::new(false);
 
 /// Starts the browser, once the previous test has ended.
 fn start_browser() -> (MutexGuard<'static, bool>, Page) {
     let mut is_new = BROWSER.lock().unwrap_or_else(PoisonError::into_inner);
     if !*is_new {
-        let _ = fs::remove_dir_all(FOLDER);
-        fs::create_dir_all(FOLDER).expect("a folder for pages and screenshots");
+        let _ = fs::remove_dir_all(DIR);
+        fs::create_dir_all(DIR).expect("a folder for pages and screenshots");
     }
     *is_new = true;
     (is_new, Page::start())

@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use crate::page::{FOLDER, Page, WIDE};
-use crate::play::{open_game, write_node};
+use crate::page::{DIR, Page, WIDE};
+use crate::play::{open_session, write_node};
 
 /// The list of runs shows nothing that a node sent, but it does show the program's name.
 const NAME: &str = "<img>.py";
@@ -22,7 +22,7 @@ const TOUR_OF_STORY: &str = "(async () => {
   return run.messages.length >= 12 && run.requests.length >= 24 || [run.messages.length, run.requests.length];
 })()";
 
-/// Does the same in a report.
+/// Visits every message and problem in a report.
 const TOUR_OF_REPORT: &str = "(async () => {
   hubcast.seek(0);
   for (let step = 0; step < 60; step++) { $('step').click(); await frame(); }
@@ -32,7 +32,7 @@ const TOUR_OF_REPORT: &str = "(async () => {
 })()";
 
 fn open_file(page: &mut Page, path: &str) {
-    let url = format!("file://{FOLDER}/{path}");
+    let url = format!("file://{DIR}/{path}");
     page.call("Page.navigate", &format!(r#"{{"url":"{url}"}}"#));
     page.eval(&format!(
         "until(() => location.href.endsWith('{path}') && document.readyState === 'complete')"
@@ -60,24 +60,25 @@ pub fn check_pages(page: &mut Page) {
     ] {
         let mut story = "nodes 2\nlatency 10\n".to_owned();
         for value in 1..=24 {
-            let step = step.replace("NODE", &format!("n{}", value % 2));
-            let step = step.replace("VALUE", &value.to_string());
+            let step = step
+                .replace("NODE", &format!("n{}", value % 2))
+                .replace("VALUE", &value.to_string());
             story += &format!("{} {step}\n", value * 10);
         }
         if workload != "txn-rw-register" {
             story += &"300 read n1\n".repeat(12);
         }
-        fs::write(format!("{FOLDER}/malformed.story"), story).expect("a file");
-        let game = open_game(page, &format!("--bin {node} --story malformed.story"));
+        fs::write(format!("{DIR}/malformed.story"), story).expect("a file");
+        let session = open_session(page, &format!("--bin {node} --story malformed.story"));
         page.eval("until(() => run.requests.length >= 24 && liveNow() > 1000)");
         check_page(page, &format!("play, {workload}"), TOUR_OF_STORY);
-        game.close(page);
+        session.close(page);
 
         let options = "--node-count 2 --time-limit 1 --rate 60 --quiet 0";
         let command = format!("test -w {workload} --bin {node} {options}");
         let output = Command::new(env!("CARGO_BIN_EXE_hubcast"))
             .args(command.split_whitespace())
-            .current_dir(FOLDER)
+            .current_dir(DIR)
             .env_remove("RUN_SH")
             .output()
             .expect("a run");

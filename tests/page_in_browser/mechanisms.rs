@@ -1,5 +1,4 @@
-//! Checks of what the page shows about the protocol: batches, slots, suspects, restarts and
-//! messages.
+//! Checks how the report shows the protocol: batches, slots, suspects, restarts and messages.
 
 use crate::page::Page;
 
@@ -9,12 +8,12 @@ pub fn check_batches(page: &mut Page) {
         "const {stable, results} = JSON.parse($('data').textContent), slowest = Math.max(...stable.map(each => each[2]));
          slowest === 1000 * results.stable_latency_ms.p100 || slowest",
     );
-    page.check(
+    page.check_none(
         "each of the hub's batches departs in time for the promise",
         "hubcast.departures.length > 50 && hubcast.departures.filter(batch =>
            batch.node !== 0 || !(batch.end >= batch.start && batch.end - batch.start <= 200000))",
     );
-    page.check(
+    page.check_none(
         "no two batches of a node end at the same time",
         "hubcast.departures.filter((batch, k, list) => k && list[k - 1].node === batch.node && list[k - 1].end === batch.end)",
     );
@@ -26,7 +25,7 @@ pub fn check_batches(page: &mut Page) {
 }
 
 pub fn check_slots(page: &mut Page) {
-    page.check(
+    page.check_none(
         "deltas arrive at the slots that the hub has announced, and its batch departs soon after",
         "const slots = hubcast.slotTimes[0], is_used = at => at > 5e6 && at < 19e6;
          const ups = Array.from(hubcast.messageKinds, (kind, i) => ({kind, ...hubcast.arrivalOf(i)})).filter(
@@ -80,7 +79,7 @@ pub fn check_suspects(page: &mut Page) {
         "hubcast.diagramMarks.some(mark => /^n0 suspects n\\d+/.test(mark.hint) && !(mark.note >= 0))
            && hubcast.diagramMarks.some(mark => /^n0 marks n\\d+.* as suspect: no reply in time/.test(mark.hint))",
     );
-    page.check(
+    page.check_none(
         "the legends explain each mark, and the difference between a cut and a suspect",
         "['partition; the nodes are not notified', 'suspect, for the node beside the mark',
           'gap report'].filter(text => !$('legend').textContent.includes(text)).concat(
@@ -96,7 +95,7 @@ pub fn check_suspects(page: &mut Page) {
            document.querySelector('#underway [data-more]')?.click();
            all('#underway button').find(each => /gap report/.test(each.textContent)).click(); })",
     );
-    page.check(
+    page.check_none(
         "a gap report contains its gaps, and each of its fields is explained",
         "const body = JSON.parse($('json').textContent).body;
          body.type === 'ack' && body.missing.every(([first, last]) => first <= last)
@@ -129,7 +128,7 @@ pub fn check_suspects(page: &mut Page) {
         "(async () => { let steps = 0; while (hubcast.time < hubcast.cuts[0][1]) { $('next').click(); steps++; } await drawn();
            return steps < 20 && $('event').textContent.startsWith('All cuts end') || [steps, $('event').textContent]; })()",
     );
-    page.check(
+    page.check_none(
         "after the heal the hub has no suspects",
         "hubcast.suspectsAt(0, hubcast.cuts[0][1] + 1.9e6)",
     );
@@ -150,7 +149,7 @@ pub fn check_restarts(page: &mut Page) {
         "const times = [...$('jump').options].slice(1).map(each => +each.value);
          times.length > 8 && times.every((at, k) => !k || at >= times[k - 1]) || times",
     );
-    page.check(
+    page.check_none(
         "no node that is down has a batch",
         "hubcast.absences.flatMap((list, node) => list.filter(each => each.isDown).flatMap(({start, end}) =>
            [hubcast.directionsToHub[node], hubcast.directionsToLeaves[node]].flatMap(dir =>
@@ -161,7 +160,7 @@ pub fn check_restarts(page: &mut Page) {
     page.check_console();
 }
 
-/// Checks a sentence that begins with the names of several nodes.
+/// Checks a sentence that starts with several node names.
 pub fn check_faults_of_some_nodes(page: &mut Page) {
     page.check(
         "the names of nodes keep their small letters at the beginning of a sentence",
@@ -175,7 +174,7 @@ pub fn check_faults_of_some_nodes(page: &mut Page) {
     );
 }
 
-/// Checks how the picture and the text show each possible fate of a message.
+/// Checks how the diagram and the text show each possible fate of a message.
 pub fn check_message_fates(page: &mut Page) {
     for (fate, dest, colour, words) in [
         (1, "there", "delta", "received at"),
@@ -183,8 +182,8 @@ pub fn check_message_fates(page: &mut Page) {
         (2, "absent", "cut", "and ten messages wait for it already"),
         (3, "there", "cut", "the network loses it"),
     ] {
-        // The end of a message's stroke has the colour of its fate. This is only visible if no
-        // other stroke ends there.
+        // A message's stroke ends in the colour of its fate, which is only visible if no other
+        // stroke ends there.
         page.check(
             &format!("a message has the colour of its fate and the explanation: {words}"),
             &format!(

@@ -1,5 +1,4 @@
-//! Checks of what a reader picks, with the mouse or the keyboard, and of the texts for screen
-//! readers.
+//! Checks picking with the mouse and the keyboard, and the labels for screen readers.
 
 use crate::page::Page;
 
@@ -23,7 +22,7 @@ pub fn check_picking_a_value(page: &mut Page) {
 }
 
 pub fn check_picking_a_message(page: &mut Page) {
-    // A message with no other within 20 pixels, so that the click can mean no other.
+    // Find a message with no other within 20 pixels, so that the click is unambiguous.
     page.eval(
         "(async () => {
            for (let t = 6e6; !window.mark; t += 2e4) {
@@ -45,7 +44,7 @@ pub fn check_picking_a_message(page: &mut Page) {
         "the page shows the JSON of the message",
         "!!json.src && !!json.dest && ['delta', 'ack'].includes(json.body.type) || json",
     );
-    page.check(
+    page.check_none(
         "each field of the message is explained",
         "['src', 'dest', ...Object.keys(json.body)].filter(name => !all('.fields dt').some(term =>
            term.textContent.startsWith(name + ':') && term.nextSibling.textContent.length > 8))",
@@ -125,15 +124,15 @@ pub fn check_keyboard_in_charts(page: &mut Page) {
 }
 
 pub fn check_names_and_tables(page: &mut Page) {
-    page.check(
+    page.check_none(
         "each control and picture has a name for screen readers",
-        "all('button, select, input, canvas:not([aria-hidden])').filter(each =>
+        "nonEmpty(all('button, select, input, canvas:not([aria-hidden])')).filter(each =>
            !each.getAttribute('aria-label') && !(each.tagName === 'BUTTON' && each.textContent.trim())
            && !(each.labels && each.labels.length)).map(each => each.outerHTML.slice(0, 80))",
     );
-    page.check(
+    page.check_none(
         "each chart has a table",
-        "all('#charts details').filter(each => {
+        "nonEmpty(all('#charts details')).filter(each => {
            each.open = true;
            each.dispatchEvent(new Event('toggle'));
            const rows = each.querySelectorAll('tbody tr').length;

@@ -1,4 +1,4 @@
-//! `testbed play` in a browser: a person gives values, loses messages, and kills a node.
+//! `testbed play` in a browser: a user sends values, drops messages and kills a node.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -7,12 +7,12 @@ use std::process::{Child, Command, Stdio};
 
 use hubcast::json::Json;
 
-use crate::page::{FOLDER, NARROW, Page, WIDE};
+use crate::page::{DIR, NARROW, Page, WIDE};
 
-/// A running game, which ends when this is dropped.
-pub struct Game(Child);
+/// A running `play` server, which stops when this is dropped.
+pub struct Session(Child);
 
-impl Game {
+impl Session {
     /// Leaves the page before the server stops. Otherwise its polls would fail, and the errors would
     /// count against the next page.
     pub fn close(self, page: &mut Page) {
@@ -22,32 +22,32 @@ impl Game {
     }
 }
 
-impl Drop for Game {
+impl Drop for Session {
     fn drop(&mut self) {
-        // The server ends its nodes. SIGINT would not do, because background jobs ignore it.
+        // The server stops its nodes. SIGINT would not do, because background jobs ignore it.
         let id = self.0.id().to_string();
         let _ = Command::new("kill").args(["-TERM", &id]).status();
         let _ = self.0.wait();
     }
 }
 
-/// A command of the testbed in the folder of the screenshots.
+/// A testbed command that runs in the screenshot directory.
 fn testbed(args: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_testbed"));
-    command.args(args.split_whitespace()).current_dir(FOLDER);
+    command.args(args.split_whitespace()).current_dir(DIR);
     command
 }
 
-/// Writes an executable into the directory of the screenshots, and returns its path.
+/// Writes an executable into the screenshot directory, and returns its path.
 pub fn write_node(name: &str, source: &str) -> String {
-    let path = format!("{FOLDER}/{name}");
+    let path = format!("{DIR}/{name}");
     fs::write(&path, source).expect("a file");
     fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("an executable");
     path
 }
 
-/// Starts a game, and opens its page.
-pub fn open_game(page: &mut Page, args: &str) -> Game {
+/// Starts `play` and opens the playground.
+pub fn open_session(page: &mut Page, args: &str) -> Session {
     let mut command = testbed(&format!("play {args}"));
     let mut server = command.stdout(Stdio::piped()).spawn().expect("a server");
     let mut stdout = BufReader::new(server.stdout.take().expect("a pipe"));
@@ -56,14 +56,14 @@ pub fn open_game(page: &mut Page, args: &str) -> Game {
     let address = first.split_whitespace().nth(1).expect("an address");
     page.call("Page.navigate", &format!(r#"{{"url":"{address}"}}"#));
     page.eval("until(() => $('node-0'))");
-    Game(server)
+    Session(server)
 }
 
-/// Checks that `trace` runs the story on the page, and ends with this verdict.
+/// Checks that `trace` reaches this verdict on the playground's story.
 fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     let story = page.eval("$('story').value");
     let story = story.as_str().expect("a story").to_owned() + "expect all\n";
-    fs::write(format!("{FOLDER}/{name}.story"), &story).expect("a file");
+    fs::write(format!("{DIR}/{name}.story"), &story).expect("a file");
     let output = testbed(&format!("trace {name}.story {args}")).output();
     let output = String::from_utf8_lossy(&output.expect("an output").stdout).into_owned();
     let what = format!("{name}: trace runs the saved story with the same result");
@@ -78,7 +78,7 @@ fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
 
 /// Clicks a message in flight from one node to another. The page finds and clicks it in one step,
 /// because on a busy machine it would have moved on before a click from outside arrived.
-fn lose_message(page: &mut Page, from: usize, to: usize) {
+fn drop_message(page: &mut Page, from: usize, to: usize) {
     page.eval(&format!(
         "const find = () => run.messages.find(each => each.from === {from} && each.to === {to} && each.end > t
              && t > each.sent + 0.1 * run.latency && $('message-' + each.id));
@@ -100,9 +100,9 @@ fn check_narrow(page: &mut Page, name: &str) {
         &format!("{name}: nothing overflows at 390 px"),
         "resized(390).then(() => document.documentElement.scrollWidth <= 390 || document.documentElement.scrollWidth)",
     );
-    page.check(
+    page.check_none(
         &format!("{name}: each node's buttons are on screen and at least 24 px high"),
-        "all('.tool').map(each => [each.id, each.getBoundingClientRect()])
+        "nonEmpty(all('.tool')).map(each => [each.id, each.getBoundingClientRect()])
            .filter(([, box]) => box.height < 24 || box.left < 0 || box.right > 390).map(([id, box]) => [id, box.height])",
     );
     page.save_picture(name);
@@ -124,7 +124,7 @@ fn check_reload(page: &mut Page, name: &str) {
     );
 }
 
-/// Opens the story with this title from the menu, and pauses at a moment, which is an expression.
+/// Opens the story with this title from the menu, and pauses at the expression `moment`.
 pub fn open_example(page: &mut Page, title: &str, moment: &str) {
     page.eval(&format!(
         "choose('examples', all('#examples option').find(each => each.text === '{title}').value);
@@ -132,7 +132,7 @@ pub fn open_example(page: &mut Page, title: &str, moment: &str) {
     ));
 }
 
-/// Checks that the page shows the moment on screen, and what hubcast's nodes are doing then.
+/// Checks that the playground shows what hubcast's nodes are doing at the displayed time.
 fn check_protocol(page: &mut Page) {
     page.eval(
         "submit('nodes 5\\n0 cut n4\\n0 broadcast n1 11').then(() => goTo(1085)).then(drawn)",
@@ -176,7 +176,7 @@ fn check_protocol(page: &mut Page) {
 /// Sessions with hubcast's built-in nodes.
 pub fn check_play(page: &mut Page) {
     page.call("Emulation.setDeviceMetricsOverride", WIDE);
-    let game = open_game(page, "");
+    let session = open_session(page, "");
     page.check(
         "play: the page says what to do first",
         "until(() => $('say').textContent === 'Click a node to give it a value.')",
@@ -195,7 +195,7 @@ pub fn check_play(page: &mut Page) {
     check_saved_story(page, "value", "", "PASS: all running nodes have all values");
 
     page.press("2");
-    lose_message(page, 0, 4);
+    drop_message(page, 0, 4);
     // No later check has to catch a message in flight.
     page.eval("choose('speed', '1')");
     page.check(
@@ -232,9 +232,9 @@ pub fn check_play(page: &mut Page) {
         "until(() => / heal n3 n4\\n/.test($('story').value) && !$('link-3-4').classList.contains('cut'))",
     );
     page.eval("$('undo').click(); until(() => !/heal/.test($('story').value))");
-    page.check(
+    page.check_none(
         "play: all that can be clicked has a name for screen readers",
-        "all('svg [role=button], button, select, input, textarea').filter(each =>
+        "nonEmpty(all('svg [role=button], button, select, input, textarea')).filter(each =>
            !(each.getAttribute('aria-label') || each.textContent || each.labels?.length || each.title)).map(each => each.outerHTML)",
     );
     page.eval("$('node-2').focus()");
@@ -259,18 +259,18 @@ pub fn check_play(page: &mut Page) {
     page.set_media("light", "no-preference");
     check_narrow(page, "play-narrow");
     check_protocol(page);
-    game.close(page);
+    session.close(page);
 }
 
-/// A game with a user's own node, which sends each value only once.
+/// A session with a user's node that sends each value only once.
 pub fn check_play_with_own_node(page: &mut Page) {
     let node = write_node("forgetful.py", NODE);
-    // The messages are slow enough for the clicks of this test on a busy machine.
-    let story = format!("{FOLDER}/slow.story");
+    // Slow enough for this test to click messages on a busy machine.
+    let story = format!("{DIR}/slow.story");
     fs::write(&story, "nodes 5\nlatency 2000\n").expect("a file");
-    let game = open_game(page, &format!("--bin {node} --story {story}"));
+    let session = open_session(page, &format!("--bin {node} --story {story}"));
     page.click("node-2");
-    lose_message(page, 2, 0);
+    drop_message(page, 2, 0);
     page.check(
         "play: a node that never sends again leaves another without the value",
         "until(() => $('values').querySelector('[data-why]')).then(() => valuesAt(0, t).values.length === 0)",
@@ -314,23 +314,23 @@ pub fn check_play_with_own_node(page: &mut Page) {
         "play: the same story runs with the changed program",
         "until(() => valuesAt(1, t).values.includes(13)).then(() => $('error').textContent === '')",
     );
-    let answer: Json<'_> = page.eval("$('command').textContent");
+    let reply: Json<'_> = page.eval("$('command').textContent");
     page.record(
         "play: the page names the command for the story",
-        answer.as_str() == Some(&format!("hubcast trace my.story --bin {node}")),
+        reply.as_str() == Some(&format!("hubcast trace my.story --bin {node}")),
         "",
     );
-    game.close(page);
+    session.close(page);
 }
 
-/// A game with a user's own counter, and the page that it saves.
+/// A session with a user's counter, and the page saved from it.
 pub fn check_play_with_own_counter(page: &mut Page) {
     let node = write_node("counter.py", COUNTER);
-    let story = format!("{FOLDER}/counter.story");
+    let story = format!("{DIR}/counter.story");
     fs::write(&story, "workload g-counter\nnodes 3\nlatency 2000\n").expect("a file");
-    let game = open_game(page, &format!("--bin {node} --story {story}"));
+    let session = open_session(page, &format!("--bin {node} --story {story}"));
     page.click("node-2");
-    lose_message(page, 2, 0);
+    drop_message(page, 2, 0);
     page.check(
         "play: a click adds 1 to a counter, and the page shows each node's sum",
         "until(() => $('values').querySelector('[data-why=n0]')).then(() => [0, 1, 2].map(node => valuesAt(node, t).values[0] ?? 0).join() === '0,1,1')",
@@ -352,11 +352,11 @@ pub fn check_play_with_own_counter(page: &mut Page) {
         "FAIL: n0 returned 0 instead of 1",
     );
     let saved = page.eval("post('/page', $('story').value).then(({page}) => page)");
-    let path = format!("{FOLDER}/saved-game.html");
+    let path = format!("{DIR}/saved-game.html");
     fs::write(&path, saved.as_str().expect("a page")).expect("a file");
     page.call("Page.navigate", &format!(r#"{{"url":"file://{path}"}}"#));
     page.eval("until(() => location.protocol === 'file:' && $('node-0'))");
-    drop(game);
+    drop(session);
     page.check(
         "play: the saved page shows the game without a server, and says why",
         "goTo(run.end); drawn().then(() => $('values').querySelector('[data-why=n0]').click()).then(drawn)
@@ -367,10 +367,10 @@ pub fn check_play_with_own_counter(page: &mut Page) {
     check_play_with_service(page);
 }
 
-/// A session with a counter that uses `seq-kv`, retransmits quickly, and never answers a read.
+/// A session with a counter that uses `seq-kv`, retransmits quickly, and never replies to a read.
 fn check_play_with_service(page: &mut Page) {
     let node = write_node("hasty.py", HASTY);
-    let game = open_game(page, &format!("--bin {node} -w g-counter"));
+    let session = open_session(page, &format!("--bin {node} -w g-counter"));
     page.click("node-1");
     page.check(
         "play: messages to and from seq-kv are counted",
@@ -391,7 +391,7 @@ fn check_play_with_service(page: &mut Page) {
          shown === 'link-0-1 link-0-99 link-1-99 link-2-99 link-3-99 link-4-99' || shown",
     );
     check_narrow(page, "play-service-narrow");
-    game.close(page);
+    session.close(page);
 }
 
 const HASTY: &str = r#"#!/usr/bin/env python3
@@ -415,7 +415,7 @@ for line in sys.stdin:
         send(add["src"], type="add_ok", in_reply_to=add["body"]["msg_id"])
 "#;
 
-/// A counter that sends each addition once to all others.
+/// A counter that sends each increment once to every other node.
 const COUNTER: &str = r#"#!/usr/bin/env python3
 import json, sys
 
@@ -442,8 +442,8 @@ for line in sys.stdin:
     send(message["src"], type=body["type"] + "_ok", in_reply_to=body["msg_id"], **answer)
 "#;
 
-/// A node that sends each value once to all others, and crashes on 13. Like many Go nodes, it logs every
-/// message, and takes a `msg_id` of 0 for none.
+/// A node that sends each value once to every other node, and crashes on 13. Like many Go nodes, it
+/// logs every message and treats a `msg_id` of 0 as absent.
 const NODE: &str = r#"#!/usr/bin/env python3
 import json, sys
 

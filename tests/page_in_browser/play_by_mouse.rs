@@ -1,17 +1,17 @@
 //! What makes `play` usable with a mouse: its speed, its links, and a layout that hides nothing.
 
 use crate::page::Page;
-use crate::play::{open_example, open_game, write_node};
+use crate::play::{open_example, open_session, write_node};
 
 /// A laptop's window.
 const SMALL: &str = r#"{"width":1280,"height":800,"deviceScaleFactor":1,"mobile":false}"#;
 
 /// Lists the buttons and status lines that lie on a link, or outside the graph.
 const OVERLAPS: &str = "
-const points = all('.link .line').flatMap(line => Array.from({length: 100}, (_, step) =>
+const points = nonEmpty(all('.link .line')).flatMap(line => Array.from({length: 100}, (_, step) =>
   line.getPointAtLength(line.getTotalLength() * step / 100).matrixTransform(line.getScreenCTM())));
 const graph = $('svg').getBoundingClientRect();
-all('.tool, .status text').filter(each => {
+nonEmpty(all('.tool, .status text')).filter(each => {
   const {left, right, top, bottom, width} = each.getBoundingClientRect();
   return width > 0 && (top < graph.top || bottom > graph.bottom || left < graph.left || right > graph.right
     || points.some(({x, y}) => x > left && x < right && y > top && y < bottom));
@@ -20,7 +20,7 @@ all('.tool, .status text').filter(each => {
 /// A session with default settings, and a node that retries like one that uses Go's `SyncRPC`.
 pub fn check_retrying_node(page: &mut Page) {
     page.call("Emulation.setDeviceMetricsOverride", SMALL);
-    let game = open_game(page, &format!("--bin {}", write_node("retries.py", NODE)));
+    let session = open_session(page, &format!("--bin {}", write_node("retries.py", NODE)));
     page.check(
         "only the links of the topology are drawn",
         "until(() => run.responsive.size === 5).then(drawn).then(() => all('.link').filter(each => getComputedStyle(each).display !== 'none'))
@@ -59,13 +59,13 @@ pub fn check_retrying_node(page: &mut Page) {
         "until(() => run.nodes === 3 && t > 20 && run.messages.length).then(() => liveNow() > 3 * t || [liveNow(), t])
            .then(isSlow => until(() => isFollowing).then(() => isSlow))",
     );
-    game.close(page);
+    session.close(page);
 }
 
 /// A session with the built-in nodes.
 pub fn check_layout(page: &mut Page) {
     page.call("Emulation.setDeviceMetricsOverride", SMALL);
-    let game = open_game(page, "");
+    let session = open_session(page, "");
     open_example(page, "A partition", "2842");
     page.check(
         "only the node that is cut off offers to heal",
@@ -87,10 +87,10 @@ pub fn check_layout(page: &mut Page) {
         page.eval(&format!(
             "submit('{story}').then(() => goTo(50)).then(drawn)"
         ));
-        page.check(&format!("{nodes} nodes: nothing covers a link"), OVERLAPS);
+        page.check_none(&format!("{nodes} nodes: nothing covers a link"), OVERLAPS);
     }
 
-    page.check(
+    page.check_none(
         "the newest of many values is in view",
         "submit(Array.from({length: 12}, (_, value) => `0 broadcast n1 ${value}`).join('\\n')).then(() => goTo(5000)).then(drawn)
            .then(() => ['#values', '.state'].filter(name => all(name)[0].scrollHeight > all(name)[0].clientHeight))",
@@ -108,7 +108,7 @@ pub fn check_layout(page: &mut Page) {
         "'why?' says that the hub is down",
         "showWhy('12').then(() => /The hub, n0, has been down since 0.000/.test($('answer').textContent) || $('answer').textContent)",
     );
-    game.close(page);
+    session.close(page);
 }
 
 /// Floods the topology, and retries each message until it gets a reply within a second.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::{fs, thread};
 
-use crate::page::{FOLDER, Page, WIDE};
+use crate::page::{DIR, Page, WIDE};
 use crate::replay::check_narrow_window;
 
 const PREFIX: &str = "/proxy/lab";
@@ -90,7 +90,7 @@ impl Drop for Server {
 }
 
 fn directory() -> PathBuf {
-    Path::new(FOLDER).join("remote")
+    Path::new(DIR).join("remote")
 }
 
 fn hubcast(args: &str) -> Command {
@@ -166,7 +166,7 @@ pub fn check_play(page: &mut Page, relays: &[Relay]) {
             &format!("{relay:?}: the page runs its story"),
             "until(() => !!$('node-0'))",
         );
-        page.check(
+        page.check_none(
             &format!("{relay:?}: every request stays under the page's URL and succeeds"),
             &format!(
                 "const requests = performance.getEntriesByType('resource');

@@ -1,4 +1,4 @@
-//! Checks of the replay: its controls, links, colours and windows.
+//! Checks the replay's controls, links, colours and layout.
 
 use crate::page::{NARROW, Page, WIDE};
 
@@ -11,7 +11,7 @@ pub fn check_first_screen(page: &mut Page, name: &str) {
     page.eval(
         "scrollTo({top: 0, behavior: 'instant'}); until(() => innerHeight === 800).then(drawn)",
     );
-    page.check(
+    page.check_none(
         "the first screen has the verdict, the figures and the whole graph",
         "['badge', 'verdict', 'figures', 'tree'].filter(id => {
            const {height, bottom} = $(id).getBoundingClientRect();
@@ -105,7 +105,7 @@ pub fn check_links(page: &mut Page) {
     page.eval("follow('#t=nonsense&node=99')");
     page.check("an invalid link changes nothing", "hubcast.time === 7.25e6");
     page.press("Escape");
-    // Another address, so that the browser loads the page again.
+    // Change the URL so that the browser reloads the page.
     let url = page.eval("location.href.split('#')[0] + '?again#t=6.5&node=4&value=42'");
     page.call("Page.navigate", &format!(r#"{{"url":{url}}}"#));
     page.check(

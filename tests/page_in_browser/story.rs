@@ -1,8 +1,9 @@
-//! Checks of the pages of stories.
+//! Checks the pages for stories and value traces.
 
 use crate::page::{NARROW, Page, WIDE};
 
-/// The page that `trace` writes for the default story. It is that of `play`, with the recording inside.
+/// Checks the page that `trace` writes for the default story: the playground, with the recording
+/// embedded.
 pub fn check_story(page: &mut Page) {
     page.check(
         "a saved story begins with its first sentence, and stands still",
@@ -24,7 +25,7 @@ pub fn check_story(page: &mut Page) {
         page.press("Shift+ArrowRight");
         page.eval("drawn().then(() => words.push($('say').textContent))");
     }
-    page.check(
+    page.check_none(
         "Shift and the right arrow go to the author's next sentence, and at last to the end",
         "const begins = ['The network will', 'The next delta', 'Now n3 is cut', 'The hub', 'A restarted node', 'the nodes are idle'];
          begins.filter((begin, k) => !words[k].startsWith(begin)).concat(words.length === 6 ? [] : words)",
@@ -77,7 +78,7 @@ pub fn check_story(page: &mut Page) {
     page.check_console();
 }
 
-/// Checks the page of a run in which another program has lost values.
+/// Checks the report for another program that lost values.
 pub fn check_lost_values(page: &mut Page) {
     page.check(
         "a failed run opens with the story of a lost value, and its cause stands on top",

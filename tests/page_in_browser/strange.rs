@@ -1,34 +1,33 @@
-//! Checks of the page after a run of `strange_node.sh`, another program with mistakes and strange
-//! texts.
+//! Checks the report for `strange_node.sh`, a buggy program that sends odd strings.
 
 use crate::page::Page;
 
 pub fn check_strange_node(page: &mut Page) {
-    page.check(
+    page.check_none(
         "the text of a message is the same as the node wrote it",
         r#"const written = [
              '"type":"</script><script>alert(1)</script><!--","n":[12345678901234567890,1.0]}}',
              '"text":"é 😀 \\u0000 \\u2028 \u2028\u2029\uFEFF &amp;<b>"}}', '"body":{}}'];
            written.filter((text, i) => { hubcast.pickMessage(i); return !$('json').textContent.endsWith(text); })"#,
     );
-    page.check(
+    page.check_none(
         "the legend has the types of the messages as text",
         "['</script><script>alert(1)</script><!--', 'no type'].filter(text => !$('legend').textContent.includes(text))",
     );
-    for (mistake, details) in [
+    for (bug, details) in [
         ("without in_reply_to: ", "so the client still waits"),
         ("seq-kv answers n", "read_ok seq-kv"),
     ] {
         page.check(
-            &format!("a button shows the moment of the mistake: {mistake}"),
+            &format!("a button shows the moment of the mistake: {bug}"),
             &format!(
-                "const note = all('#problems .note').find(note => note.textContent.includes('{mistake}'));
+                "const note = all('#problems .note').find(note => note.textContent.includes('{bug}'));
                  note?.querySelector('button').click();
                  drawn().then(() => $('picked').textContent.includes('{details}') || $('problems').textContent)"
             ),
         );
     }
-    page.check(
+    page.check_none(
         "each stale answer of seq-kv has a button for its node's last read, not its unanswered requests",
         "const notes = all('#problems .note').filter(note => note.textContent.startsWith('seq-kv answers n'));
          notes.length > 0 && notes.flatMap(note => {
@@ -54,7 +53,7 @@ pub fn check_strange_node(page: &mut Page) {
     page.check_console();
 }
 
-/// Checks the page of a node that has died.
+/// Checks the report for a node that died.
 pub fn check_dead_node(page: &mut Page) {
     page.check(
         "the last lines of a node's log are lines on the page, too",
@@ -64,7 +63,7 @@ pub fn check_dead_node(page: &mut Page) {
     );
 }
 
-/// Checks the page of another program's run without latency.
+/// Checks the report for another program on a network without latency.
 pub fn check_run_without_latency(page: &mut Page) {
     page.seek("2.5e6");
     page.check(

@@ -1,13 +1,13 @@
-//! Checks of the view for a talk.
+//! Checks presentation mode.
 
 use crate::page::Page;
 use crate::test_size::full_or_reduced;
 
-/// The sizes of projectors for a talk. Unit: pixels.
+/// Projector resolutions, in pixels.
 const SCREENS: [(u32, u32); 2] = [(1280, 800), (1920, 1080)];
 
-/// Checks the view for a talk on each screen: at the moment `from`, and after each of many steps.
-/// `step` is an expression for the button of a step.
+/// Checks presentation mode on each screen, at the moment `from` and after each of many steps.
+/// `step` is an expression for the button that advances.
 pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, step: &str) {
     let steps = full_or_reduced(140, 30);
     page.click("present");
@@ -31,7 +31,7 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
             ));
             let screen = format!("{name}, {width} x {height}, {scheme}:");
             page.seek(from);
-            page.check(
+            page.check_none(
                 &format!("{screen} the sentence is 28 pixels high, and other texts are 16"),
                 "sizes().filter(([least, size, text]) => size < least - .01 || !text)",
             );
@@ -44,7 +44,7 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
                        || [star, own, hubcast.lanes]"
                 ),
             );
-            page.check(
+            page.check_none(
                 &format!("{screen} at each of {steps} steps all parts are on the screen, and all texts in their pictures"),
                 &format!(
                     "(async () => {{
@@ -83,7 +83,7 @@ pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, st
     page.check_console();
 }
 
-/// JavaScript that records each text in the pictures: its place, its size and its picture.
+/// JavaScript that records the position, size and canvas of all drawn text.
 const TALK: &str = r"
 window.written = [];
 const fill = CanvasRenderingContext2D.prototype.fillText;

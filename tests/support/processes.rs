@@ -1,4 +1,4 @@
-//! Helpers for tests that start real processes: folders, programs, and messages to a node.
+//! Helpers for tests that start real processes: directories, programs and node messages.
 
 #![allow(dead_code)] // No test file needs all of them.
 
@@ -8,20 +8,20 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
-/// Returns the path of a test's folder. Each test file has folders of its own, so equal names in
-/// different files do not collide.
-pub fn folder(name: &str) -> PathBuf {
-    let folders = Path::new(env!("CARGO_TARGET_TMPDIR")).canonicalize();
-    let folders = folders.expect("cargo has made this folder");
-    folders.join(env!("CARGO_CRATE_NAME")).join(name)
+/// Returns a test's directory. Each test binary has its own namespace, so names do not collide.
+pub fn dir(name: &str) -> PathBuf {
+    let dirs = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .canonicalize()
+        .expect("cargo has made this folder");
+    dirs.join(env!("CARGO_CRATE_NAME")).join(name)
 }
 
-/// Makes a test's folder, or empties it.
-pub fn empty_folder(name: &str) -> PathBuf {
-    let folder = folder(name);
-    let _ = std::fs::remove_dir_all(&folder);
-    std::fs::create_dir_all(&folder).expect("a folder");
-    folder
+/// Creates or empties a test's directory.
+pub fn empty_dir(name: &str) -> PathBuf {
+    let dir = dir(name);
+    let _ = std::fs::remove_dir_all(&dir);
+    std::fs::create_dir_all(&dir).expect("a folder");
+    dir
 }
 
 /// Returns whether a tool is installed. If not, reports that `what` is skipped.
@@ -65,9 +65,9 @@ pub fn write_script(path: &Path, text: &str) {
     write_program(path, &format!("#!/bin/sh\n{text}\n"));
 }
 
-/// Returns a node as a shell script. It replies to `init`. `cases` has the patterns of the shell's
-/// `case` for all other messages. Each one sets `$body` to the fields of the reply. It can use the
-/// message, `$line`, and its `msg_id`, `$id`.
+/// Returns a shell script for a node that replies to `init`. `cases` holds the `case` branches for
+/// all other messages. Each sets `$body` to the reply's fields, and can use the message, `$line`,
+/// and its `msg_id`, `$id`.
 pub fn shell_node(cases: &str) -> String {
     let script = r#"
 while read -r line; do
@@ -85,7 +85,7 @@ done"#;
     script.replace("CASES", cases)
 }
 
-/// Returns a shell script that is a node for the workload `echo`.
+/// Returns a shell script for an `echo` node.
 pub fn echo_node() -> String {
     shell_node(
         r#"*)
@@ -95,18 +95,18 @@ pub fn echo_node() -> String {
     )
 }
 
-/// Converts the output of a process to text. It must be UTF-8.
+/// Decodes a process's output, which must be UTF-8.
 pub fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).expect("UTF-8")
 }
 
 /// Returns the command `testbed ARGS`, without input and without Maelstrom.
-pub fn testbed(folder: &Path, args: &str) -> Command {
+pub fn testbed(dir: &Path, args: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_testbed"));
     command
         .arg0("testbed")
         .args(args.split_whitespace())
-        .current_dir(folder)
+        .current_dir(dir)
         .env_remove("MAELSTROM")
         .stdin(Stdio::null());
     command
@@ -134,30 +134,30 @@ pub fn run_with_input(command: &mut Command, input: &[u8]) -> Output {
     let mut child = spawn_with_pipes(command);
     let mut stdin = child.stdin.take().expect("a pipe");
     let input = input.to_vec();
-    // A thread writes, because a process may stop reading until its output is read. The write fails
-    // if the process exits early.
+    // Write from a thread, because the process may stop reading until its output is drained. The
+    // write fails if the process exits early.
     let writer = std::thread::spawn(move || drop(stdin.write_all(&input)));
     let output = child.wait_with_output().expect("its output");
     writer.join().expect("the writer ends");
     output
 }
 
-/// Returns the line that initialises the only node of a cluster.
+/// Returns the `init` line for a single-node cluster.
 pub fn init(node: &str) -> String {
     format!(
         "{{\"src\":\"c0\",\"dest\":\"{node}\",\"body\":{{\"type\":\"init\",\"msg_id\":1,\"node_id\":\"{node}\",\"node_ids\":[\"{node}\"]}}}}\n"
     )
 }
 
-/// The reply of n1 to `init`.
+/// n1's reply to `init`.
 pub const INIT_OK: &str = r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#;
 
-/// Returns the line of a client's request to n1. `body` has all fields except the `msg_id`.
+/// Returns a client request to n1. `body` holds every field except `msg_id`.
 pub fn request(id: i64, body: &str) -> String {
     format!("{{\"src\":\"c0\",\"dest\":\"n1\",\"body\":{{\"msg_id\":{id},{body}}}}}\n")
 }
 
-/// The running node n1, which has answered `init`.
+/// A running n1 that has replied to `init`.
 pub struct RunningNode {
     pub child: Child,
     /// The node exits when this is dropped.
@@ -180,14 +180,13 @@ impl RunningNode {
         node
     }
 
-    /// Writes some input: lines, or a part of one.
+    /// Writes lines, or part of one.
     pub fn send(&mut self, input: &[u8]) {
         self.stdin.write_all(input).expect("the node reads");
     }
 
     pub fn next_reply(&mut self) -> String {
-        let reply = self.replies.next().expect("a reply");
-        reply.expect("UTF-8")
+        self.replies.next().expect("a reply").expect("UTF-8")
     }
 }
 

@@ -1,18 +1,18 @@
-//! Explanations for common mistakes in a user's first node.
+//! Explanations for common bugs in a user's first node.
 
 use std::path::Path;
 
-use crate::processes::{empty_folder, testbed, text, write_program};
+use crate::processes::{empty_dir, testbed, text, write_program};
 
-/// Runs the testbed with a node that is this shell script. The run must fail. Returns its stderr.
-fn fail_with_script(folder: &Path, script: &str, args: &str) -> String {
-    fail_with_file(folder, &format!("#!/bin/sh\n{script}\n"), args)
+/// Runs a shell script as the node, expects the run to fail, and returns stderr.
+fn fail_with_script(dir: &Path, script: &str, args: &str) -> String {
+    fail_with_file(dir, &format!("#!/bin/sh\n{script}\n"), args)
 }
 
-/// Runs the testbed with a node whose file has this text. The run must fail. Returns its stderr.
-fn fail_with_file(folder: &Path, text_of_file: &str, args: &str) -> String {
-    write_program(&folder.join("my.sh"), text_of_file);
-    let output = testbed(folder, args).output().expect("the testbed starts");
+/// Like [`fail_with_script`], given the file's full contents.
+fn fail_with_file(dir: &Path, contents: &str, args: &str) -> String {
+    write_program(&dir.join("my.sh"), contents);
+    let output = testbed(dir, args).output().expect("the testbed starts");
     assert!(!output.status.success(), "{args}");
     text(&output.stderr)
 }
@@ -20,40 +20,40 @@ fn fail_with_file(folder: &Path, text_of_file: &str, args: &str) -> String {
 const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --bin my.sh";
 
 #[test]
-fn a_node_that_does_not_flush_its_replies_gets_the_advice_to_flush_them() {
-    let text = fail_with_script(&empty_folder("flush"), "cat >rest; echo '{}'", ECHO);
+fn a_node_that_does_not_flush_is_told_to() {
+    let text = fail_with_script(&empty_dir("flush"), "cat >rest; echo '{}'", ECHO);
     let cause = "it wrote nothing to stdout until its stdin was closed: read line by line, and \
                  flush each line";
     assert!(text.contains(cause), "{text}");
 }
 
 #[test]
-fn a_relative_path_of_a_node_begins_in_the_folder_of_the_run() {
-    let folder = empty_folder("log");
-    fail_with_script(&folder, "echo hello >my.log; echo oops", ECHO);
-    let log = folder.join("target/runs/workload-echo/my.log");
+fn a_nodes_relative_paths_start_in_the_run_directory() {
+    let dir = empty_dir("log");
+    fail_with_script(&dir, "echo hello >my.log; echo oops", ECHO);
+    let log = dir.join("target/runs/workload-echo/my.log");
     assert_eq!(std::fs::read_to_string(log).expect("a log"), "hello\n");
 }
 
 #[test]
-fn a_node_that_does_not_find_its_files_is_reported_with_the_folder_in_which_it_ran() {
-    let text = fail_with_script(&empty_folder("paths"), "exec ./other.sh", ECHO);
+fn a_missing_file_is_reported_with_the_working_directory() {
+    let text = fail_with_script(&empty_dir("paths"), "exec ./other.sh", ECHO);
     let cause = "target/runs/workload-echo\n";
     assert!(text.contains(cause), "{text}");
 }
 
 #[test]
-fn virtual_time_is_refused_for_a_users_own_program_with_the_remedy() {
+fn virtual_time_is_rejected_for_a_users_program() {
     for command in ["challenges", "workload echo"] {
         let args = format!("{command} --virtual --bin my.sh");
-        let text = fail_with_script(&empty_folder("virtual"), "", &args);
+        let text = fail_with_script(&empty_dir("virtual"), "", &args);
         let cause = "leave --virtual out to test the program of --bin";
         assert!(text.contains(cause), "{text}");
     }
 }
 
 #[test]
-fn messages_in_a_wrong_text_format_are_refused_with_the_name_of_the_format() {
+fn messages_in_the_wrong_encoding_are_diagnosed() {
     for (name, script, cause) in [
         (
             "mark",
@@ -72,13 +72,13 @@ fn messages_in_a_wrong_text_format_are_refused_with_the_name_of_the_format() {
         ),
     ] {
         let script = format!("read line; {script}");
-        let text = fail_with_script(&empty_folder(name), &script, ECHO);
+        let text = fail_with_script(&empty_dir(name), &script, ECHO);
         assert!(text.contains(cause), "{name}: {text}");
     }
 }
 
 #[test]
-fn a_script_saved_on_windows_is_refused_with_the_cause() {
+fn a_script_saved_on_windows_is_diagnosed() {
     for (name, text, cause) in [
         (
             "crlf",
@@ -96,7 +96,7 @@ fn a_script_saved_on_windows_is_refused_with_the_cause() {
             "a byte-order mark hides its #! line",
         ),
     ] {
-        let text = fail_with_file(&empty_folder(name), text, ECHO);
+        let text = fail_with_file(&empty_dir(name), text, ECHO);
         assert!(text.contains(cause), "{name}: {text}");
     }
 }

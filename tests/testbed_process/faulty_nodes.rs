@@ -1,19 +1,18 @@
-//! Nodes that misbehave as processes: they exit, write half a line, or do not answer.
+//! Nodes that misbehave as processes: they exit, write half a line, or never reply.
 //!
-//! What a node *says* is tested in virtual time, in `src/testbed/tests/misbehaving/`. The nodes here do
-//! what only a process can do, and a comment says what. On a busy machine their runs take longer,
-//! and end in the same way.
+//! What a node *says* is tested in virtual time, in `src/testbed/tests/misbehaving/`. Each test
+//! here notes why it needs a real process. A busy machine makes these runs slower, but does not
+//! change their outcome.
 
 use std::thread;
 
 use crate::processes::{echo_node, shell_node};
 use crate::{run, write_script};
 
-/// A run with one node, in which all rules decide. The node's program follows.
+/// A strict single-node run. The node's path follows.
 const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --quiet 0 --strict --bin";
 
-/// Runs a node that is this shell script. The testbed must exit with this status, and print this
-/// text.
+/// Runs a shell script as the node, and checks the testbed's exit status and output.
 fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
     let node = write_script(name, node);
     let (stdout, stderr) = run(status, name, &format!("{args} {node}"));
@@ -27,7 +26,7 @@ fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
 
 /// Only a process has an exit status and a stderr.
 #[test]
-fn a_node_that_exits_ends_the_run_with_its_status_and_last_log_lines() {
+fn an_exit_ends_the_run_with_its_status_and_last_log_lines() {
     let node = "read line; echo 'something broke' >&2; exit 7";
     let text = "n0 died; exit status: 7; its last lines on stderr:\n  something broke";
     expect("exits", node, ECHO, 1, text);
@@ -38,7 +37,7 @@ fn a_node_that_exits_ends_the_run_with_its_status_and_last_log_lines() {
 
 /// Only a process has a stderr.
 #[test]
-fn a_crash_begins_with_its_error_and_has_the_last_message_and_the_path_of_the_log() {
+fn a_crash_report_has_the_error_last_message_and_log_path() {
     let crash = "echo 'TypeError: b is undefined' >&2
         for frame in 1 2 3 4 5 6 7 8 9 10 11 12; do echo \"    at line $frame\" >&2; done
         exit 1";
@@ -65,7 +64,7 @@ fn the_exit_status_of_a_node_after_the_run_does_not_matter() {
     );
 }
 
-/// Only a process can close its stdout and run on.
+/// Only a process can close its stdout and keep running.
 #[test]
 fn a_node_that_closes_its_stdout_ends_the_run() {
     let node = shell_node("*) exec >&-; exec sleep 60 ;;");
@@ -73,7 +72,7 @@ fn a_node_that_closes_its_stdout_ends_the_run() {
     expect("closes-stdout", &node, ECHO, 1, text);
 }
 
-/// Only the system knows that a process still runs.
+/// Only the operating system knows that a process is still running.
 #[test]
 fn a_malformed_line_ends_the_run_and_is_shown() {
     let node = "read line; echo 'I am ready'; cat >/dev/null";
@@ -84,17 +83,17 @@ fn a_malformed_line_ends_the_run_and_is_shown() {
     expect("garbage", node, ECHO, 1, text);
 }
 
-/// A node in memory writes whole lines. Only a process writes bytes, and may never end the line.
+/// An in-memory node writes whole lines. Only a process can leave one unterminated.
 #[test]
-fn a_line_without_an_end_ends_the_run_once_it_is_too_long() {
+fn an_endless_line_ends_the_run() {
     let node = "read line; exec cat /dev/zero";
     let text = "n0 wrote a malformed line: more than 16777216 bytes; the process is still running";
     expect("endless", node, ECHO, 1, text);
 }
 
-/// Only a process has a stderr. It is a pipe, so a process must wait if nothing reads it.
+/// Only a process has a stderr pipe, which blocks it if nothing reads.
 #[test]
-fn a_node_may_write_more_to_stderr_than_its_log_can_have() {
+fn a_node_may_write_more_to_stderr_than_its_log_holds() {
     let node = "head -c 33000000 /dev/zero >&2\n".to_owned() + &echo_node();
     expect("floods-stderr", &node, ECHO, 0, "PASS: every echo matched");
 }
@@ -107,9 +106,10 @@ fn an_unfinished_line_is_shown_if_the_node_then_waits_or_exits() {
     let silent = "did not reply to init within 10 s; the process is still running; it wrote \
                   nothing to stdout, even after its stdin was closed";
     // Only Linux tells whether a process has read its input.
-    let slow = match cfg!(target_os = "linux") {
-        true => "the process is still running but has not read its stdin: it is slow to start",
-        false => silent,
+    let slow = if cfg!(target_os = "linux") {
+        "the process is still running but has not read its stdin: it is slow to start"
+    } else {
+        silent
     };
     let final_read = "n0 did not reply to its final read within 5 s; it wrote 12 bytes with no \
                       trailing newline: {\"src\":\"n0\",";
@@ -120,7 +120,7 @@ fn an_unfinished_line_is_shown_if_the_node_then_waits_or_exits() {
     let no_load = ECHO.replace("echo", "broadcast --rate 0");
     let exits = "read line; printf '{\"src\":\"n0\"'; exit 0";
     let waits = "read line; printf '{\"src\":\"n0\"'; exec sleep 60";
-    // Most of these runs take as long as a node may take for its answer.
+    // Most of these runs wait out a reply timeout.
     thread::scope(|scope| {
         scope.spawn(|| expect("unfinished-exit", exits, ECHO, 1, unfinished));
         scope.spawn(|| expect("unfinished-wait", waits, ECHO, 1, unfinished));

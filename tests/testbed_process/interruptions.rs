@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use crate::processes::{empty_folder, shell_node, testbed, text, wait_for_exit};
+use crate::processes::{empty_dir, shell_node, testbed, text, wait_for_exit};
 use crate::{run_command, wait_until, write_script};
 
 fn start(command: &mut Command) -> Child {
@@ -29,14 +29,14 @@ fn send(signal: &str, child: &Child) {
 /// Plays a story, and suspends the testbed for longer than the rest of it takes. Returns the exit
 /// status and stdout.
 fn trace_with_suspension(name: &str, node: &str) -> (Option<i32>, String) {
-    let folder = empty_folder(name);
+    let dir = empty_dir(name);
     let story = "nodes 3\nlatency 700\nexpect all\n0 broadcast n1 11\n4000 end\n";
-    fs::write(folder.join("my.story"), story).unwrap();
-    let script = format!("tee -a {}/input | {{\n{node}\n}}", folder.display());
+    fs::write(dir.join("my.story"), story).unwrap();
+    let script = format!("tee -a {}/input | {{\n{node}\n}}", dir.display());
     let args = format!("trace my.story --bin {}", write_script(name, &script));
-    let child = start(&mut testbed(&folder, &args));
+    let child = start(&mut testbed(&dir, &args));
     wait_until(|| {
-        fs::read_to_string(folder.join("input")).is_ok_and(|input| input.contains("\"broadcast\""))
+        fs::read_to_string(dir.join("input")).is_ok_and(|input| input.contains("\"broadcast\""))
     });
     send("-STOP", &child);
     std::thread::sleep(Duration::from_secs(6));
@@ -69,13 +69,13 @@ fn a_value_that_is_missing_after_a_suspension_is_inconclusive() {
 #[test]
 fn no_node_outlives_a_fatal_signal() {
     for signal in ["-QUIT", "-ALRM", "-USR1", "-XCPU", "-ABRT"] {
-        let folder = empty_folder(&format!("fatal{signal}"));
-        let pids = folder.join("pids");
+        let dir = empty_dir(&format!("fatal{signal}"));
+        let pids = dir.join("pids");
         // The node ignores the end of its input, so only the testbed can stop it.
         let script = format!("echo $$ >>{}; exec sleep 600", pids.display());
         let node = write_script("fatal", &script);
         let args = format!("torture -w broadcast --bin {node}");
-        let mut child = start(&mut limited(&folder, "-c 0", &args));
+        let mut child = start(&mut limited(&dir, "-c 0", &args));
         wait_until(|| pids.exists());
         send(signal, &child);
         assert!(!child.wait().unwrap().success());
@@ -87,9 +87,9 @@ fn no_node_outlives_a_fatal_signal() {
 
 #[test]
 fn play_leaves_no_temporary_files_when_it_is_interrupted() {
-    let folder = empty_folder("play-interrupted");
-    let mut command = testbed(&folder, "play");
-    let mut child = start(command.env("TMPDIR", &folder).env("BROWSER", "true"));
+    let dir = empty_dir("play-interrupted");
+    let mut command = testbed(&dir, "play");
+    let mut child = start(command.env("TMPDIR", &dir).env("BROWSER", "true"));
     let mut line = String::new();
     BufReader::new(child.stdout.as_mut().unwrap())
         .read_line(&mut line)
@@ -104,7 +104,7 @@ fn play_leaves_no_temporary_files_when_it_is_interrupted() {
         "POST /story HTTP/1.1\r\nHost: {address}\r\nContent-Length: {length}\r\n\r\n{story}"
     )
     .unwrap();
-    let count_files = || fs::read_dir(&folder).unwrap().count();
+    let count_files = || fs::read_dir(&dir).unwrap().count();
     wait_until(|| count_files() > 0);
     send("-INT", &child);
     assert_eq!(child.wait().unwrap().signal(), Some(2));
@@ -112,12 +112,12 @@ fn play_leaves_no_temporary_files_when_it_is_interrupted() {
 }
 
 /// The command `testbed ARGS` after `ulimit LIMIT`, without core dumps.
-fn limited(folder: &Path, limit: &str, args: &str) -> Command {
+fn limited(dir: &Path, limit: &str, args: &str) -> Command {
     let script = format!("ulimit -c 0; ulimit {limit}; exec \"$0\" {args}");
     let mut command = Command::new("sh");
     command.args(["-c", &script, env!("CARGO_BIN_EXE_testbed")]);
     command
-        .current_dir(folder)
+        .current_dir(dir)
         .env_remove("MAELSTROM")
         .stdin(Stdio::null());
     command
@@ -126,16 +126,16 @@ fn limited(folder: &Path, limit: &str, args: &str) -> Command {
 #[test]
 #[cfg(target_os = "linux")] // Other systems do not enforce the limit.
 fn a_memory_limit_is_named_if_it_is_too_low() {
-    let folder = empty_folder("memory-limit");
+    let dir = empty_dir("memory-limit");
     let args = "test -w echo --node-count 25 --time-limit 1";
-    run_command(0, limited(&folder, "-v 1000000", args));
+    run_command(0, limited(&dir, "-v 1000000", args));
     let node = write_script("memory-limit", "exit 1");
     for args in [
         args,
         "efficient --virtual --node-count 10000",
         &format!("test -w echo --node-count 1 --bin {node}"),
     ] {
-        let output = limited(&folder, "-v 80000", args).output().unwrap();
+        let output = limited(&dir, "-v 80000", args).output().unwrap();
         let stderr = text(&output.stderr);
         assert!(
             !output.status.success() && stderr.contains("ulimit -v 80000"),

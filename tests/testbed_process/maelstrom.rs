@@ -2,10 +2,10 @@
 
 use std::process::Command;
 
-use crate::processes::{empty_folder, folder, testbed, text};
+use crate::processes::{dir, empty_dir, testbed, text};
 use crate::{read, run, run_command, write_script};
 
-/// A stub of Maelstrom. It writes its arguments and some results.
+/// A Maelstrom stub that records its arguments and writes some results.
 const MAELSTROM: &str = r#"
 echo "$@" > arguments
 mkdir -p store/latest
@@ -18,13 +18,13 @@ END
 
 /// Returns the command `testbed ARGS` with this script as Maelstrom.
 fn testbed_with_maelstrom(name: &str, args: &str, script: &str) -> Command {
-    let mut command = testbed(&empty_folder(name), args);
+    let mut command = testbed(&empty_dir(name), args);
     command.env("MAELSTROM", write_script(name, script));
     command
 }
 
 #[test]
-fn the_verdict_of_maelstrom_is_shown_in_the_same_table() {
+fn maelstroms_verdict_is_shown_in_the_same_table() {
     let command = testbed_with_maelstrom("maelstrom", "efficient --maelstrom", MAELSTROM);
     let (stdout, _) = run_command(0, command);
     assert!(
@@ -40,7 +40,7 @@ fn the_verdict_of_maelstrom_is_shown_in_the_same_table() {
 }
 
 #[test]
-fn challenges_on_maelstrom_show_its_metrics_and_get_their_own_options() {
+fn challenges_on_maelstrom_get_their_options_and_show_its_metrics() {
     let name = "maelstrom-challenges";
     let mut command = testbed_with_maelstrom(name, "challenges --maelstrom", MAELSTROM);
     let stdout = text(&command.output().unwrap().stdout);
@@ -66,14 +66,14 @@ fn a_maelstrom_that_crashes_or_is_missing_is_reported() {
             && stderr.contains("No such workload"),
         "{stderr}"
     );
-    let mut command = testbed(&empty_folder("no-results"), "efficient");
+    let mut command = testbed(&empty_dir("no-results"), "efficient");
     command.env("MAELSTROM", "maelstrom/maelstrom");
     let stderr = text(&command.output().unwrap().stderr);
     assert!(
         stderr.contains("cannot use MAELSTROM=maelstrom/maelstrom ("),
         "{stderr}"
     );
-    let mut command = testbed(&empty_folder("no-results"), "efficient --maelstrom");
+    let mut command = testbed(&empty_dir("no-results"), "efficient --maelstrom");
     command.env("PATH", "/nowhere");
     let (_, stderr) = run_command(1, command);
     assert!(stderr.contains("Maelstrom was not found: unpack"));
@@ -111,7 +111,7 @@ fn options_that_maelstrom_lacks_are_rejected_before_anything_starts() {
             "{stderr}"
         );
         assert_eq!(stdout, "");
-        assert!(!folder(&format!("{name}/target/runs")).exists());
+        assert!(!dir(&format!("{name}/target/runs")).exists());
     }
 }
 
@@ -124,7 +124,7 @@ case $data in /*) ;; *) exit 255 ;; esac
 [ -e "$data/n0.journal" ] && exit 255
 mkdir -p "$data"; : > "$data/n0.journal""#;
     let script = write_script(name, &format!("{node}{MAELSTROM}"));
-    let directory = empty_folder(name);
+    let directory = empty_dir(name);
     for _ in 0..2 {
         let mut command = testbed(&directory, "crash --maelstrom");
         command.env("MAELSTROM", &script);
@@ -156,7 +156,7 @@ printf '\377\n'"#;
 }
 
 #[test]
-fn nodes_beyond_the_number_of_clients_are_initialised_but_get_no_operations() {
+fn nodes_without_a_client_are_initialised_but_get_no_operations() {
     for workload in ["echo", "broadcast", "g-counter", "kafka", "txn-list-append"] {
         let args = "--virtual --node-count 3 --concurrency 2 --latency 10 --time-limit 9";
         run(0, "few-clients", &format!("test -w {workload} {args}"));
@@ -181,30 +181,30 @@ fn node_names_reach_the_nodes_and_their_logs() {
 }
 
 #[test]
-fn the_variable_maelstrom_may_lead_to_hubcast_itself() {
+fn the_maelstrom_variable_may_point_to_hubcast_itself() {
     let own = env!("CARGO_BIN_EXE_hubcast");
     let args = "test -w echo --virtual --time-limit 1";
     let real_time = "test -w echo --node-count 1 --time-limit 1";
     for args in [args, real_time] {
-        let mut command = testbed(&empty_folder("itself"), args);
+        let mut command = testbed(&empty_dir("itself"), args);
         command.env("MAELSTROM", own);
         let (stdout, _) = run_command(0, command);
         assert!(!stdout.contains("on Maelstrom"), "{stdout}");
     }
-    let mut command = testbed(&empty_folder("itself"), &format!("{real_time} --maelstrom"));
+    let mut command = testbed(&empty_dir("itself"), &format!("{real_time} --maelstrom"));
     command.env("MAELSTROM", own);
     let (_, stderr) = run_command(1, command);
     assert!(stderr.contains("is hubcast itself"), "{stderr}");
 }
 
 #[test]
-fn a_link_with_the_name_maelstrom_leaves_maelstroms_files() {
-    let folder = empty_folder("link");
-    let link = folder.join("maelstrom");
+fn a_symlink_named_maelstrom_writes_maelstroms_files() {
+    let dir = empty_dir("link");
+    let link = dir.join("maelstrom");
     std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_hubcast"), &link).expect("a link");
     let mut command = Command::new(&link);
     let args = "test -w broadcast --virtual --node-count 5 --rate 10 --time-limit 2";
-    command.args(args.split(' ')).current_dir(&folder);
+    command.args(args.split(' ')).current_dir(&dir);
     command.env_remove("MAELSTROM");
     let (stdout, _) = run_command(0, command);
     assert!(
@@ -226,12 +226,12 @@ fn a_link_with_the_name_maelstrom_leaves_maelstroms_files() {
 }
 
 #[test]
-fn a_run_whose_node_died_has_no_results_and_its_log_has_the_reason() {
+fn a_dead_node_leaves_no_results_but_a_logged_reason() {
     let node = write_script("dying", "read line; echo oops >&2; exit 3");
     let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
     run(1, "died", &args);
     let log = read("died/target/runs/test-echo/jepsen.log");
     assert!(log.starts_with("n0 died") && log.contains("oops"), "{log}");
-    let results = folder("died/target/runs/test-echo/results.edn");
+    let results = dir("died/target/runs/test-echo/results.edn");
     assert!(!results.exists());
 }

@@ -1,4 +1,4 @@
-//! Tests of the program `testbed`, called as a user calls it.
+//! Tests the `testbed` binary as a user runs it.
 
 #[path = "../support/size.rs"]
 mod test_size;
@@ -25,12 +25,12 @@ mod processes;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use processes::{empty_folder, folder, testbed, text};
+use processes::{dir, empty_dir, testbed, text};
 
-/// Runs `testbed ARGS` in an empty folder. It must exit with this status. Returns stdout and
+/// Runs `testbed ARGS` in an empty directory, checks its exit status, and returns stdout and
 /// stderr.
 pub fn run(status: i32, name: &str, args: &str) -> (String, String) {
-    run_command(status, testbed(&empty_folder(name), args))
+    run_command(status, testbed(&empty_dir(name), args))
 }
 
 pub fn run_command(status: i32, mut command: Command) -> (String, String) {
@@ -44,13 +44,13 @@ pub fn run_command(status: i32, mut command: Command) -> (String, String) {
     (stdout, stderr)
 }
 
-/// Reads a file that a run has written. The path begins with the name of the run's folder.
+/// Reads a file that a run wrote. The path starts with the name of the run's directory.
 pub fn read(path: &str) -> String {
-    let path = folder(path);
+    let path = dir(path);
     std::fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Waits until a process has done something. One that has not done it after a minute never does.
+/// Polls until `is_done`, and fails after a minute.
 pub fn wait_until(mut is_done: impl FnMut() -> bool) {
     let started = Instant::now();
     while !is_done() {
@@ -62,13 +62,12 @@ pub fn wait_until(mut is_done: impl FnMut() -> bool) {
     }
 }
 
-/// Writes a program, a shell script. Returns its path.
+/// Writes an executable shell script, and returns its path.
 pub fn write_script(name: &str, text: &str) -> String {
-    let path = empty_folder(&format!("{name}-bin")).join("program");
+    let path = empty_dir(&format!("{name}-bin")).join("program");
     processes::write_script(&path, text);
     path.display().to_string()
 }
 
-/// The options of a run that is short enough for a test. The quiet time is long enough for the last
-/// values to spread on a busy machine.
+/// Options for a short run, with enough quiet time for the last values to spread on a busy machine.
 pub const SHORT: &str = "--time-limit 1 --latency 1 --quiet 3";

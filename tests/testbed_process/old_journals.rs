@@ -2,16 +2,16 @@
 
 use std::fs;
 
-use crate::processes::{empty_folder, testbed, text};
+use crate::processes::{empty_dir, testbed, text};
 
 const WARNING: &str = "d holds journals from an earlier run";
 
 #[test]
-fn second_run_warns_of_old_journals_before_it_starts_and_after_its_failure() {
-    let folder = empty_folder("old-journals");
+fn old_journals_cause_a_warning_before_a_run_and_after_it_fails() {
+    let dir = empty_dir("old-journals");
     let args = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1 --test-count 2 \
                 -- --data-dir=d";
-    let output = testbed(&folder, args).output().expect("the testbed runs");
+    let output = testbed(&dir, args).output().expect("the testbed runs");
     let stdout = text(&output.stdout);
     let (first, second) = stdout.split_once("run 2 of 2").expect(&stdout);
     let (before, after) = second.split_once("FAIL").expect(&stdout);
@@ -20,25 +20,25 @@ fn second_run_warns_of_old_journals_before_it_starts_and_after_its_failure() {
         before.contains(WARNING) && after.contains(WARNING),
         "{stdout}"
     );
-    assert!(folder.join("d/n0.journal").exists());
+    assert!(dir.join("d/n0.journal").exists());
 }
 
 #[test]
 fn journal_from_before_a_wipe_is_kept_under_another_name() {
-    let folder = empty_folder("stale-journal");
+    let dir = empty_dir("stale-journal");
     let run = |directory: &str| {
         let args = format!(
             "test -w lin-kv --node-count 3 --concurrency 2n --time-limit 2 --rate 20 -- --data-dir \
              {directory}"
         );
-        testbed(&folder, &args).output().expect("the testbed runs");
+        testbed(&dir, &args).output().expect("the testbed runs");
     };
     run("old");
     run("new");
-    fs::copy(folder.join("old/n2.journal"), folder.join("new/n2.journal")).expect("a journal");
+    fs::copy(dir.join("old/n2.journal"), dir.join("new/n2.journal")).expect("a journal");
     run("new");
     let id = |path: &str| {
-        let journal = fs::read_to_string(folder.join(path)).expect(path);
+        let journal = fs::read_to_string(dir.join(path)).expect(path);
         journal.split("{\"cluster\":\"").nth(1).expect("an ID")[..12].to_owned()
     };
     let (old, new) = (id("old/n2.journal"), id("new/n0.journal"));

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::processes::{empty_folder, testbed, text, write_program};
+use crate::processes::{empty_dir, testbed, text, write_program};
 
 const STORY: &str = "nodes 3\n0 broadcast n1 11\nexpect all\n";
 
@@ -15,11 +15,11 @@ fn a_users_file_named_like_a_built_in_node_is_the_one_that_runs() {
         "target/release/star",
         "./hubcast",
     ] {
-        let folder = empty_folder("own-program");
-        let path = folder.join(bin);
+        let dir = empty_dir("own-program");
+        let path = dir.join(bin);
         fs::create_dir_all(path.parent().expect("a directory")).expect("a directory");
         write_program(&path, "#!/bin/sh\necho \"mine: [$*]\" >&2; exit 1\n");
-        fs::write(folder.join("a.story"), STORY).expect("a story");
+        fs::write(dir.join("a.story"), STORY).expect("a story");
         for (command, expected) in [
             ("trace a.story", "mine: []"),
             ("test -w broadcast --time-limit 1", "mine: []"),
@@ -27,7 +27,7 @@ fn a_users_file_named_like_a_built_in_node_is_the_one_that_runs() {
             ("challenges 3a --virtual", "leave --virtual out"),
         ] {
             let args = format!("{command} --bin {bin}");
-            let output = testbed(&folder, &args).output().expect("a testbed");
+            let output = testbed(&dir, &args).output().expect("a testbed");
             let all = text(&output.stdout) + &text(&output.stderr);
             assert!(!output.status.success(), "{args}: {all}");
             assert!(all.contains(expected), "{args}: {all}");
@@ -37,24 +37,27 @@ fn a_users_file_named_like_a_built_in_node_is_the_one_that_runs() {
 
 #[test]
 fn a_missing_file_is_built_in_only_under_a_documented_name() {
-    let folder = empty_folder("missing-program");
-    fs::write(folder.join("a.story"), STORY).expect("a story");
+    let dir = empty_dir("missing-program");
+    fs::write(dir.join("a.story"), STORY).expect("a story");
     let passes = |bin: &str| {
-        let output = testbed(&folder, &format!("trace a.story --bin {bin}")).output();
-        output.expect("a testbed").status.success()
+        testbed(&dir, &format!("trace a.story --bin {bin}"))
+            .output()
+            .expect("a testbed")
+            .status
+            .success()
     };
     assert!(passes("star") && passes("target/release/star"));
     assert!(!passes("./star") && !passes("nowhere/star"));
-    fs::write(folder.join("Cargo.toml"), "[package]\nname = \"star\"\n").expect("a project");
+    fs::write(dir.join("Cargo.toml"), "[package]\nname = \"star\"\n").expect("a project");
     assert!(!passes("target/release/star"));
 }
 
 #[test]
 fn a_hubcast_binary_is_told_its_workload() {
-    let folder = empty_folder("hubcast-as-bin");
+    let dir = empty_dir("hubcast-as-bin");
     for node_args in ["", "-- --workload unique-ids"] {
         let bin = env!("CARGO_BIN_EXE_hubcast");
         let args = format!("test -w unique-ids --time-limit 1 --rate 20 --bin {bin} {node_args}");
-        crate::run_command(0, testbed(&folder, &args));
+        crate::run_command(0, testbed(&dir, &args));
     }
 }

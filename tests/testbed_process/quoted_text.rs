@@ -1,9 +1,9 @@
-//! How the text of nodes and stories is quoted.
+//! How text from nodes and stories is quoted.
 
 use std::fs;
 use std::os::unix::process::CommandExt;
 
-use crate::processes::{empty_folder, shell_node, testbed};
+use crate::processes::{empty_dir, shell_node, testbed};
 use crate::{run, run_command, write_script};
 
 fn assert_plain(text: &str, expected: &str) {
@@ -15,19 +15,19 @@ fn assert_plain(text: &str, expected: &str) {
 }
 
 #[test]
-fn say_is_printed_whole_and_without_control_codes_in_every_kind_of_story() {
+fn say_is_printed_in_full_and_without_control_codes() {
     let story = "nodes 2\n0 say \x1b[31mChallenge\x07 #3b # comment\n0 broadcast n1 11\n";
     for (extra_step, option) in [("", ""), ("900 read n0", ""), ("", "--bin star")] {
-        let folder = empty_folder("say");
-        fs::write(folder.join("my.story"), story.to_owned() + extra_step).expect("a file");
-        let (stdout, _) = run_command(0, testbed(&folder, &format!("trace my.story {option}")));
+        let dir = empty_dir("say");
+        fs::write(dir.join("my.story"), story.to_owned() + extra_step).expect("a file");
+        let (stdout, _) = run_command(0, testbed(&dir, &format!("trace my.story {option}")));
         assert_plain(&stdout, "Challenge #3b\n");
         let has_picture = extra_step.is_empty() && option.is_empty();
         for file in ["report.html"]
             .into_iter()
             .chain(has_picture.then_some("story.svg"))
         {
-            let text = fs::read_to_string(folder.join("target/runs/trace").join(file));
+            let text = fs::read_to_string(dir.join("target/runs/trace").join(file));
             assert_plain(&text.expect("a file"), "Challenge #3b");
         }
     }
@@ -53,9 +53,9 @@ fn an_error_reply_is_quoted_without_control_codes() {
 
 #[test]
 fn file_names_and_stderr_are_never_rewritten() {
-    let folder = empty_folder("verbatim");
+    let dir = empty_dir("verbatim");
     let run = |status, args: &str| {
-        let mut command = testbed(&folder, args);
+        let mut command = testbed(&dir, args);
         command.arg0("hubcast");
         run_command(status, command).1
     };
@@ -66,7 +66,7 @@ fn file_names_and_stderr_are_never_rewritten() {
     let script = "echo \"no ./run.sh or target/release/flood in $(pwd -P)\" >&2; exit 3";
     let node = write_script("verbatim", script);
     let stderr = run(1, &format!("test -w echo --node-count 1 --bin {node}"));
-    let directory = folder.join("store/latest").canonicalize().unwrap();
+    let directory = dir.join("store/latest").canonicalize().unwrap();
     let line = format!(
         "no ./run.sh or target/release/flood in {}",
         directory.display()

@@ -4,29 +4,29 @@ use std::fmt::Write;
 use std::path::Path;
 use std::process::Command;
 
-use crate::processes::{empty_folder, testbed, write_program};
+use crate::processes::{empty_dir, testbed, write_program};
 use crate::{read, run, run_command};
 
-/// A `g-set` node that runs the shell command `MISTAKE` before it acknowledges its first `add`.
+/// A `g-set` node that runs the shell command `BUG` before it acknowledges its first `add`.
 const NODE: &str = r#"#!/bin/sh
 while read -r line; do
   client=${line#*\"src\":\"}; kind=${line#*\"type\":\"}; id=${line#*\"msg_id\":}; more=
   kind=${kind%%\"*}
   [ $kind = read ] && more=',"value":[]'
-  [ $kind = add ] && [ -z "$done" ] && { done=1; MISTAKE; }
+  [ $kind = add ] && [ -z "$done" ] && { done=1; BUG; }
   echo "{\"src\":\"n0\",\"dest\":\"${client%%\"*}\",\"body\":{\"type\":\"${kind}_ok\",\"in_reply_to\":${id%%[,\}]*}$more}}"
 done
 "#;
 
-/// Runs a node with this mistake. Returns the `stop-reading` event, and the run's trace on one line.
-fn stop_reading(name: &str, mistake: &str) -> (String, String) {
-    let folder = empty_folder(name);
-    write_program(&folder.join("node"), &NODE.replace("MISTAKE", mistake));
+/// Runs a node with this bug. Returns the `stop-reading` event, and the run's trace on one line.
+fn stop_reading(name: &str, bug: &str) -> (String, String) {
+    let dir = empty_dir(name);
+    write_program(&dir.join("node"), &NODE.replace("BUG", bug));
     let args = "test -w g-set --node-count 1 --time-limit 1 --rate 20 --quiet 1 --bin ./node";
-    run_command(1, testbed(&folder, args));
+    run_command(1, testbed(&dir, args));
     let messages = read(&format!("{name}/target/runs/test-g-set/messages.jsonl"));
     let event = messages.lines().find(|line| line.contains("stop-reading"));
-    let (trace, _) = run_command(0, testbed(&folder, "trace target/runs/test-g-set"));
+    let (trace, _) = run_command(0, testbed(&dir, "trace target/runs/test-g-set"));
     let words: Vec<&str> = trace.split_whitespace().collect();
     (event.expect(&messages).into(), words.join(" "))
 }
@@ -64,8 +64,8 @@ fn the_trace_of_a_kafka_run_counts_its_replaced_clients() {
     );
     let history = read("replaced/target/runs/test-kafka/history.jsonl");
     let count = history.matches(r#""event":"info","op":"crash""#).count();
-    let folder = crate::processes::folder("replaced");
-    let (trace, _) = run_command(0, testbed(&folder, "trace target/runs/test-kafka"));
+    let dir = crate::processes::dir("replaced");
+    let (trace, _) = run_command(0, testbed(&dir, "trace target/runs/test-kafka"));
     assert!(
         trace.contains(&format!("replaced {count} client")),
         "{trace}"
@@ -73,7 +73,7 @@ fn the_trace_of_a_kafka_run_counts_its_replaced_clients() {
 }
 
 /// Writes a run in which n0 gets `count` values, and gossips all it has to n1 after each one.
-fn write_full_state_run(folder: &Path, count: usize) {
+fn write_full_state_run(dir: &Path, count: usize) {
     let (mut messages, mut history, mut state) = (String::new(), String::new(), String::new());
     let mut send = |t: usize, id: usize, src: &str, dest: &str, body: &str| {
         let message = format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{body}}}}}"#);
@@ -107,23 +107,23 @@ fn write_full_state_run(folder: &Path, count: usize) {
             );
         }
     }
-    std::fs::write(folder.join("messages.jsonl"), messages).expect("a disk");
-    std::fs::write(folder.join("history.jsonl"), history).expect("a disk");
+    std::fs::write(dir.join("messages.jsonl"), messages).expect("a disk");
+    std::fs::write(dir.join("history.jsonl"), history).expect("a disk");
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -d to cover the heap")]
-fn tracing_full_state_gossip_takes_less_memory_than_one_word_per_gossiped_value() {
-    let folder = empty_folder("full-state");
+fn tracing_full_state_gossip_takes_under_a_word_per_value() {
+    let dir = empty_dir("full-state");
     // The messages hold 4.5 million values in all.
-    write_full_state_run(&folder, 3000);
+    write_full_state_run(&dir, 3000);
     let mut command = Command::new("sh");
     command.args([
         "-c",
         "ulimit -d 30000; exec \"$0\" trace . 7",
         env!("CARGO_BIN_EXE_testbed"),
     ]);
-    command.current_dir(&folder);
+    command.current_dir(&dir);
     let (trace, _) = run_command(0, command);
     assert!(trace.contains("n1 receives it from n0"), "{trace}");
 }

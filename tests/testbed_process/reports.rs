@@ -1,4 +1,4 @@
-//! Runs of each command: their verdicts, tables and files.
+//! Each command's verdicts, tables and files.
 
 use crate::{SHORT, read, run, write_script};
 
@@ -17,29 +17,29 @@ fn a_small_run_passes_and_writes_its_files() {
     assert!(read("node-logs/n4.log").contains("event=init node=n4"));
 }
 
-/// Returns the first whole number with this name in a run's `results.json`.
+/// Returns the first integer with this name in a `results.json`.
 fn number(results: &str, name: &str) -> u64 {
-    let (_, behind) = results.split_once(&format!("\"{name}\":")).expect(name);
-    let end = behind.find(|c: char| !c.is_ascii_digit()).expect("an end");
-    behind[..end].parse().expect(name)
+    let (_, after) = results.split_once(&format!("\"{name}\":")).expect(name);
+    let end = after.find(|c: char| !c.is_ascii_digit()).expect("an end");
+    after[..end].parse().expect(name)
 }
 
 #[test]
-fn flooding_five_nodes_costs_four_messages_for_each_value_also_in_memory() {
+fn flooding_five_nodes_costs_four_messages_per_value() {
     let flood = env!("CARGO_BIN_EXE_flood");
     for time in ["", "--virtual"] {
         let args = format!("efficient --node-count 5 {SHORT} {time} --bin {flood} --topology line");
         let (stdout, _) = run(0, "flood", &args);
         assert!(stdout.contains("\nPASS: "), "{stdout}");
         let results = read("flood/target/runs/efficient/results.json");
-        // On a line each of the other four nodes receives each value once.
+        // In a line topology, each of the other four nodes receives each value once.
         let messages = 4 * number(&results, "broadcasts");
         assert_eq!(number(&results, "total"), messages, "{results}");
     }
 }
 
 #[test]
-fn the_star_needs_less_than_two_messages_for_each_value_also_in_memory() {
+fn the_star_needs_under_two_messages_per_value() {
     let star = env!("CARGO_BIN_EXE_star");
     for time in ["", "--virtual"] {
         let args = format!("efficient --node-count 5 {SHORT} {time} --bin {star}");
@@ -64,7 +64,7 @@ fn the_star_solves_challenges_3a_to_3e() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_star_loses_no_value_in_a_partition_or_with_lost_messages() {
+fn the_star_loses_no_value_to_partitions_or_packet_loss() {
     for args in ["partition", "efficient --loss 0.05"] {
         for seed in 1..=3 {
             let args = format!("{args} --virtual --bin star --seed {seed}");
@@ -77,11 +77,11 @@ fn the_star_loses_no_value_in_a_partition_or_with_lost_messages() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_promise_is_shown_and_kept_on_slow_nodes_and_slow_networks() {
+fn the_target_is_shown_and_met_on_slow_nodes_and_networks() {
     for (args, row) in [
         ("", " 400 ms  met\n"),
         ("--service-ms 0.5", " 400 ms  met (412 ms allowed)\n"),
-        // The announcement of a slot takes four periods, so the children aim at slots of the past.
+        // Announcing a slot takes four periods, so the children aim at slots in the past.
         (
             "--latency 400 --seed 3 -- --within-ms 1000",
             " 1000 ms  met\n",
@@ -103,7 +103,7 @@ fn the_promise_is_shown_and_kept_on_slow_nodes_and_slow_networks() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_virtual_run_has_the_same_messages_only_with_the_same_seed() {
+fn a_virtual_runs_messages_are_determined_by_its_seed() {
     let messages = |name: &str, seed: u64| {
         let args = format!("partition --virtual --loss 0.05 --latency-dist uniform --seed {seed}");
         run(0, name, &args);
@@ -117,12 +117,14 @@ fn a_virtual_run_has_the_same_messages_only_with_the_same_seed() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn partition_shows_the_recovery_from_each_kind_of_partition_and_the_median() {
+fn partition_shows_each_kinds_recovery_and_the_median() {
     let (stdout, _) = run(0, "several", "partition --virtual --verbose");
-    let rows = stdout
+    let rows: Vec<&str> = stdout
         .lines()
-        .skip_while(|line| !line.starts_with("partition  "));
-    let rows: Vec<&str> = rows.skip(1).take_while(|line| !line.is_empty()).collect();
+        .skip_while(|line| !line.starts_with("partition  "))
+        .skip(1)
+        .take_while(|line| !line.is_empty())
+        .collect();
     let (median, rows) = rows.split_last().expect("a table");
     assert!(
         median.starts_with("median ") && median.ends_with(" ms"),
@@ -140,11 +142,15 @@ fn partition_shows_the_recovery_from_each_kind_of_partition_and_the_median() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_report_of_a_long_partition_counts_the_values_that_reached_their_component() {
+fn a_long_partition_counts_values_that_reached_their_component() {
     let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8 --verbose";
     let (stdout, _) = run(0, "spread", args);
-    let row = stdout.lines().find(|line| line.starts_with("one  "));
-    let cells: Vec<&str> = row.expect("a fault").split_whitespace().collect();
+    let cells: Vec<&str> = stdout
+        .lines()
+        .find(|line| line.starts_with("one  "))
+        .expect("a fault")
+        .split_whitespace()
+        .collect();
     let [.., reached, took, "ms"] = cells[..] else {
         panic!("{stdout}");
     };
@@ -170,7 +176,7 @@ fn the_report_of_a_long_partition_counts_the_values_that_reached_their_component
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn crash_loses_no_value_with_journals_and_reports_the_lost_ones_without() {
+fn crash_loses_values_only_without_journals() {
     let (stdout, _) = run(0, "crash", "crash --virtual");
     assert!(stdout.contains("\nPASS: no values lost"), "{stdout}");
     for fault in ["\nkill ", "\npause ", "\npartition "] {
@@ -184,14 +190,16 @@ fn crash_loses_no_value_with_journals_and_reports_the_lost_ones_without() {
 }
 
 #[test]
-fn real_nodes_restart_with_their_journals_after_a_kill_and_continue_after_a_pause() {
+fn real_nodes_survive_kills_and_pauses() {
     let args = "crash --node-count 3 --time-limit 4 --latency 10 --quiet 4 --nemesis kill,pause \
                 --nemesis-interval 0.4";
     run(0, "killed", args);
     let read = |name: &str| read(&format!("killed/target/runs/crash/{name}"));
     read("data/n2.journal");
-    let logs = (0..3).map(|node| read(&format!("node-logs/n{node}.log")));
-    let starts: usize = logs.map(|log| log.matches("event=restored").count()).sum();
+    let starts: usize = (0..3)
+        .map(|node| read(&format!("node-logs/n{node}.log")))
+        .map(|log| log.matches("event=restored").count())
+        .sum();
     assert!(starts > 3, "the log is appended to: {starts}");
     let messages = read("messages.jsonl");
     for event in ["kill", "start", "pause", "resume"] {
@@ -229,7 +237,7 @@ fn reports_fit_80_columns() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_passing_efficient_run_is_short_and_ends_with_the_verdict_and_the_report() {
+fn a_passing_efficient_run_prints_a_short_summary() {
     let (stdout, _) = run(0, "short", "efficient --virtual");
     assert_eq!(
         stdout,
@@ -256,7 +264,7 @@ report: target/runs/efficient/report.html
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn partition_says_that_nothing_was_lost_and_keeps_the_rows_that_scripts_read() {
+fn partition_keeps_the_rows_that_scripts_read() {
     let (stdout, _) = run(0, "nothing-lost", "partition --virtual");
     for line in [
         "messages per operation       2.70",
@@ -270,11 +278,11 @@ fn partition_says_that_nothing_was_lost_and_keeps_the_rows_that_scripts_read() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn challenges_shows_a_row_for_each_challenge_and_writes_its_files() {
+fn challenges_prints_a_row_and_writes_files_for_each() {
     let all = [
         "1", "2", "3a", "3b", "3c", "3d", "3e", "4", "5a", "5b", "5c", "6a", "6b", "6c",
     ];
-    // The test of the documentation runs them all anyway.
+    // The documentation tests run them all anyway.
     let (only, ids) = crate::test_size::full_or_reduced(("", &all[..]), (" --only 3", &all[2..7]));
     let (stdout, _) = run(0, "challenges", &format!("challenges --virtual{only}"));
     let verdict = format!("\nPASS: {0} of {0} passed\n", ids.len());

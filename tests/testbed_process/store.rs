@@ -3,15 +3,15 @@
 use std::fs;
 use std::os::unix::process::CommandExt;
 
-use crate::processes::{echo_node, empty_folder, testbed};
+use crate::processes::{echo_node, empty_dir, testbed};
 use crate::{run_command, write_script};
 
 /// Fails if the testbed writes a file that it does not recognise as its own later.
 #[test]
 fn an_evicted_run_leaves_nothing_behind() {
-    let folder = empty_folder("evicted");
+    let dir = empty_dir("evicted");
     let run = |args: &str| {
-        let mut command = testbed(&folder, args);
+        let mut command = testbed(&dir, args);
         command.arg0("hubcast");
         run_command(0, command);
     };
@@ -23,7 +23,7 @@ fn an_evicted_run_leaves_nothing_behind() {
         run("trace");
     }
     for name in ["store/broadcast", "store/trace"] {
-        let entries = fs::read_dir(folder.join(name)).expect("a directory");
+        let entries = fs::read_dir(dir.join(name)).expect("a directory");
         // Ten runs and `latest`.
         assert_eq!(entries.count(), 11, "{name}");
     }
@@ -31,11 +31,11 @@ fn an_evicted_run_leaves_nothing_behind() {
 
 #[test]
 fn a_reused_directory_keeps_the_story_being_played() {
-    let folder = empty_folder("story-in-run");
-    let story = folder.join("target/runs/trace/my.story");
-    run_command(0, testbed(&folder, "trace"));
+    let dir = empty_dir("story-in-run");
+    let story = dir.join("target/runs/trace/my.story");
+    run_command(0, testbed(&dir, "trace"));
     fs::write(&story, "0 broadcast n1 11").expect("a file");
-    run_command(0, testbed(&folder, "trace target/runs/trace/my.story"));
+    run_command(0, testbed(&dir, "trace target/runs/trace/my.story"));
     assert!(story.exists());
 }
 
@@ -43,9 +43,9 @@ fn a_reused_directory_keeps_the_story_being_played() {
 fn a_node_does_not_find_its_files_from_the_previous_run() {
     let script = format!("mkdir state || exit 1; touch state/a\n{}", echo_node());
     let node = write_script("stateful", &script);
-    let folder = empty_folder("stateful-run");
+    let dir = empty_dir("stateful-run");
     for _ in 0..2 {
         let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
-        run_command(0, testbed(&folder, &args));
+        run_command(0, testbed(&dir, &args));
     }
 }

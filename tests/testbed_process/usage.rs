@@ -1,12 +1,12 @@
-//! Wrong options, missing programs, and a second run at the same time.
+//! Bad options, missing programs and concurrent runs.
 
 use std::process::Stdio;
 
-use crate::processes::{empty_folder, folder, testbed, write_program};
+use crate::processes::{dir, empty_dir, testbed, write_program};
 use crate::{read, run, run_command, wait_until};
 
 #[test]
-fn wrong_usage_causes_exit_status_2_and_names_the_valid_values() {
+fn bad_usage_exits_with_status_2_and_lists_the_valid_values() {
     for (args, part) in [
         ("efficient --loss 7", "--loss takes a number from 0 to 1"),
         (
@@ -24,8 +24,8 @@ fn wrong_usage_causes_exit_status_2_and_names_the_valid_values() {
     }
     let (stdout, _) = run(0, "usage", "");
     assert!(stdout.contains("Usage: testbed <command>"));
-    let (of_command, _) = run(0, "usage", "help efficient");
-    assert_eq!(of_command, run(0, "usage", "efficient --help").0);
+    let (command_help, _) = run(0, "usage", "help efficient");
+    assert_eq!(command_help, run(0, "usage", "efficient --help").0);
 }
 
 #[test]
@@ -40,26 +40,26 @@ fn a_missing_program_is_named() {
 }
 
 #[test]
-fn a_mistyped_program_is_refused_and_the_last_report_stays() {
+fn a_mistyped_program_is_rejected_and_the_last_report_stays() {
     run(0, "mistyped", "efficient --virtual --time-limit 1");
-    let folder = folder("mistyped");
-    let (_, stderr) = run_command(2, testbed(&folder, "efficient --bin ./nodee"));
+    let dir = dir("mistyped");
+    let (_, stderr) = run_command(2, testbed(&dir, "efficient --bin ./nodee"));
     let message = format!(
         "no node program at ./nodee (relative to {}): ",
-        folder.display()
+        dir.display()
     );
     assert!(stderr.contains(&message), "{stderr}");
-    let (stdout, _) = run_command(2, testbed(&folder, "challenges --bin ./nodee"));
+    let (stdout, _) = run_command(2, testbed(&dir, "challenges --bin ./nodee"));
     assert_eq!(stdout, "", "no table");
     read("mistyped/target/runs/efficient/report.html");
-    let (_, stderr) = run_command(2, testbed(&folder, "trace no.story"));
-    let message = format!("the story no.story (relative to {}): ", folder.display());
+    let (_, stderr) = run_command(2, testbed(&dir, "trace no.story"));
+    let message = format!("the story no.story (relative to {}): ", dir.display());
     assert!(stderr.contains(&message), "{stderr}");
 }
 
 #[test]
 fn a_program_that_does_not_start_is_reported_with_the_remedy() {
-    let programs = empty_folder("no-start-bin");
+    let programs = empty_dir("no-start-bin");
     std::fs::write(programs.join("plain"), "#!/bin/sh\n").unwrap();
     write_program(&programs.join("no-interpreter"), "#!/nowhere/python3\n");
     write_program(&programs.join("no-first-line"), "import sys\n");
@@ -100,25 +100,25 @@ fn a_program_that_does_not_start_is_reported_with_the_remedy() {
 }
 
 #[test]
-fn a_second_run_at_the_same_time_is_refused_and_a_killed_run_leaves_no_lock() {
-    let folder = empty_folder("twice");
-    let mut first = testbed(&folder, "efficient --node-count 3 --time-limit 3600")
+fn a_concurrent_run_is_rejected_and_a_killed_run_leaves_no_lock() {
+    let dir = empty_dir("twice");
+    let mut first = testbed(&dir, "efficient --node-count 3 --time-limit 3600")
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    let log = folder.join("target/runs/efficient/node-logs/n2.log");
+    let log = dir.join("target/runs/efficient/node-logs/n2.log");
     wait_until(|| log.exists());
-    let (_, stderr) = run_command(1, testbed(&folder, "efficient --virtual"));
+    let (_, stderr) = run_command(1, testbed(&dir, "efficient --virtual"));
     assert!(
         stderr.contains("'efficient' is already running here"),
         "{stderr}"
     );
-    // Another command has files of its own.
-    run_command(0, testbed(&folder, "partition --virtual --time-limit 1"));
+    // A different command has its own files.
+    run_command(0, testbed(&dir, "partition --virtual --time-limit 1"));
     first.kill().unwrap();
     first.wait().unwrap();
-    run_command(0, testbed(&folder, "efficient --virtual"));
+    run_command(0, testbed(&dir, "efficient --virtual"));
 }
 
 #[test]

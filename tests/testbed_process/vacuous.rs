@@ -1,15 +1,15 @@
 //! Runs that contradict no checker, but show nothing: presets fail them, and `test` warns.
 
-use crate::processes::{empty_folder, testbed, write_program};
+use crate::processes::{empty_dir, testbed, write_program};
 use crate::run_command;
 
 const SHORT: &str = "--time-limit 1 --rate 100 --quiet 0.5";
 
 /// Runs `vacuous.py` with a flaw, and returns the report as one line.
 fn report(status: i32, flaw: &str, args: &str) -> String {
-    let folder = empty_folder(&format!("vacuous-{flaw}"));
-    write_program(&folder.join(flaw), include_str!("vacuous.py"));
-    let (stdout, _) = run_command(status, testbed(&folder, &format!("{args} --bin ./{flaw}")));
+    let dir = empty_dir(&format!("vacuous-{flaw}"));
+    write_program(&dir.join(flaw), include_str!("vacuous.py"));
+    let (stdout, _) = run_command(status, testbed(&dir, &format!("{args} --bin ./{flaw}")));
     stdout.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
@@ -96,7 +96,7 @@ fn a_run_without_requests_checks_nothing() {
 fn crash_needs_a_kill() {
     let args = "crash --virtual --node-count 3 --time-limit 1 --nemesis-interval 100 --seed";
     let reports = (1..=6).map(|seed| {
-        let mut command = testbed(&empty_folder("no-kill"), &format!("{args} {seed}"));
+        let mut command = testbed(&empty_dir("no-kill"), &format!("{args} {seed}"));
         crate::processes::text(&command.output().expect("a testbed").stdout)
     });
     let (passed, failed): (Vec<_>, Vec<_>) = reports.partition(|text| text.contains("\nPASS"));

@@ -1,10 +1,10 @@
 //! Workloads other than `broadcast`.
 
-use crate::processes::{empty_folder, shell_node, testbed, text};
+use crate::processes::{empty_dir, shell_node, testbed, text};
 use crate::{read, run, write_script};
 
 #[test]
-fn each_workload_has_its_own_folder_and_spreads_its_clients_over_the_nodes() {
+fn a_workload_has_its_own_directory_and_spreads_its_clients() {
     let args = "workload echo --node-count 3 --concurrency 2n --time-limit 1 --quiet 0";
     let (stdout, _) = run(0, "echo", args);
     assert!(stdout.starts_with("echo: 3 nodes, "), "{stdout}");
@@ -38,7 +38,7 @@ fn the_ids_of_another_program_are_valid_unless_one_is_repeated() {
     let (stdout, _) = run(0, "ids", &format!("{args} {unique}"));
     assert!(stdout.contains(" generates, "), "{stdout}");
     let repeated = write_id_node("same-id", "7");
-    // There are two clients, so the node gets two requests, however slow it is.
+    // With two clients, the node gets two requests however slow it is.
     let (stdout, _) = run(1, "same-id", &format!("{args} {repeated} --concurrency 2n"));
     assert!(stdout.contains(" generate_ok id=7\n"), "{stdout}");
     assert!(
@@ -78,7 +78,7 @@ fn a_reply_after_a_long_pause_silences_a_node_with_accidents_yes() {
             "workload broadcast --virtual --node-count 5 --time-limit 30 --nemesis {fault} \
              --nemesis-interval 6 --seed 1 {accidents}"
         );
-        let mut command = testbed(&empty_folder("late"), &args);
+        let mut command = testbed(&empty_dir("late"), &args);
         let stdout = text(&command.output().unwrap().stdout);
         stdout.split_whitespace().collect::<Vec<_>>().join(" ")
     };
@@ -102,7 +102,7 @@ fn real_nodes_of_another_workload_restart_with_their_journals() {
 }
 
 #[test]
-fn a_test_count_repeats_the_run_with_other_seeds_until_one_fails() {
+fn test_count_repeats_the_run_with_new_seeds_until_one_fails() {
     let args = "--virtual --time-limit 2 --test-count 3";
     let (stdout, _) = run(0, "test-count", &format!("test -w echo {args}"));
     for seed in 1..=3 {
@@ -111,7 +111,7 @@ fn a_test_count_repeats_the_run_with_other_seeds_until_one_fails() {
         assert!(stdout.contains(&format!(", seed {seed})\n")), "{stdout}");
     }
     assert_eq!(stdout.matches("\nPASS: ").count(), 3, "{stdout}");
-    // Without any value there is none that could be stable.
+    // With no values, none can become stable.
     let args = format!("test -w broadcast --rate 0 {args}");
     let (stdout, _) = run(1, "test-count", &args);
     assert!(stdout.contains("run 1 of 3\n"), "{stdout}");

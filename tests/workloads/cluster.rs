@@ -1,4 +1,4 @@
-//! A cluster of nodes in one process, with a clock that only [`Cluster::run_ms`] advances.
+//! An in-process cluster whose clock only [`LocalCluster::run_ms`] advances.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -14,16 +14,16 @@ use hubcast::workload::Workload;
 
 use crate::memory_disk::MemoryDisk;
 
-pub struct Cluster<W: Workload> {
+pub struct LocalCluster<W: Workload> {
     pub nodes: Vec<Node<W>>,
     /// One for each node, or none.
     journals: Vec<Journal>,
     now: Instant,
     /// The length of the longest message so far, in bytes.
     pub longest_line: usize,
-    /// The events about rejected messages and torn journals.
+    /// Events for rejected messages and torn journals.
     pub faults: Vec<Event>,
-    /// Nodes that are cut off. All messages to them and from them are lost.
+    /// Nodes whose messages are dropped in both directions.
     pub cut_off: Vec<usize>,
     /// The bodies of the replies that clients have received.
     replies: Vec<String>,
@@ -37,22 +37,22 @@ struct Packet {
     line: String,
 }
 
-impl<W: Workload> Cluster<W> {
-    pub fn new(count: usize) -> Cluster<W> {
-        Cluster::with_config(count, &Config::default())
+impl<W: Workload> LocalCluster<W> {
+    pub fn new(count: usize) -> LocalCluster<W> {
+        LocalCluster::with_config(count, &Config::default())
     }
 
-    /// Starts nodes whose clocks show this time. It is their first epoch. Unit: microseconds.
-    pub fn with_clock(count: usize, epoch: u64) -> Cluster<W> {
+    /// Starts nodes whose clocks read `epoch` microseconds, which becomes their first epoch.
+    pub fn with_clock(count: usize, epoch: u64) -> LocalCluster<W> {
         let config = Config {
             epoch,
             ..Config::default()
         };
-        Cluster::with_config(count, &config)
+        LocalCluster::with_config(count, &config)
     }
 
-    pub fn with_config(count: usize, config: &Config) -> Cluster<W> {
-        let mut cluster = Cluster {
+    pub fn with_config(count: usize, config: &Config) -> LocalCluster<W> {
+        let mut cluster = LocalCluster {
             nodes: Vec::new(),
             journals: Vec::new(),
             now: Instant::ZERO,
@@ -70,9 +70,9 @@ impl<W: Workload> Cluster<W> {
     }
 
     /// Starts a node from each disk's journal.
-    pub fn with_journals(mut config: Config, disks: &[MemoryDisk]) -> Cluster<W> {
+    pub fn with_journals(mut config: Config, disks: &[MemoryDisk]) -> LocalCluster<W> {
         config.data_dir = Some("memory".into());
-        let mut cluster = Cluster::with_config(disks.len(), &config);
+        let mut cluster = LocalCluster::with_config(disks.len(), &config);
         for (node, disk) in cluster.nodes.iter_mut().zip(disks) {
             let disk = Box::new(MemoryDisk {
                 room: usize::MAX,
@@ -91,7 +91,7 @@ impl<W: Workload> Cluster<W> {
         self.deliver(node, &body);
     }
 
-    /// Restarts a node with an empty memory and this epoch.
+    /// Restarts a node with no state and this epoch.
     pub fn restart(&mut self, node: usize, epoch: u64) {
         let config = Config {
             epoch,
@@ -107,18 +107,20 @@ impl<W: Workload> Cluster<W> {
         self.nodes[node].handle_line(self.now, line.as_bytes());
     }
 
-    /// Sends a request to a node, and runs a turn of the node.
+    /// Sends a request to a node and runs its turn.
     pub fn send(&mut self, node: usize, body: &str) {
         self.deliver(node, body);
         self.run_turn(node);
     }
 
-    /// Does the same. Returns the reply, which the node must send in this turn.
+    /// Like [`LocalCluster::send`], and returns the reply, which must come in the same turn.
     pub fn request(&mut self, node: usize, body: &str) -> String {
         let count = self.replies.len();
         self.send(node, body);
-        let reply = self.replies[count..].last();
-        reply.expect("a reply in the same turn").clone()
+        self.replies[count..]
+            .last()
+            .expect("a reply in the same turn")
+            .clone()
     }
 
     /// Takes all replies since the last call.

@@ -3,13 +3,13 @@
 use hubcast::workload::broadcast::GSet;
 use hubcast::workload::counter::{GCounter, PnCounter};
 
-use crate::{CLOCK, Cluster, EARLIER_CLOCK};
+use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 
 const READ: &str = r#""type":"read""#;
 
 #[test]
-fn a_g_set_shows_the_elements_of_all_nodes_at_each_node() {
-    let mut cluster = Cluster::<GSet>::new(3);
+fn every_node_of_a_g_set_sees_every_element() {
+    let mut cluster = LocalCluster::<GSet>::new(3);
     cluster.send(1, r#""type":"add","element":5"#);
     cluster.send(2, r#""type":"add","element":3"#);
     cluster.run_ms(1000);
@@ -20,15 +20,15 @@ fn a_g_set_shows_the_elements_of_all_nodes_at_each_node() {
 }
 
 #[test]
-fn a_g_set_refuses_a_broadcast_as_not_supported() {
-    let mut cluster = Cluster::<GSet>::new(3);
-    let refusal = cluster.request(0, r#""type":"broadcast","message":3"#);
-    assert!(refusal.contains(r#""code":10"#), "{refusal}");
+fn a_g_set_rejects_a_broadcast_as_not_supported() {
+    let mut cluster = LocalCluster::<GSet>::new(3);
+    let rejection = cluster.request(0, r#""type":"broadcast","message":3"#);
+    assert!(rejection.contains(r#""code":10"#), "{rejection}");
 }
 
 #[test]
-fn additions_before_and_after_a_restart_without_memory_all_count() {
-    let mut cluster = Cluster::<PnCounter>::new(3);
+fn increments_before_and_after_a_volatile_restart_all_count() {
+    let mut cluster = LocalCluster::<PnCounter>::new(3);
     cluster.send(1, r#""type":"add","delta":10"#);
     cluster.send(2, r#""type":"add","delta":-4"#);
     cluster.run_ms(1000);
@@ -42,9 +42,9 @@ fn additions_before_and_after_a_restart_without_memory_all_count() {
 }
 
 #[test]
-fn additions_before_and_after_the_epoch_is_raised_count_once() {
+fn increments_before_and_after_an_epoch_is_raised_count_once() {
     for node in [0, 1] {
-        let mut cluster = Cluster::<PnCounter>::with_clock(3, CLOCK);
+        let mut cluster = LocalCluster::<PnCounter>::with_clock(3, CLOCK);
         cluster.send(node, r#""type":"add","delta":10"#);
         cluster.run_ms(2000);
         cluster.restart(node, EARLIER_CLOCK);
@@ -60,13 +60,13 @@ fn additions_before_and_after_the_epoch_is_raised_count_once() {
 }
 
 #[test]
-fn a_g_counter_refuses_negative_additions_and_an_overflow() {
-    let mut cluster = Cluster::<GCounter>::new(1);
-    let refusal = cluster.request(0, r#""type":"add","delta":-1"#);
-    assert!(refusal.contains(r#""code":12"#), "{refusal}");
-    assert!(refusal.contains("grow-only"), "{refusal}");
-    let refusal = cluster.request(0, r#""type":"add","delta":9223372036854775807"#);
-    assert!(refusal.contains("too large"), "{refusal}");
+fn a_g_counter_rejects_negative_deltas_and_overflow() {
+    let mut cluster = LocalCluster::<GCounter>::new(1);
+    let rejection = cluster.request(0, r#""type":"add","delta":-1"#);
+    assert!(rejection.contains(r#""code":12"#), "{rejection}");
+    assert!(rejection.contains("grow-only"), "{rejection}");
+    let rejection = cluster.request(0, r#""type":"add","delta":9223372036854775807"#);
+    assert!(rejection.contains("too large"), "{rejection}");
     let read = cluster.request(0, READ);
     assert!(read.contains(r#""value":0"#), "{read}");
 }

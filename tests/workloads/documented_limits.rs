@@ -1,4 +1,4 @@
-//! The table of limits in the reference (`src/docs/workloads.md`) must be true.
+//! Checks the table of limits in `src/docs/workloads.md`.
 
 use hubcast::limits::Limit;
 use hubcast::stdio::MAX_LINE;
@@ -10,37 +10,42 @@ use hubcast::workload::log::Log;
 use hubcast::workload::service::MAX_STATE;
 use hubcast::workload::txn::Txn;
 
-use crate::Cluster;
+use crate::LocalCluster;
 
-/// The rows of the table, each with its limit as a plain number.
+/// The table's rows, each with its limit as a plain number.
 fn documented_limits() -> Vec<(&'static str, usize)> {
     let page = include_str!("../../src/docs/workloads.md");
     let (_, section) = page.split_once("## Limits").expect("a section");
-    let rows = section.lines().filter(|line| line.starts_with("| "));
-    let limits = rows.skip(1).map(|row| {
-        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
-        let (number, unit) = cells[3].split_once(' ').unwrap_or((cells[3], ""));
-        let number: usize = number.replace(',', "").parse().expect(row);
-        let factor = match unit {
-            "MiB" => 1 << 20,
-            "KiB" => 1 << 10,
-            _ => 1,
-        };
-        (cells[1], number * factor)
-    });
-    limits.collect()
+    section
+        .lines()
+        .filter(|line| line.starts_with("| "))
+        .skip(1)
+        .map(|row| {
+            let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+            let (number, unit) = cells[3].split_once(' ').unwrap_or((cells[3], ""));
+            let number: usize = number.replace(',', "").parse().expect(row);
+            let factor = match unit {
+                "MiB" => 1 << 20,
+                "KiB" => 1 << 10,
+                _ => 1,
+            };
+            (cells[1], number * factor)
+        })
+        .collect()
 }
 
 /// The number after `words` in the error for this request.
 fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
-    let mut cluster = Cluster::<W>::new(1);
+    let mut cluster = LocalCluster::<W>::new(1);
     cluster.send(0, body);
     cluster.run_ms(1);
     let reply = cluster.take_replies().pop().expect("a reply");
     assert!(reply.contains(r#""code":12"#), "{reply:.200}");
     let (_, rest) = reply.split_once(words).expect(&reply);
-    let digits = rest.split(|c: char| !c.is_ascii_digit()).next();
-    digits.and_then(|text| text.parse().ok()).expect(&reply)
+    rest.split(|c: char| !c.is_ascii_digit())
+        .next()
+        .and_then(|text| text.parse().ok())
+        .expect(&reply)
 }
 
 #[test]

@@ -5,10 +5,10 @@ use hubcast::json::Json;
 use hubcast::workload::unique_ids::UniqueIds;
 
 use crate::memory_disk::MemoryDisk;
-use crate::{CLOCK, Cluster, EARLIER_CLOCK};
+use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 
 /// Requests an id. All ids are strings of the same length, because some clients round large numbers.
-fn generate(cluster: &mut Cluster<UniqueIds>, node: usize) -> String {
+fn generate(cluster: &mut LocalCluster<UniqueIds>, node: usize) -> String {
     let reply = cluster.request(node, r#""type":"generate""#);
     let json = Json::parse(reply.as_bytes()).expect(&reply);
     let id = json.get("id").and_then(Json::as_str).expect(&reply);
@@ -17,8 +17,8 @@ fn generate(cluster: &mut Cluster<UniqueIds>, node: usize) -> String {
 }
 
 #[test]
-fn thirty_thousand_ids_of_three_nodes_within_a_millisecond_all_differ() {
-    let mut cluster = Cluster::new(3);
+fn ids_generated_in_the_same_millisecond_are_unique() {
+    let mut cluster = LocalCluster::new(3);
     let mut ids = Vec::new();
     for _ in 0..10_000 {
         for node in 0..3 {
@@ -34,7 +34,7 @@ fn thirty_thousand_ids_of_three_nodes_within_a_millisecond_all_differ() {
 }
 
 #[test]
-fn with_a_journal_ids_increase_over_restarts_although_the_clock_is_set_back() {
+fn a_journal_keeps_ids_increasing_when_the_clock_is_set_back() {
     let disks = [MemoryDisk::with([])];
     let mut ids = Vec::new();
     for clock in [CLOCK, EARLIER_CLOCK, 1] {
@@ -42,7 +42,7 @@ fn with_a_journal_ids_increase_over_restarts_although_the_clock_is_set_back() {
             epoch: clock,
             ..Config::default()
         };
-        let mut cluster = Cluster::with_journals(config, &disks);
+        let mut cluster = LocalCluster::with_journals(config, &disks);
         for _ in 0..5000 {
             ids.push(generate(&mut cluster, 0));
         }
@@ -52,7 +52,7 @@ fn with_a_journal_ids_increase_over_restarts_although_the_clock_is_set_back() {
 
 #[test]
 fn ids_continue_to_increase_when_the_epoch_is_raised() {
-    let mut cluster = Cluster::with_clock(3, CLOCK);
+    let mut cluster = LocalCluster::with_clock(3, CLOCK);
     cluster.run_ms(2000);
     cluster.restart(1, EARLIER_CLOCK);
     let mut ids = Vec::new();

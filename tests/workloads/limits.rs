@@ -1,4 +1,4 @@
-//! What nodes write, they can read, whatever clients store: random clusters with long values.
+//! Random clusters with long values: whatever clients store, nodes can read back what they write.
 
 use hubcast::config::Config;
 use hubcast::json::Json;
@@ -13,13 +13,13 @@ use hubcast::workload::log::Log;
 use hubcast::workload::txn::Txn;
 use hubcast::workload::unique_ids::UniqueIds;
 
-use crate::Cluster;
+use crate::LocalCluster;
 use crate::memory_disk::MemoryDisk;
 use crate::test_random::Random;
 use crate::test_size::full_or_reduced;
 
 impl Random {
-    /// JSON of any kind with about this length, and often exactly this one.
+    /// Random JSON of roughly, and often exactly, this length.
     fn json(&mut self, length: usize) -> String {
         let list = |element: &str| {
             let count = length.saturating_sub(2) / (element.len() + 1);
@@ -35,7 +35,7 @@ impl Random {
         }
     }
 
-    /// A length: mostly a short one, sometimes one just below or above a limit.
+    /// Usually a short length, but sometimes one just below or above `limit`.
     fn length(&mut self, limit: usize) -> usize {
         match self.below(8) {
             0 => limit - self.below(40),
@@ -46,12 +46,12 @@ impl Random {
     }
 }
 
-/// Stores random values in a cluster, and opens each journal again.
+/// Stores random values in a cluster, then reopens each journal.
 fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String) {
     println!("{}, seed {seed}", std::any::type_name::<W>());
     let mut random = Random(seed);
     let disks: Vec<MemoryDisk> = (0..3).map(|_| MemoryDisk::with([])).collect();
-    let mut cluster = Cluster::<W>::with_journals(Config::default(), &disks);
+    let mut cluster = LocalCluster::<W>::with_journals(Config::default(), &disks);
     for _ in 0..20 {
         for _ in 0..=random.below(5) {
             cluster.send(random.below(3), &request(&mut random));
@@ -78,7 +78,7 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
             assert!(line.get(9..).is_none_or(|text| Json::parse(text).is_ok()));
         }
     }
-    let restarted = Cluster::<W>::with_journals(Config::default(), &disks);
+    let restarted = LocalCluster::<W>::with_journals(Config::default(), &disks);
     let pieces = |node: &Node<W>| node.workload().pieces().collect::<Vec<_>>();
     assert!(
         restarted
@@ -91,17 +91,16 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn whatever_clients_store_is_sent_stored_and_read_in_short_lines() {
+fn any_value_is_sent_and_stored_in_short_lines() {
     check_all(1);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn whatever_clients_store_with_many_seeds_is_sent_stored_and_read_in_short_lines() {
+fn any_value_is_sent_and_stored_in_short_lines_with_many_seeds() {
     full_or_reduced(2..30, 2..3).for_each(check_all);
 }
 
-/// Checks all workloads.
 fn check_all(seed: u64) {
     const VALUE: usize = 1 << 20;
     const COMMAND: usize = 128 << 10;

@@ -2,18 +2,18 @@
 
 use hubcast::workload::log::Log;
 
-use crate::{CLOCK, Cluster, EARLIER_CLOCK};
+use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 
-/// Returns a request that appends a message to the log of the key `k`.
+/// Returns a request that appends a message to log `k`.
 fn send(message: &str) -> String {
     format!(r#""type":"send","key":"k","msg":{message}"#)
 }
 
-/// A request for the log of the key `k`.
+/// Polls log `k` from the start.
 const POLL: &str = r#""type":"poll","offsets":{"k":0}"#;
 
-/// Checks that each node shows one of these logs for the key `k`.
-fn check_polls(cluster: &mut Cluster<Log>, logs: &[&str]) {
+/// Checks that every node returns one of `logs` for `k`.
+fn check_polls(cluster: &mut LocalCluster<Log>, logs: &[&str]) {
     for node in 0..cluster.nodes.len() {
         let polled = cluster.request(node, POLL);
         let is_right = |log: &&str| polled.contains(&format!(r#""msgs":{{"k":{log}}}"#));
@@ -22,8 +22,8 @@ fn check_polls(cluster: &mut Cluster<Log>, logs: &[&str]) {
 }
 
 #[test]
-fn a_message_gets_the_next_offset_from_a_majority_and_each_node_shows_the_same_log() {
-    let mut cluster = Cluster::<Log>::new(3);
+fn a_majority_assigns_offsets_and_all_nodes_agree() {
+    let mut cluster = LocalCluster::<Log>::new(3);
     cluster.run_ms(5);
     for (node, message, offset) in [(0, "1", r#""offset":0"#), (2, "[2,null]", r#""offset":1"#)] {
         cluster.take_replies();
@@ -41,8 +41,8 @@ fn a_message_gets_the_next_offset_from_a_majority_and_each_node_shows_the_same_l
 }
 
 #[test]
-fn a_lower_commit_changes_no_committed_offset_and_a_negative_one_is_refused() {
-    let mut cluster = Cluster::<Log>::new(2);
+fn a_lower_commit_is_ignored_and_a_negative_one_is_rejected() {
+    let mut cluster = LocalCluster::<Log>::new(2);
     let commit = |offset: i64| format!(r#""type":"commit_offsets","offsets":{{"k":{offset}}}"#);
     let reply = cluster.request(1, &commit(9));
     assert!(reply.contains("commit_offsets_ok"), "{reply}");
@@ -53,13 +53,13 @@ fn a_lower_commit_changes_no_committed_offset_and_a_negative_one_is_refused() {
         let list = cluster.request(node, list);
         assert!(list.contains(r#""offsets":{"k":9}"#), "{list}");
     }
-    let refusal = cluster.request(0, &commit(-1));
-    assert!(refusal.contains(r#""code":12"#), "{refusal}");
+    let rejection = cluster.request(0, &commit(-1));
+    assert!(rejection.contains(r#""code":12"#), "{rejection}");
 }
 
 #[test]
-fn a_message_to_a_node_that_is_cut_off_gets_an_error_and_is_stored_once_after_the_heal() {
-    let mut cluster = Cluster::<Log>::new(3);
+fn a_send_to_a_cut_off_node_times_out_and_is_stored_once_later() {
+    let mut cluster = LocalCluster::<Log>::new(3);
     cluster.run_ms(2000);
     cluster.take_replies();
     cluster.cut_off = vec![2];
@@ -76,17 +76,19 @@ fn a_message_to_a_node_that_is_cut_off_gets_an_error_and_is_stored_once_after_th
 }
 
 #[test]
-fn a_message_that_waits_while_the_epoch_is_raised_is_stored_once_and_gets_one_reply() {
+fn a_send_pending_while_the_epoch_is_raised_takes_effect_once() {
     for node in [0, 1] {
-        let mut cluster = Cluster::<Log>::with_clock(3, CLOCK);
+        let mut cluster = LocalCluster::<Log>::with_clock(3, CLOCK);
         cluster.send(node, &send("1"));
         cluster.run_ms(2000);
         cluster.restart(node, EARLIER_CLOCK);
         cluster.send(node, &send("2"));
         cluster.send(2, &send("3"));
         cluster.run_ms(2500);
-        let replies = cluster.take_replies().into_iter();
-        let replies = replies.filter(|reply| reply.contains("send_ok"));
+        let replies = cluster
+            .take_replies()
+            .into_iter()
+            .filter(|reply| reply.contains("send_ok"));
         assert_eq!(replies.count(), 3, "n{node}");
         check_polls(
             &mut cluster,
@@ -96,8 +98,8 @@ fn a_message_that_waits_while_the_epoch_is_raised_is_stored_once_and_gets_one_re
 }
 
 #[test]
-fn a_voter_without_its_memory_completes_no_majority_and_no_offset_is_assigned_twice() {
-    let mut cluster = Cluster::<Log>::new(3);
+fn a_voter_that_lost_its_state_cannot_complete_a_majority() {
+    let mut cluster = LocalCluster::<Log>::new(3);
     for message in 0..5 {
         cluster.send(1, &send(&message.to_string()));
         cluster.run_ms(10);

@@ -1,5 +1,5 @@
-//! The replies to clients in each workload. Some nodes run in one process, and messages between them
-//! arrive at once, unless a test cuts a node off.
+//! Tests each workload's replies to clients. The nodes run in one process, and messages arrive
+//! instantly unless a test cuts a node off.
 
 mod cluster;
 mod counters_and_sets;
@@ -17,10 +17,10 @@ mod test_random;
 mod test_size;
 mod transactions;
 
-use cluster::Cluster;
+use cluster::LocalCluster;
 
-/// The time that a node's clock shows at its first start. Unit: microseconds.
+/// A node's clock reading at its first start, in microseconds.
 const CLOCK: u64 = 1_800_000_000_000_000;
 
-/// The time that the same clock shows after it was set back.
+/// The reading after the clock is set back.
 const EARLIER_CLOCK: u64 = 1_700_000_000_000_000;

@@ -1,24 +1,24 @@
-//! Requests in which a field is missing or invalid. The node refuses them with the error 12, and
-//! says what the field must be.
+//! Requests with a missing or invalid field. The node rejects them with error 12, and says what the
+//! field must be.
 
 use hubcast::workload::Workload;
 use hubcast::workload::lin_kv::LinKv;
 use hubcast::workload::log::Log;
 use hubcast::workload::txn::Txn;
 
-use crate::Cluster;
+use crate::LocalCluster;
 
-/// Checks that a node refuses each request with this text.
-fn check_refusals<W: Workload>(cases: &[(&str, &str)]) {
-    let mut cluster = Cluster::<W>::new(1);
+/// Checks that a node rejects each request with the given message.
+fn check_rejections<W: Workload>(cases: &[(&str, &str)]) {
+    let mut cluster = LocalCluster::<W>::new(1);
     for (request, text) in cases {
-        let refusal = cluster.request(0, request);
+        let rejection = cluster.request(0, request);
         let expected = format!(r#""code":12,"text":"{text}""#);
-        assert!(refusal.contains(&expected), "{request}: {refusal}");
+        assert!(rejection.contains(&expected), "{request}: {rejection}");
     }
 }
 
-/// Returns the text for a missing field and the one for an invalid field.
+/// Returns the error messages for a missing field and for an invalid one.
 fn texts(field: &str, must_be: &str) -> [String; 2] {
     [
         format!("{field} is missing; it must be {must_be}"),
@@ -30,7 +30,7 @@ fn texts(field: &str, must_be: &str) -> [String; 2] {
 fn kafka_names_the_missing_or_invalid_field() {
     let object = "an object that maps keys to non-negative integer offsets";
     let [missing, invalid] = texts("offsets", object);
-    check_refusals::<Log>(&[
+    check_rejections::<Log>(&[
         (r#""type":"poll""#, &missing),
         (r#""type":"poll","offsets":[1]"#, &invalid),
         (r#""type":"poll","offsets":null"#, &invalid),
@@ -61,7 +61,7 @@ fn txn_rw_register_names_the_missing_or_invalid_field() {
         "txn",
         &format!("an array in which each element is {operation}"),
     );
-    check_refusals::<Txn>(&[
+    check_rejections::<Txn>(&[
         (r#""type":"txn""#, &missing),
         (r#""type":"txn","txn":{}"#, &invalid),
         (
@@ -74,7 +74,7 @@ fn txn_rw_register_names_the_missing_or_invalid_field() {
 #[test]
 fn lin_kv_names_the_missing_field() {
     let missing = |field| texts(field, "any JSON value")[0].clone();
-    check_refusals::<LinKv>(&[
+    check_rejections::<LinKv>(&[
         (r#""type":"read""#, &missing("key")),
         (r#""type":"write","key":1"#, &missing("value")),
         (r#""type":"cas","key":1,"from":1"#, &missing("to")),

@@ -4,7 +4,7 @@ use hubcast::workload::lin_kv::LinKv;
 use hubcast::workload::list_append::TxnListAppend;
 use hubcast::workload::txn::Txn;
 
-use crate::Cluster;
+use crate::LocalCluster;
 
 /// Returns a request that executes these operations as one transaction.
 fn txn(operations: &str) -> String {
@@ -13,8 +13,8 @@ fn txn(operations: &str) -> String {
 
 /// Two of the seven nodes have no vote.
 #[test]
-fn each_node_of_lin_kv_reads_a_value_after_its_write_was_acknowledged() {
-    let mut cluster = Cluster::<LinKv>::new(7);
+fn every_lin_kv_node_reads_an_acknowledged_write() {
+    let mut cluster = LocalCluster::<LinKv>::new(7);
     // The value is nested as deeply as the node accepts.
     let value = format!("{}{}", "[".repeat(100), "]".repeat(100));
     cluster.run_ms(1);
@@ -36,8 +36,8 @@ fn each_node_of_lin_kv_reads_a_value_after_its_write_was_acknowledged() {
 }
 
 #[test]
-fn each_transaction_reads_all_appends_that_were_acknowledged_before() {
-    let mut cluster = Cluster::<TxnListAppend>::new(7);
+fn a_transaction_reads_all_previously_acknowledged_appends() {
+    let mut cluster = LocalCluster::<TxnListAppend>::new(7);
     cluster.run_ms(1);
     cluster.take_replies();
     let mut list = Vec::new();
@@ -52,8 +52,8 @@ fn each_transaction_reads_all_appends_that_were_acknowledged_before() {
 }
 
 #[test]
-fn a_transaction_reads_its_own_writes_and_other_nodes_read_the_last_ones() {
-    let mut cluster = Cluster::<Txn>::new(2);
+fn a_transaction_reads_its_own_writes_and_publishes_the_last() {
+    let mut cluster = LocalCluster::<Txn>::new(2);
     let operations = r#"["r",1,null],["w",1,"a"],["r",1,null],["w",1,"b"],["w",[2],{"c":1.50}]"#;
     let reply = cluster.request(0, &txn(operations));
     let done = r#""txn":[["r",1,null],["w",1,"a"],["r",1,"a"],["w",1,"b"],["w",[2],{"c":1.50}]]"#;
@@ -65,18 +65,18 @@ fn a_transaction_reads_its_own_writes_and_other_nodes_read_the_last_ones() {
 }
 
 #[test]
-fn a_transaction_with_an_invalid_operation_is_refused_and_writes_nothing() {
-    let mut cluster = Cluster::<Txn>::new(2);
+fn an_invalid_operation_rejects_the_whole_transaction() {
+    let mut cluster = LocalCluster::<Txn>::new(2);
     cluster.send(0, &txn(r#"["w",1,"b"]"#));
-    let refusal = cluster.request(0, &txn(r#"["w",1,5],["append",1,2]"#));
-    assert!(refusal.contains(r#""code":12"#), "{refusal}");
+    let rejection = cluster.request(0, &txn(r#"["w",1,5],["append",1,2]"#));
+    assert!(rejection.contains(r#""code":12"#), "{rejection}");
     let reply = cluster.request(0, &txn(r#"["r",1,null]"#));
     assert!(reply.contains(r#"["r",1,"b"]"#), "{reply}");
 }
 
 #[test]
-fn of_concurrent_writes_that_of_the_highest_node_remains_and_a_write_after_a_read_replaces_it() {
-    let mut cluster = Cluster::<Txn>::new(3);
+fn the_highest_node_wins_concurrent_writes_until_overwritten() {
+    let mut cluster = LocalCluster::<Txn>::new(3);
     for node in 0..3 {
         cluster.send(node, &txn(&format!(r#"["w","k",{node}]"#)));
     }
@@ -93,7 +93,7 @@ fn of_concurrent_writes_that_of_the_highest_node_remains_and_a_write_after_a_rea
 
 #[test]
 fn transaction_whose_reply_would_exceed_a_line_writes_nothing() {
-    let mut cluster = Cluster::<Txn>::new(1);
+    let mut cluster = LocalCluster::<Txn>::new(1);
     let value = format!(r#""{}""#, "x".repeat(99_998));
     cluster.request(0, &txn(&format!(r#"["w",1,{value}]"#)));
     let reads = |key: u8| vec![format!(r#"["r",{key},null]"#); 160].join(",");

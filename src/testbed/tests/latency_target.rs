@@ -10,13 +10,13 @@ use crate::tests::in_scratch_folder;
 use crate::world::network::Distribution;
 use crate::world::rng::Rng;
 
-/// The minimum of operations of a run, half of which are values. Unit: operations.
+/// The fewest operations in a run. Half of them are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;
 
-/// Messages per operation, median and maximum of each of these runs.
+/// Returns each run's messages per operation, median latency and maximum latency.
 fn run_all(settings: impl IntoIterator<Item = Options>) -> Vec<(f64, u64, u64)> {
     let run = |options: Options| {
-        let result = in_scratch_folder(|folder| measure(&options, folder).expect("a run"));
+        let result = in_scratch_folder(|dir| measure(&options, dir).expect("a run"));
         assert_eq!(result.validity, Validity::Valid, "{options:?}");
         let (messages, [median, _, max]) = metrics(&result);
         (messages, median, max)
@@ -24,13 +24,12 @@ fn run_all(settings: impl IntoIterator<Item = Options>) -> Vec<(f64, u64, u64)> 
     settings.into_iter().map(run).collect()
 }
 
-/// Fails if there are rows with a wrong result.
 fn check_no_wrong_rows(wrong: &[String]) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// A short run on a healthy network, which takes up to all of the target and at most a second for a
-/// round trip. Most draws leave little time for batching, because those are the hard ones.
+/// A short run on a healthy network whose round trip takes up to the whole target, and at most a
+/// second. Most draws leave little time for batching, because those are the hard ones.
 fn draw_healthy_run(seed: u64) -> Options {
     let mut rng = Rng::new(seed, "healthy run");
     let mut pick = |choices: &[u64]| choices[rng.below(choices.len() as u64) as usize];
@@ -54,7 +53,7 @@ fn draw_healthy_run(seed: u64) -> Options {
 /// Fails unless each of these runs is valid and meets the target, as `efficient` checks it.
 fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
     for options in runs {
-        let result = in_scratch_folder(|folder| measure(&options, folder).expect("a run"));
+        let result = in_scratch_folder(|dir| measure(&options, dir).expect("a run"));
         assert_eq!(
             (result.validity, result.target_outcome()),
             (Validity::Valid, Some(Outcome::Pass)),
@@ -65,7 +64,7 @@ fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
 }
 
 #[test]
-fn the_first_values_pass_on_a_network_that_takes_most_of_the_target() {
+fn first_values_meet_a_target_that_the_network_nearly_uses_up() {
     let runs = [(400, 170), (400, 200), (1700, 600)].map(|(within, latency)| {
         let mut options = Options {
             nodes: 5,
@@ -84,12 +83,12 @@ fn the_target_is_met_at_random_latencies_rates_and_cluster_sizes() {
     check_target_is_met((1..=full_or_reduced(500, 60)).map(draw_healthy_run));
 }
 
-/// Measurements of hubcast before it had a target (7e1d2e7). At that time leaves sent at once,
-/// and the hub always waited for 150 ms.
+/// Measurements from before hubcast had a latency target (7e1d2e7), when leaves sent at once and
+/// the hub always waited 150 ms.
 ///
-/// Each row has the distribution of the latency, the loss, the messages per operation, and the
-/// median and maximum latency. They are means of the seeds 1 to 3, with default settings.
-const TWO_WAITS: [(Distribution, f64, f64, u64, u64); 6] = [
+/// Columns: latency distribution, loss, messages per operation, median and maximum latency. Each is
+/// the mean of seeds 1 to 3, with default settings.
+const FIXED_WAITS: [(Distribution, f64, f64, u64, u64); 6] = [
     (Distribution::Constant, 0.0, 1.96, 261, 349),
     (Distribution::Constant, 0.05, 2.16, 326, 3013),
     (Distribution::Uniform, 0.0, 2.16, 294, 520),
@@ -98,12 +97,12 @@ const TWO_WAITS: [(Distribution, f64, f64, u64, u64); 6] = [
     (Distribution::Exponential, 0.05, 2.70, 454, 3166),
 ];
 
-/// The maximum ratio of messages per operation to those of the better alternative.
+/// How many times more messages per operation than the better alternative are allowed.
 const MAX_RATIO: f64 = 1.05;
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_target_is_met_at_any_rate_with_about_the_messages_of_the_better_batch_mode() {
+fn the_target_costs_about_as_much_as_the_better_batch_mode() {
     let mut wrong = Vec::new();
     println!("rate   target   max  messages    lazy  slots  of the better");
     let rates = [5.0, 30.0, 100.0, 300.0, 1000.0];
@@ -116,14 +115,13 @@ fn the_target_is_met_at_any_rate_with_about_the_messages_of_the_better_batch_mod
             });
             let runs = run_all(modes);
             let ((messages, _, max), lazy, slots) = (runs[0], runs[1], runs[2]);
-            let part = messages / lazy.0.min(slots.0);
+            let ratio = messages / lazy.0.min(slots.0);
             let row = format!(
-                "{rate:>4} {within:>5} ms {max:>5} {messages:>9.3} {:>7.3} {:>6.3} {part:>6.2}",
+                "{rate:>4} {within:>5} ms {max:>5} {messages:>9.3} {:>7.3} {:>6.3} {ratio:>6.2}",
                 lazy.0, slots.0
             );
             println!("{row}");
-            let is_above_bound = rate == 1000.0 && within == 400 && messages > 0.28;
-            if max > within || part > MAX_RATIO || is_above_bound {
+            if max > within || ratio > MAX_RATIO {
                 wrong.push(row);
             }
         }
@@ -133,7 +131,18 @@ fn the_target_is_met_at_any_rate_with_about_the_messages_of_the_better_batch_mod
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_target_is_met_at_any_latency_and_a_faster_network_needs_fewer_messages() {
+fn batching_amortises_messages_at_a_high_rate() {
+    let options = Options {
+        rate: 1000.0,
+        ..efficient("--within-ms 400")
+    };
+    let (messages, _, max) = run_all([options])[0];
+    assert!(messages <= 0.28 && max <= 400, "{messages}, {max} ms");
+}
+
+#[test]
+#[ignore = "slow: ./run.sh test-long"]
+fn a_faster_network_meets_the_target_with_fewer_messages() {
     let mut wrong = Vec::new();
     let mut before = 0.0;
     println!("latency  worst max  messages, mean of ten seeds");
@@ -158,7 +167,7 @@ fn the_target_is_met_at_any_latency_and_a_faster_network_needs_fewer_messages() 
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn with_slow_inboxes_the_target_is_met_with_at_most_a_tenth_more_messages() {
+fn slow_inboxes_cost_at_most_a_tenth_more_messages() {
     let mut wrong = Vec::new();
     println!(" target  service   max  messages  of those without");
     for within in [400, 585, 1700] {
@@ -169,11 +178,11 @@ fn with_slow_inboxes_the_target_is_met_with_at_most_a_tenth_more_messages() {
             options
         }));
         for (service, &(messages, _, max)) in services.into_iter().zip(&runs) {
-            let part = messages / runs[0].0;
+            let ratio = messages / runs[0].0;
             let row =
-                format!("{within:>4} ms {service:>5} us {max:>5} {messages:>9.3} {part:>6.2}");
+                format!("{within:>4} ms {service:>5} us {max:>5} {messages:>9.3} {ratio:>6.2}");
             println!("{row}");
-            if max > within + 24 * service / 1000 || part > 1.1 {
+            if max > within + 24 * service / 1000 || ratio > 1.1 {
                 wrong.push(row);
             }
         }
@@ -183,13 +192,13 @@ fn with_slow_inboxes_the_target_is_met_with_at_most_a_tenth_more_messages() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn with_random_latencies_the_target_needs_no_more_messages_than_fixed_waits_did() {
+fn with_random_latencies_the_target_costs_no_more_than_fixed_waits() {
     let mut wrong = Vec::new();
     println!(
         "distribution  loss    two waits: messages  median   max   now: messages  median   max"
     );
-    let rows = full_or_reduced(&TWO_WAITS[..], &TWO_WAITS[3..5]);
-    for &(latency_dist, loss, before, its_median, its_max) in rows {
+    let rows = full_or_reduced(&FIXED_WAITS[..], &FIXED_WAITS[3..5]);
+    for &(latency_dist, loss, before, old_median, old_max) in rows {
         let runs = run_all([1, 2, 3].map(|seed| {
             let mut options = efficient("");
             (options.network.latency_dist, options.network.loss) = (latency_dist, loss);
@@ -200,7 +209,7 @@ fn with_random_latencies_the_target_needs_no_more_messages_than_fixed_waits_did(
         let max = runs.iter().map(|run| run.2).sum::<u64>() / 3;
         let name = latency_dist.name();
         let row = format!(
-            "{name:>12} {loss:>5} {before:>22.2} {its_median:>7} {its_max:>5} {messages:>15.2} {median:>7} {max:>5}"
+            "{name:>12} {loss:>5} {before:>22.2} {old_median:>7} {old_max:>5} {messages:>15.2} {median:>7} {max:>5}"
         );
         println!("{row}");
         if messages > before * MAX_RATIO {

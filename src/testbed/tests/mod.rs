@@ -11,13 +11,13 @@ use std::fs;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Runs a test with the path of a folder for it alone, and deletes the folder afterwards.
+/// Calls `run` with a fresh temporary path, and deletes that directory afterwards.
 pub fn in_scratch_folder<T>(run: impl FnOnce(&Path) -> T) -> T {
-    // Several tests run at the same time in one process.
+    // Tests run concurrently in one process.
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let (process, count) = (std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));
-    let folder = std::env::temp_dir().join(format!("hubcast-testbed-{process}-{count}"));
-    let result = run(&folder);
-    let _ = fs::remove_dir_all(&folder);
+    let dir = std::env::temp_dir().join(format!("hubcast-testbed-{process}-{count}"));
+    let result = run(&dir);
+    let _ = fs::remove_dir_all(&dir);
     result
 }

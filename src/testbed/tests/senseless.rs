@@ -193,7 +193,7 @@ fn draw_options(seed: u64) -> Options {
 }
 
 /// Runs, analyses and reports. Returns whether the run got as far as a verdict.
-fn run_and_report(seed: u64, folder: &Path) -> bool {
+fn run_and_report(seed: u64, dir: &Path) -> bool {
     let options = draw_options(seed);
     let starts = Cell::new(0);
     let mut nodes = Cluster::new(options.nodes, move || {
@@ -203,7 +203,7 @@ fn run_and_report(seed: u64, folder: &Path) -> bool {
             noise: [0.01, 0.1, 0.4][Rng::new(seed, "noise").below(3) as usize],
         })
     });
-    let recording = Recording::create(folder).expect("a recording");
+    let recording = Recording::create(dir).expect("a recording");
     let (result, _) = match run(&options, &mut nodes, recording, false) {
         Ok(finished) => finished,
         Err(failure) => {
@@ -211,19 +211,19 @@ fn run_and_report(seed: u64, folder: &Path) -> bool {
                 failure.node.is_some_and(|node| node < options.nodes),
                 "{failure}"
             );
-            page::write_failure(&options, &failure.text, folder).expect("a report");
+            page::write_failure(&options, &failure.text, dir).expect("a report");
             return false;
         }
     };
     Json::parse(result.to_json().to_string().as_bytes()).expect("results.json is JSON");
-    page::write(&result, folder).expect("a report");
-    maelstrom::write(&result, &result.text(), folder).expect("Maelstrom's files");
-    let files = Files::read(folder).expect("a readable recording");
+    page::write(&result, dir).expect("a report");
+    maelstrom::write(&result, &result.text(), dir).expect("Maelstrom's files");
+    let files = Files::read(dir).expect("a readable recording");
     let recorded = files.parse();
     let items = result.verdict.problems.items();
     let items = items.iter().take(3).map(String::as_str).chain(["n0", "1"]);
     for item in items.map(Some).chain([None]) {
-        if let Ok(explanation) = causes::tell(&recorded, item) {
+        if let Ok(explanation) = causes::explain(&recorded, item) {
             explanation.text(&recorded);
         }
     }
@@ -235,8 +235,7 @@ fn senseless_messages_never_crash_the_testbed() {
     let seeds = std::env::var("SEEDS").map_or(60, |seeds| seeds.parse().expect("a number"));
     let (mut verdicts, mut crashes) = (0, Vec::new());
     for seed in 0..seeds {
-        let run =
-            |folder: &Path| panic::catch_unwind(AssertUnwindSafe(|| run_and_report(seed, folder)));
+        let run = |dir: &Path| panic::catch_unwind(AssertUnwindSafe(|| run_and_report(seed, dir)));
         match in_scratch_folder(run) {
             Ok(has_verdict) => verdicts += u64::from(has_verdict),
             Err(_) => crashes.push(seed),

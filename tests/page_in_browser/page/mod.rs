@@ -1,4 +1,4 @@
-//! A page in the browser: the actions of a reader, screenshots, and the results of the checks.
+//! Drives a page in the browser: user actions, screenshots and check results.
 
 mod protocol;
 
@@ -13,10 +13,10 @@ use hubcast::json::Json;
 use crate::test_size::full_or_reduced;
 use protocol::{quote, text};
 
-/// The folder of the pages and screenshots.
-pub const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/runs/test-page");
+/// Where pages and screenshots go.
+pub const DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/runs/test-page");
 
-/// The maximum size of a page. Unit: megabytes. Larger pages load slowly.
+/// The maximum page size, in megabytes. Larger pages load slowly.
 const MAX_PAGE: f64 = 5.0;
 
 /// The maximum CPU time until a page is drawn, in seconds.
@@ -24,21 +24,21 @@ const MAX_PAGE: f64 = 5.0;
 /// The limits are on CPU time, because other work on the machine affects it less than wall time.
 const MAX_LOADING: f64 = 2.5;
 
-/// The maximum processor time for a frame of a playing page. Unit: milliseconds. So there can be 30
-/// frames a second, and readers notice less.
+/// The maximum CPU time per frame during playback, in milliseconds. This allows 30 frames per
+/// second; readers notice anything slower.
 const MAX_FRAME: f64 = 33.0;
 
-/// The window of a desktop computer.
+/// A desktop window.
 pub const WIDE: &str = r#"{"width":1280,"height":900,"deviceScaleFactor":1,"mobile":false}"#;
 
-/// The window of a telephone, which draws each CSS pixel with two dots.
+/// A phone's window, with two device pixels per CSS pixel.
 pub const NARROW: &str = r#"{"width":390,"height":844,"deviceScaleFactor":2,"mobile":true}"#;
 
-/// A running browser with one open page, and the results of the checks.
+/// A running browser with one open page, and the check results so far.
 pub struct Page {
     child: Child,
-    answers: Receiver<Vec<u8>>,
-    /// The `sessionId` of the page, as a JSON member that each call contains.
+    replies: Receiver<Vec<u8>>,
+    /// The page's `sessionId`, as a JSON member to add to each call.
     session: String,
     last_id: i64,
     /// Errors, warnings and exceptions in the page's console.
@@ -47,7 +47,7 @@ pub struct Page {
     pub failed: usize,
 }
 
-/// The checks.
+/// Checks.
 impl Page {
     /// Prints and counts the result of a check.
     pub fn record(&mut self, what: &str, passed: bool, detail: &str) {
@@ -66,11 +66,20 @@ impl Page {
         assert!(failed == 0, "{failed} of {checks} checks failed");
     }
 
-    /// Checks that an expression is true, or an empty list. Some expressions return a list of
-    /// faults.
+    /// Checks that an expression is `true`. Any other value is printed as the failure's detail.
     pub fn check(&mut self, what: &str, expression: &str) {
+        self.check_equal(what, expression, &Json::Bool(true));
+    }
+
+    /// Checks that an expression, which lists faults, finds none. Wrap what it searches in
+    /// `nonEmpty`, or a stale selector would pass.
+    pub fn check_none(&mut self, what: &str, expression: &str) {
+        self.check_equal(what, expression, &Json::Array(Vec::new()));
+    }
+
+    fn check_equal(&mut self, what: &str, expression: &str, expected: &Json<'static>) {
         let value = self.eval(expression);
-        let passed = value == Json::Bool(true) || value == Json::Array(Vec::new());
+        let passed = value == *expected;
         let detail = if passed {
             String::new()
         } else {
@@ -82,7 +91,7 @@ impl Page {
     /// Checks that the page has notes of all these kinds.
     pub fn check_notes(&mut self, what: &str, kinds: &[&str]) {
         let noted = "!hubcast.notes.some(note => note.what === what)";
-        self.check(what, &format!("{kinds:?}.filter(what => {noted})"));
+        self.check_none(what, &format!("{kinds:?}.filter(what => {noted})"));
     }
 
     pub fn check_range(&mut self, what: &str, figure: f64, range: Range<f64>, unit: &str) {
@@ -90,11 +99,11 @@ impl Page {
         self.record(what, range.contains(&figure), &detail);
     }
 
-    /// Checks that a playing page moves smoothly.
+    /// Checks that playback is smooth.
     pub fn check_frames(&mut self, what: &str) {
-        let before = self.processor_times();
+        let before = self.cpu_times();
         self.eval("watch()");
-        let time = self.processor_time_since(&before) / self.eval_number("seen.count");
+        let time = self.cpu_time_since(&before) / self.eval_number("seen.count");
         self.check_range(what, time * 1e3, 0.0..MAX_FRAME, "ms a frame");
     }
 
@@ -104,21 +113,21 @@ impl Page {
         self.record(what, problems.is_empty(), &problems);
     }
 
-    /// Makes a page with the testbed, opens it in a wide window with light colours, and checks its
-    /// size and the time that the browser needs for it. Returns the size in megabytes.
+    /// Generates a report, opens it in a wide window in light mode, and checks its size and load
+    /// time. Returns the size in megabytes.
     pub fn open(&mut self, name: &str, command: &str) -> f64 {
         let megabytes = self.open_run(name, command, 0);
         self.check_command(name, command, 0);
         megabytes
     }
 
-    /// Does the same for a run that must fail.
+    /// Like [`Page::open`], for a run that must fail.
     pub fn open_failed(&mut self, name: &str, command: &str) {
         self.open_run(name, command, 1);
         self.check_command(name, command, 1);
     }
 
-    /// Does the same for an expensive run. With `REDUCED=1`, the command on its page is not checked,
+    /// Like [`Page::open`], for an expensive run. `REDUCED=1` skips checking the report's command,
     /// since that would repeat the run.
     pub fn open_large(&mut self, name: &str, command: &str) {
         self.open_run(name, command, 0);
@@ -136,21 +145,21 @@ impl Page {
         let megabytes = fs::metadata(&path).expect("the page is a file").len() as f64 / 1e6;
         self.check_range("the page is small", megabytes, 0.0..MAX_PAGE, "MB");
         let url = quote(&format!("file://{}", path.display()));
-        let before = self.processor_times();
+        let before = self.cpu_times();
         self.call("Page.navigate", &format!(r#"{{"url":{url}}}"#));
         self.eval("until(() => document.readyState === 'complete' && (typeof hubcast === 'object' || typeof run === 'object'))");
         self.eval("drawn()");
-        let time = self.processor_time_since(&before);
+        let time = self.cpu_time_since(&before);
         self.check_range("the page appears soon", time, 0.0..MAX_LOADING, "s");
-        self.check(
+        self.check_none(
             "the page loads no other file",
             "performance.getEntriesByType('resource').map(each => each.name)",
         );
         megabytes
     }
 
-    /// Checks that the command on the page gives the same run. Only runs in virtual time can be the
-    /// same, so only those are repeated.
+    /// Checks that the command in the report reproduces the run. Only virtual runs are
+    /// deterministic, so only those are repeated.
     fn check_command(&mut self, name: &str, command: &str, status: i32) {
         let shown = self.eval("$('command').textContent");
         let shown = shown.as_str().expect("a text").to_owned();
@@ -160,8 +169,8 @@ impl Page {
         if !command.contains("--virtual") {
             return;
         }
-        let folder = Path::new(FOLDER).join(name);
-        let again = folder.join("again");
+        let dir = Path::new(DIR).join(name);
+        let again = dir.join("again");
         fs::create_dir_all(&again).expect("a folder for the run");
         let script = shown.replace("./run.sh", r#""$0""#);
         let output = Command::new("sh")
@@ -170,27 +179,26 @@ impl Page {
             .current_dir(&again)
             .output()
             .expect("a shell");
-        let results =
-            |folder: &Path| fs::read(folder.join(folder_of_run(command)).join("results.json"));
+        let results = |dir: &Path| fs::read(dir.join(run_dir(command)).join("results.json"));
         let is_same = output.status.code() == Some(status)
-            && results(&again).expect("results") == results(&folder).expect("results");
+            && results(&again).expect("results") == results(&dir).expect("results");
         self.record("it gives the same run", is_same, "");
     }
 }
 
-/// The actions of a reader, and screenshots.
+/// User actions and screenshots.
 impl Page {
-    /// Goes to a moment. It is an expression, in microseconds.
+    /// Seeks to `moment`, a JavaScript expression in microseconds.
     pub fn seek(&mut self, moment: &str) {
         self.eval(&format!("hubcast.seek({moment}); drawn()"));
     }
 
-    /// Clicks into the middle of an element.
+    /// Clicks the centre of an element.
     pub fn click(&mut self, id: &str) {
         self.click_at(id, "[box.width / 2, box.height / 2]");
     }
 
-    /// Clicks into an element. The expression `place` is the distance from its upper left corner.
+    /// Clicks an element at `place`, an expression for the offset from its top left corner.
     pub fn click_at(&mut self, id: &str, place: &str) {
         let point = self.eval(&format!(
             "$('{id}').scrollIntoView({{block: 'center', behavior: 'instant'}});
@@ -209,7 +217,7 @@ impl Page {
         self.eval("drawn()");
     }
 
-    /// Moves the mouse to a point of the window. The point is an expression.
+    /// Moves the mouse to `point`, an expression in window coordinates.
     pub fn hover(&mut self, point: &str) {
         let point = self.eval(point);
         let Some([x, y]) = point.as_array() else {
@@ -245,8 +253,7 @@ impl Page {
         self.eval("drawn()");
     }
 
-    /// Sets the preferences of the reader's system: light or dark colours, and reduced motion or
-    /// not.
+    /// Sets the system's colour scheme and reduced-motion preferences.
     pub fn set_media(&mut self, scheme: &str, motion: &str) {
         let features = [("color-scheme", scheme), ("reduced-motion", motion)]
             .map(|(name, value)| format!(r#"{{"name":"prefers-{name}","value":"{value}"}}"#));
@@ -254,7 +261,7 @@ impl Page {
         self.call("Emulation.setEmulatedMedia", &params);
     }
 
-    /// Saves a picture of the whole page.
+    /// Saves a screenshot of the whole page.
     pub fn save_picture(&mut self, name: &str) {
         self.eval("drawn()");
         let clip = self.eval(
@@ -265,7 +272,7 @@ impl Page {
         self.save_screenshot(name, &params);
     }
 
-    /// Saves a picture of the visible part.
+    /// Saves a screenshot of the viewport.
     pub fn save_screen(&mut self, name: &str) {
         self.eval("drawn()");
         self.save_screenshot(name, "{}");
@@ -279,29 +286,29 @@ impl Page {
         let shot = self.call("Page.captureScreenshot", params);
         let png = decode_base64(text(&shot, "data"));
         assert!(png.starts_with(b"\x89PNG"), "the screenshot is a PNG");
-        fs::write(Path::new(FOLDER).join(format!("{name}.png")), png).expect("a file");
+        fs::write(Path::new(DIR).join(format!("{name}.png")), png).expect("a file");
     }
 }
 
-/// Runs the testbed, which must exit with this status, and returns the path of the page. Each page has
-/// a folder of its own, so the files of the user's last run stay.
+/// Runs the testbed, checks its exit status, and returns the report's path. Each report gets its
+/// own directory, so the user's last run is left alone.
 fn make_page(name: &str, command: &str, status: i32) -> PathBuf {
-    let folder = Path::new(FOLDER).join(name);
-    fs::create_dir_all(&folder).expect("a folder for the run");
+    let dir = Path::new(DIR).join(name);
+    fs::create_dir_all(&dir).expect("a folder for the run");
     let output = Command::new(env!("CARGO_BIN_EXE_testbed"))
         .env("RUN_SH", "./run.sh")
         .args(command.split_whitespace())
-        .current_dir(&folder)
+        .current_dir(&dir)
         .output()
         .expect("the testbed starts");
     assert_eq!(output.status.code(), Some(status), "{command}: {output:?}");
-    folder.join(folder_of_run(command)).join("report.html")
+    dir.join(run_dir(command)).join("report.html")
 }
 
-/// The folder in which a command leaves its files.
-fn folder_of_run(command: &str) -> PathBuf {
+/// The directory in which a command leaves its files.
+fn run_dir(command: &str) -> PathBuf {
     let words: Vec<&str> = command.split_whitespace().collect();
-    // Each workload and each challenge has a folder of its own.
+    // Each workload and each challenge has its own directory.
     let name = match words[..] {
         ["workload", name, ..] => format!("workload-{name}"),
         ["challenges", "--only", id, ..] => format!("challenges/{id}"),

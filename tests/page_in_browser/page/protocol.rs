@@ -1,6 +1,6 @@
-//! The connection to the browser: a pipe in each direction (`--remote-debugging-pipe`). Both sides
-//! write JSON messages, each with a zero byte at its end. This needs no port and no handshake. When
-//! the pipe closes for any reason, the browser exits with all its processes.
+//! Talks to the browser over two pipes (`--remote-debugging-pipe`), in NUL-terminated JSON
+//! messages. This needs no port or handshake, and if the pipe closes for any reason, the browser
+//! exits with all its processes.
 //!
 //! ```text
 //! test                                             chromium
@@ -20,32 +20,32 @@ use std::time::{Duration, Instant};
 
 use hubcast::json::{self, Json};
 
-use super::{FOLDER, Page};
+use super::{DIR, Page};
 
-/// The shell script that starts the first browser it finds, with the two pipes as descriptors 3 and
-/// 4.
+/// Starts the first browser it finds, with the two pipes as descriptors 3 and 4.
 const START_SCRIPT: &str = r#"
 browser=${CHROMIUM:-$(command -v chromium || command -v chromium-browser ||
     command -v google-chrome || command -v google-chrome-stable || command -v chrome)}
 : "${browser:?"needs a Chromium browser (Debian's package chromium) on the PATH or in CHROMIUM"}"
 exec "$browser" "$@" 3<&0 4>&1 </dev/null >/dev/null"#;
 
-/// The browser's arguments. There is no sandbox, because it works neither in containers nor for
-/// root, and the page is our own. Nothing may contact a server.
+/// The sandbox is off because it works neither in containers nor as root, and the page is our own.
+/// Nothing may contact a server.
 const ARGUMENTS: &str = "--headless --no-sandbox --disable-gpu --disable-quic --no-first-run \
     --disable-background-networking --disable-component-update --disable-sync \
     --hide-scrollbars --remote-debugging-pipe";
 
-/// The maximum time in which the browser must start, and answer a call. On a busy machine, 140 steps of a
-/// talk take more than half a minute.
+/// How long the browser may take to start or to reply. On a busy machine, 140 presentation steps
+/// take over half a minute.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// JavaScript functions for the expressions below. `drawn` waits for two frames, so that a change
-/// is certainly drawn. `watch` measures the frame rate and the speed over at least two seconds.
-/// Like the page, it counts at most 250 ms per frame, so a stalled machine does not lower the speed.
+/// JavaScript helpers available to every expression. `drawn` waits two frames, so that a change has
+/// certainly been drawn. `watch` measures frame rate and speed over at least two seconds. Like the
+/// page, it counts at most 250 ms per frame, so a stalled machine does not lower the speed.
 const HELPERS: &str = r"
 const $ = id => document.getElementById(id);
 const all = selector => [...document.querySelectorAll(selector)];
+const nonEmpty = list => { if (!list.length) throw new Error('nothing to check'); return list; };
 const sleep = ms => new Promise(done => setTimeout(done, ms));
 const frame = () => new Promise(done => requestAnimationFrame(done));
 const drawn = () => frame().then(frame);
@@ -78,27 +78,27 @@ const watch = async () => {
 /// The protocol: <https://chromedevtools.github.io/devtools-protocol/>.
 impl Page {
     pub fn start() -> Page {
-        let log = File::create(Path::new(FOLDER).join("chromium.log")).expect("a log");
+        let log = File::create(Path::new(DIR).join("chromium.log")).expect("a log");
         let mut child = Command::new("sh")
             .args(["-c", START_SCRIPT, "test-page"])
             .args(ARGUMENTS.split_whitespace())
-            .arg(format!("--user-data-dir={FOLDER}/profile"))
+            .arg(format!("--user-data-dir={DIR}/profile"))
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log)
             .spawn()
             .expect("a shell starts");
         let pipe = child.stdout.take().expect("it was piped");
-        let (sender, answers) = mpsc::channel();
+        let (sender, replies) = mpsc::channel();
         thread::spawn(move || {
-            let messages = BufReader::new(pipe).split(0);
-            messages
+            BufReader::new(pipe)
+                .split(0)
                 .map_while(Result::ok)
                 .try_for_each(|message| sender.send(message))
         });
         let mut page = Page {
             child,
-            answers,
+            replies,
             session: String::new(),
             last_id: 0,
             problems: Vec::new(),
@@ -121,13 +121,13 @@ impl Page {
         let (id, session) = (self.last_id, &self.session);
         let request = format!(r#"{{"id":{id},"method":"{method}","params":{params}{session}}}"#);
         let pipe = self.child.stdin.as_mut().expect("it was piped");
-        // If the browser has exited, no answer comes, and the panic below shows its log.
+        // If the browser has exited, no reply comes, and the panic below shows its log.
         let _ = pipe.write_all(format!("{request}\0").as_bytes());
         let started = Instant::now();
         loop {
             let left = TIMEOUT.saturating_sub(started.elapsed());
-            let message = self.answers.recv_timeout(left).unwrap_or_else(|error| {
-                let log = fs::read_to_string(format!("{FOLDER}/chromium.log"));
+            let message = self.replies.recv_timeout(left).unwrap_or_else(|error| {
+                let log = fs::read_to_string(format!("{DIR}/chromium.log"));
                 let console = self.problems.join("; ");
                 panic!("no answer to {method}: {error}\nconsole: {console}\nbrowser: {log:?}")
             });
@@ -140,43 +140,50 @@ impl Page {
         }
     }
 
-    /// Evaluates an expression in the page. If it is a promise, waits for its value.
+    /// Evaluates an expression in the page, awaiting it if it is a promise.
     pub fn eval(&mut self, expression: &str) -> Json<'static> {
         // The block limits the scope of each `const` to this expression.
         let block = quote(&format!("{{ {HELPERS} {expression} }}"));
         let params =
             format!(r#"{{"expression":{block},"returnByValue":true,"awaitPromise":true}}"#);
-        let answer = self.call("Runtime.evaluate", &params);
-        if let Some(details) = answer.get("exceptionDetails") {
+        let reply = self.call("Runtime.evaluate", &params);
+        if let Some(details) = reply.get("exceptionDetails") {
             panic!("{expression}: {details}");
         }
-        let value = answer.get("result").and_then(|result| result.get("value"));
-        value.map_or(Json::Null, Json::to_static)
+        reply
+            .get("result")
+            .and_then(|result| result.get("value"))
+            .map_or(Json::Null, Json::to_static)
     }
 
-    /// The processor time of each process that draws pages, by its number. Unit: seconds.
-    pub fn processor_times(&mut self) -> BTreeMap<i64, f64> {
-        // This is a question to the browser, and not to the page.
+    /// Each renderer process's CPU time in seconds, by process ID.
+    pub fn cpu_times(&mut self) -> BTreeMap<i64, f64> {
+        // This call goes to the browser, not to the page.
         let session = std::mem::take(&mut self.session);
-        let answer = self.call("SystemInfo.getProcessInfo", "{}");
+        let reply = self.call("SystemInfo.getProcessInfo", "{}");
         self.session = session;
-        let processes = answer.get("processInfo").and_then(Json::as_array);
-        let processes = processes.expect("a list of processes").iter();
-        let processes = processes.filter(|process| text(process, "type") == "renderer");
-        let times = processes.map(|process| {
-            let number = |name| process.get(name).map(Json::to_string);
-            let id = number("id").and_then(|id| id.parse().ok());
-            let time = number("cpuTime").and_then(|time| time.parse().ok());
-            (id.expect("an id"), time.expect("a time"))
-        });
-        times.collect()
+        reply
+            .get("processInfo")
+            .and_then(Json::as_array)
+            .expect("a list of processes")
+            .iter()
+            .filter(|process| text(process, "type") == "renderer")
+            .map(|process| {
+                let number = |name| process.get(name).map(Json::to_string);
+                let id = number("id").and_then(|id| id.parse().ok());
+                let time = number("cpuTime").and_then(|time| time.parse().ok());
+                (id.expect("an id"), time.expect("a time"))
+            })
+            .collect()
     }
 
-    /// The processor time that the page has taken since then. Unit: seconds.
-    pub fn processor_time_since(&mut self, before: &BTreeMap<i64, f64>) -> f64 {
-        let times = self.processor_times().into_iter();
-        let taken = times.map(|(id, time)| time - before.get(&id).unwrap_or(&0.0));
-        // The browser has other processes for its next pages, which do almost nothing.
+    /// The CPU time that the page has used since `before`, in seconds.
+    pub fn cpu_time_since(&mut self, before: &BTreeMap<i64, f64>) -> f64 {
+        let taken = self
+            .cpu_times()
+            .into_iter()
+            .map(|(id, time)| time - before.get(&id).unwrap_or(&0.0));
+        // The browser keeps spare renderers for later pages, which are nearly idle.
         taken.fold(0.0, f64::max)
     }
 
@@ -188,17 +195,16 @@ impl Page {
 
 impl Drop for Page {
     fn drop(&mut self) {
-        // The browser exits when the pipe closes, and then closes its own one. Otherwise it is
-        // killed.
+        // The browser exits when its input closes, which closes its output. If not, kill it.
         drop(self.child.stdin.take());
-        while self.answers.recv_timeout(TIMEOUT).is_ok() {}
+        while self.replies.recv_timeout(TIMEOUT).is_ok() {}
         let _ = self.child.kill();
         let _ = self.child.wait();
-        let _ = fs::remove_dir_all(Path::new(FOLDER).join("profile"));
+        let _ = fs::remove_dir_all(Path::new(DIR).join("profile"));
     }
 }
 
-/// Returns the text of an event of the browser, if it is an error, a warning or an exception.
+/// Describes a browser event if it is an error, a warning or an exception.
 fn find_problem(event: &Json<'_>) -> Option<String> {
     let params = event.get("params")?;
     let (details, level) = match event.get("method")?.as_str()? {
@@ -211,15 +217,16 @@ fn find_problem(event: &Json<'_>) -> Option<String> {
     is_problem.then(|| details.to_string().chars().take(400).collect())
 }
 
-/// Returns a text as a JSON string.
+/// Encodes a string as JSON.
 pub fn quote(text: &str) -> String {
     let mut out = Vec::new();
     json::encode_str(text, &mut out);
     String::from_utf8(out).expect("JSON is UTF-8")
 }
 
-/// Returns a text field.
+/// Returns a string field.
 pub fn text<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
-    let text = json.get(name).and_then(Json::as_str);
-    text.unwrap_or_else(|| panic!("no {name} in {json}"))
+    json.get(name)
+        .and_then(Json::as_str)
+        .unwrap_or_else(|| panic!("no {name} in {json}"))
 }

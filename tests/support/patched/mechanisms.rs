@@ -1,9 +1,9 @@
-//! Patches that each switch off one mechanism of the protocol.
+//! Patches that each disable one protocol mechanism.
 
 use super::Patch;
 
-/// `./run.sh ablation` measures the runs without each mechanism. `./run.sh mutants` checks that a test
-/// or the torture test fails without it. The last column of `src/docs/mechanisms.md` has the names.
+/// `./run.sh ablation` measures runs without each mechanism, and `./run.sh mutants` checks that
+/// some test fails without it. The names appear in the last column of `src/docs/mechanisms.md`.
 pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "a batch departs when its newest item is due",

@@ -1,4 +1,4 @@
-//! Patches that put a mistake into a copy of the sources. The product contains none of this.
+//! Patches that plant a bug in a copy of the source. None of this is in the product.
 
 mod mechanisms;
 
@@ -9,12 +9,12 @@ use std::process::Command;
 
 use hubcast::json::Json;
 
-/// The maximum memory of a program with a mistake. The compiler needs less than half of it. Unit: KiB.
+/// The memory limit for a patched program, in KiB. The compiler needs less than half of it.
 const MAX_MEMORY: u64 = 8_000_000;
 
-/// A change of one place in the sources.
+/// A change to one place in the source.
 pub struct Patch {
-    /// The name of the patch. It describes the mistake.
+    /// The patch's name, which describes the bug.
     pub mistake: &'static str,
     pub file: &'static str,
     /// The original text, which the file contains once.
@@ -23,19 +23,18 @@ pub struct Patch {
     pub wrong: &'static str,
 }
 
-/// Returns the folder of the sources.
 pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns the number of places in the sources that have the original text of a patch.
+/// Counts the places that a patch matches.
 pub fn places(patch: &Patch) -> usize {
     let source = std::fs::read_to_string(root().join(patch.file)).expect(patch.file);
     source.matches(patch.right).count()
 }
 
-/// Returns the patches whose names contain the argument of `./run.sh mutants` or `./run.sh
-/// ablation`. If there are none, prints all names and ends the process.
+/// Returns the patches whose names contain the argument to `./run.sh mutants` or `./run.sh
+/// ablation`. If there are none, lists all names and exits.
 pub fn chosen<T>(
     all: impl Iterator<Item = T>,
     patch: impl Fn(&T) -> &Patch,
@@ -52,28 +51,28 @@ pub fn chosen<T>(
         .filter(move |item| patch(item).mistake.contains(&part))
 }
 
-/// A copy of the sources, with a target folder of its own.
+/// A copy of the source, with its own target directory.
 pub struct Copy {
-    pub folder: PathBuf,
+    pub dir: PathBuf,
 }
 
 impl Copy {
-    /// Makes a new copy in this folder below `target`.
+    /// Makes a fresh copy in `target/NAME`.
     pub fn new(name: &str) -> Copy {
-        let folder = root().join("target").join(name);
+        let dir = root().join("target").join(name);
         // Cargo.toml names a test file, so the copy needs the tests, too.
         for part in ["src", "tests"] {
-            let _ = std::fs::remove_dir_all(folder.join(part));
-            copy_folder(&root().join(part), &folder.join(part));
+            let _ = std::fs::remove_dir_all(dir.join(part));
+            copy_dir(&root().join(part), &dir.join(part));
         }
-        std::fs::copy(root().join("Cargo.toml"), folder.join("Cargo.toml")).expect("Cargo.toml");
-        Copy { folder }
+        std::fs::copy(root().join("Cargo.toml"), dir.join("Cargo.toml")).expect("Cargo.toml");
+        Copy { dir }
     }
 
-    /// Calls `act` while the copy has this patch, and returns its result.
+    /// Calls `act` with the patch applied, then reverts it.
     pub fn with<T>(&self, patch: &Patch, act: impl FnOnce(&Copy) -> T) -> T {
         assert_eq!(places(patch), 1, "{}", patch.mistake);
-        let path = self.folder.join(patch.file);
+        let path = self.dir.join(patch.file);
         let right = std::fs::read_to_string(&path).expect(patch.file);
         let wrong = right.replacen(patch.right, patch.wrong, 1);
         std::fs::write(&path, wrong).expect(patch.file);
@@ -82,14 +81,14 @@ impl Copy {
         result
     }
 
-    /// Returns the command that runs a program in the copy. A mistake can make it use more and more
-    /// memory, so it has a limit, except on systems without one.
+    /// Returns a command that runs a program in the copy. A bug may leak without bound, so memory
+    /// is limited where the system allows it.
     pub fn run(&self, program: &Path) -> Command {
         let limit = format!("ulimit -v {MAX_MEMORY}");
         let limited = format!("({limit}) 2>/dev/null && {limit}; exec \"$0\" \"$@\"");
         let mut command = Command::new("sh");
         command.args(["-c", &limited]).arg(program);
-        command.current_dir(&self.folder);
+        command.current_dir(&self.dir);
         command
     }
 
@@ -124,13 +123,11 @@ impl Copy {
         self.build(&["build", "--bin", "testbed"])
     }
 
-    /// Runs the torture test this many times. Returns the number of the first run that fails, and
-    /// the reason.
+    /// Runs the torture test `runs` times. Returns the first failing run's number and reason.
     pub fn torture_test(&self, testbed: &Path, runs: u32) -> Option<(u32, String)> {
         let mut command = self.run(testbed);
         command.args(["torture", "--runs", &runs.to_string(), "--seed", "1"]);
-        let output = command.output();
-        let output = output.expect("the testbed runs");
+        let output = command.output().expect("the testbed runs");
         // "FAIL: run 7 of 2000, seed 7: at 1.2 s: why"
         let report = String::from_utf8_lossy(&output.stdout);
         let first = report.lines().next().unwrap_or_default();
@@ -141,13 +138,13 @@ impl Copy {
     }
 }
 
-fn copy_folder(from: &Path, to: &Path) {
+fn copy_dir(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).expect("a folder for the copy");
     for entry in std::fs::read_dir(from).expect("a folder to copy") {
         let path = entry.expect("an entry").path();
         let target = to.join(path.file_name().expect("a name"));
         if path.is_dir() {
-            copy_folder(&path, &target);
+            copy_dir(&path, &target);
         } else {
             std::fs::copy(&path, &target).expect("a copied file");
         }

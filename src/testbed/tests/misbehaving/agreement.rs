@@ -1,13 +1,12 @@
-//! Checks of what a failed run prints: the timeline shows what the headline says, and both fit on
-//! one screen.
+//! Checks a failed run's output: the timeline backs up the headline, and both fit on one screen.
 
-use super::{Case, Fail, Mistake, run_nodes};
+use super::{Bug, Case, Fail, run_nodes};
 use crate::causes::Cause;
 use crate::commands::challenges::Summary;
 use crate::run::options::Job;
 use crate::run::result::RunResult;
 
-/// The words after which a number names something that a message must contain.
+/// Words that introduce a number which some message in the timeline must contain.
 const NOUNS: [&str; 7] = [
     "offset", "offsets", "message", "messages", "key", "returned", "value",
 ];
@@ -27,8 +26,10 @@ pub fn check_headline(result: &RunResult) {
 
 /// Whether the total in a counter's headline is the sum of the increments that the timeline lists.
 fn has_right_total(cause: &Cause, facts: &[String]) -> bool {
-    let total = cause.why.split_once("increments add up to ");
-    let total = total.and_then(|(_, rest)| rest.trim_end_matches('.').parse::<i64>().ok());
+    let total = cause
+        .why
+        .split_once("increments add up to ")
+        .and_then(|(_, rest)| rest.trim_end_matches('.').parse::<i64>().ok());
     let sums = facts
         .iter()
         .find(|fact| fact.starts_with("Sum of the increments"));
@@ -42,9 +43,10 @@ fn has_right_total(cause: &Cause, facts: &[String]) -> bool {
 /// The times, nodes and numbers in a cause that its timeline does not show.
 fn find_unproved(cause: &Cause, timeline: &str) -> Vec<String> {
     let split = |text: &str| -> Vec<String> {
-        let words = text.split(|c: char| !c.is_alphanumeric() && !".-".contains(c));
-        let words = words.map(|word| word.trim_matches('.').to_owned());
-        words.filter(|word| !word.is_empty()).collect()
+        text.split(|c: char| !c.is_alphanumeric() && !".-".contains(c))
+            .map(|word| word.trim_matches('.').to_owned())
+            .filter(|word| !word.is_empty())
+            .collect()
     };
     let (claim, shown) = (split(&cause.why), split(timeline));
     let is_number = |word: &str| word.parse::<f64>().is_ok();
@@ -57,15 +59,17 @@ fn find_unproved(cause: &Cause, timeline: &str) -> Vec<String> {
         let is_content = has_bodies && before.is_some_and(|noun| NOUNS.contains(&noun));
         is_node && !is_summary || is_number(word) && (is_time || is_content)
     };
-    let named = (0..claim.len()).filter(|&at| is_named(at));
-    let named = named.map(|at| claim[at].clone());
-    named.filter(|word| !shown.contains(word)).collect()
+    (0..claim.len())
+        .filter(|&at| is_named(at))
+        .map(|at| claim[at].clone())
+        .filter(|word| !shown.contains(word))
+        .collect()
 }
 
-/// Checks that the failures of these programs, as challenges, leave room for the scoreboard in 80x24.
+/// Checks that each failure, shown as a challenge, leaves room for the scoreboard in 80x24.
 pub fn check_fits_one_screen(cases: &'static [Case]) {
     for case in cases {
-        let Mistake::Program(start) = case.mistake else {
+        let Bug::Program(start) = case.bug else {
             continue;
         };
         for run in case.runs.iter().filter(|run| run.verdict == Fail) {

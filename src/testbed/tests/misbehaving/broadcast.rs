@@ -1,15 +1,13 @@
-//! Nodes of `broadcast` that lose values, or show other values than they have.
+//! `broadcast` nodes that lose values or misreport them.
 
 use std::time::Duration;
 
 use hubcast::json::Json;
 
-use super::Mistake::{Sends, Stateful};
-use super::{
-    ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulMistake, check, maelstrom, strict,
-};
+use super::Bug::{Sends, Stateful};
+use super::{ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulBug, check, maelstrom, strict};
 
-/// Runs with 25 nodes and enough values for some to end in 07: without faults, with lost messages,
+/// Runs with 25 nodes and enough values for some to end in 07: without faults, with packet loss,
 /// and with partitions.
 const MANY_VALUES: &str = "efficient --node-count 25 --time-limit 4 --rate 200 --quiet 1";
 const MANY_VALUES_WITH_LOSS: &str =
@@ -21,13 +19,13 @@ const MANY_VALUES_WITH_PARTITIONS: &str =
 const WITH_LATENCY_LIMITS: &str =
     "efficient --node-count 25 --time-limit 8 --latency 100 --quiet 10";
 
-/// The time since `init` in which a node hides values that it has shown before.
+/// When a node hides values that it has already returned, measured from `init`.
 const HIDDEN: std::ops::Range<Duration> = LATER..Duration::from_secs(5);
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "loses each value that ends in 07",
-        mistake: Stateful(|| Box::new(LosesValues::default())),
+        bug: Stateful(|| Box::new(LosesValues::default())),
         runs: &[
             strict(
                 Fail,
@@ -87,9 +85,12 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "no longer shows a value that it has shown",
-        mistake: Sends(&["read_ok"], |reply| match reply.age > LATER {
-            true => show(reply, |values| values.retain(|&value| !ends_in_07(value))),
-            false => reply.deliver(),
+        bug: Sends(&["read_ok"], |reply| {
+            if reply.age > LATER {
+                show(reply, |values| values.retain(|&value| !ends_in_07(value)))
+            } else {
+                reply.deliver()
+            }
         }),
         runs: &[
             strict(
@@ -106,9 +107,12 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows no values for a while",
-        mistake: Sends(&["read_ok"], |reply| match HIDDEN.contains(&reply.age) {
-            true => show(reply, Vec::clear),
-            false => reply.deliver(),
+        bug: Sends(&["read_ok"], |reply| {
+            if HIDDEN.contains(&reply.age) {
+                show(reply, Vec::clear)
+            } else {
+                reply.deliver()
+            }
         }),
         runs: &[strict(
             Fail,
@@ -122,7 +126,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows a value twice",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             show(reply, |values| values.extend(values.first().copied()))
         }),
         runs: &[
@@ -137,7 +141,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows a value that no client sent",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             show(reply, |values| values.push(1_000_000))
         }),
         runs: &[
@@ -157,9 +161,13 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows null among the values",
-        mistake: Sends(&["read_ok"], |reply| {
-            let shown = reply.list("messages").iter().map(Json::to_static);
-            let shown = shown.chain([Json::Null]).collect();
+        bug: Sends(&["read_ok"], |reply| {
+            let shown = reply
+                .list("messages")
+                .iter()
+                .map(Json::to_static)
+                .chain([Json::Null])
+                .collect();
             reply.deliver_with("messages", Json::Array(shown))
         }),
         runs: &[maelstrom(
@@ -172,7 +180,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "forwards each value 1.2 s late",
         // Two such delays exceed the limit of challenge 3e.
-        mistake: Sends(&["delta"], |delta| delta.delay(Duration::from_millis(1200))),
+        bug: Sends(&["delta"], |delta| delta.delay(Duration::from_millis(1200))),
         runs: &[strict(
             Fail,
             ALL,
@@ -190,29 +198,32 @@ fn a_node_that_loses_invents_or_delays_values_fails() {
     check(CASES);
 }
 
-/// Whether the value ends in 07, as one in a hundred does.
+/// Selects one value in a hundred.
 fn ends_in_07(value: i64) -> bool {
     value % 100 == 7
 }
 
-/// Delivers a `read_ok` with other values.
+/// Delivers a `read_ok` with modified values.
 pub fn show(reply: &Message<'_>, change: impl FnOnce(&mut Vec<i64>)) -> Effect {
-    let values = reply.list("messages").iter();
-    let mut values = values.filter_map(Json::as_int).collect();
+    let mut values = reply
+        .list("messages")
+        .iter()
+        .filter_map(Json::as_int)
+        .collect();
     change(&mut values);
     let values = values.into_iter().map(Json::Int).collect();
     reply.deliver_with("messages", Json::Array(values))
 }
 
-/// Replaces each value that ends in 07 by one that the node has already. The links' offsets still
-/// agree, and the values are lost.
+/// Replaces each value that ends in 07 with a duplicate, so it is lost while the link's offsets
+/// still agree.
 #[derive(Default)]
 struct LosesValues {
     /// A value that the node has.
     present: Option<i64>,
 }
 
-impl StatefulMistake for LosesValues {
+impl StatefulBug for LosesValues {
     fn receive(&mut self, delta: &Message<'_>) -> Effect {
         if delta.kind != "delta" {
             return delta.deliver();
@@ -222,15 +233,19 @@ impl StatefulMistake for LosesValues {
         let kept = values.iter().find(|value| !is_lost(value));
         self.present = kept.and_then(Json::as_int).or(self.present);
         let Some(present) = self.present else {
-            // There is no other value yet, so the message is dropped, as by the network.
-            return match values.iter().any(is_lost) {
-                true => Effect::Drop,
-                false => delta.deliver(),
+            // There is no duplicate to use yet, so drop the message as the network might.
+            return if values.iter().any(is_lost) {
+                Effect::Drop
+            } else {
+                delta.deliver()
             };
         };
-        let values = values.iter().map(|value| match is_lost(value) {
-            true => Json::Int(present),
-            false => value.to_static(),
+        let values = values.iter().map(|value| {
+            if is_lost(value) {
+                Json::Int(present)
+            } else {
+                value.to_static()
+            }
         });
         delta.deliver_with("values", Json::Array(values.collect()))
     }

@@ -1,19 +1,20 @@
-//! Typical mistakes of a first node. The first line of the verdict must name the mistake, not what
-//! follows from it.
+//! Typical beginner bugs. The verdict's first line must name the bug, not its symptoms.
 
 use hubcast::json::Json;
 
-use super::Mistake::{Receives, Sends, Stateful};
+use super::Bug::{Receives, Sends, Stateful};
 use super::message::Members;
-use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulMistake, check, maelstrom};
+use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulBug, check, maelstrom};
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "returns the values as texts",
-        mistake: Sends(&["read_ok"], |reply| {
-            let texts = reply.list("messages").iter();
-            let texts = texts.map(|value| Json::String(value.to_string().into()));
-            reply.deliver_with("messages", Json::Array(texts.collect()))
+        bug: Sends(&["read_ok"], |reply| {
+            let strings = reply
+                .list("messages")
+                .iter()
+                .map(|value| Json::String(value.to_string().into()));
+            reply.deliver_with("messages", Json::Array(strings.collect()))
         }),
         runs: &[maelstrom(
             Fail,
@@ -24,7 +25,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows messages as objects instead of pairs",
-        mistake: Sends(&["poll_ok"], |reply| {
+        bug: Sends(&["poll_ok"], |reply| {
             let entry = |entry: &Json<'_>| {
                 let [offset, message] = entry.as_array().unwrap_or_default() else {
                     return entry.to_static();
@@ -55,7 +56,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "never sends another node a message",
-        mistake: Sends(&["delta", "sync", "ack"], |_| Effect::Drop),
+        bug: Sends(&["delta", "sync", "ack"], |_| Effect::Drop),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -65,7 +66,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "sends its init_ok to itself",
-        mistake: Sends(&["init_ok"], |reply| reply.deliver_to("n0")),
+        bug: Sends(&["init_ok"], |reply| reply.deliver_to("n0")),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -78,7 +79,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "sends its broadcast_ok to itself",
-        mistake: Sends(&["broadcast_ok"], |reply| reply.deliver_to("n0")),
+        bug: Sends(&["broadcast_ok"], |reply| reply.deliver_to("n0")),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -91,7 +92,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "sends more messages than any protocol needs",
-        mistake: Stateful(|| Box::new(Storm)),
+        bug: Stateful(|| Box::new(Storm)),
         runs: &[maelstrom(
             Pass,
             ALL,
@@ -103,7 +104,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "exits at a broadcast",
-        mistake: Receives(&["broadcast"], |_| Effect::Exit),
+        bug: Receives(&["broadcast"], |_| Effect::Exit),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -114,14 +115,14 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn the_first_line_names_the_mistake() {
+fn the_first_line_names_the_bug() {
     check(CASES);
 }
 
-/// Sends 200 copies of each message to another node.
+/// Sends 200 copies of each delta.
 struct Storm;
 
-impl StatefulMistake for Storm {
+impl StatefulBug for Storm {
     fn send(&mut self, message: &Message<'_>) -> Effect {
         match message.kind {
             "delta" => {

@@ -1,15 +1,15 @@
-//! Nodes of counters that show a wrong sum, and nodes of `unique-ids` with invalid ids.
+//! Counters that return a wrong sum, and `unique-ids` nodes that return invalid ids.
 
 use hubcast::json::Json;
 
-use super::Mistake::{Receives, Sends, Stateful};
-use super::{ALL, Case, Effect, Fail, LATER, Message, StatefulMistake, check, maelstrom, strict};
+use super::Bug::{Receives, Sends, Stateful};
+use super::{ALL, Case, Effect, Fail, LATER, Message, StatefulBug, check, maelstrom, strict};
 use std::time::Duration;
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "shows an old sum",
-        mistake: Stateful(|| Box::new(RepeatsField::new("read_ok", "value", LATER))),
+        bug: Stateful(|| Box::new(RepeatsField::new("read_ok", "value", LATER))),
         runs: &[strict(
             Fail,
             "n1",
@@ -19,7 +19,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "counts additions twice",
-        mistake: Receives(&["add"], |request| {
+        bug: Receives(&["add"], |request| {
             request.deliver_with("delta", Json::Int(2 * request.int("delta")))
         }),
         runs: &[strict(
@@ -31,9 +31,12 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "returns an impossible sum, but only early in the run",
-        mistake: Sends(&["read_ok"], |reply| match reply.age < LATER {
-            true => reply.deliver_with("value", Json::Int(9999)),
-            false => reply.deliver(),
+        bug: Sends(&["read_ok"], |reply| {
+            if reply.age < LATER {
+                reply.deliver_with("value", Json::Int(9999))
+            } else {
+                reply.deliver()
+            }
         }),
         runs: &[strict(
             Fail,
@@ -48,7 +51,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "returns the same id again",
-        mistake: Stateful(|| Box::new(RepeatsField::new("generate_ok", "id", Duration::ZERO))),
+        bug: Stateful(|| Box::new(RepeatsField::new("generate_ok", "id", Duration::ZERO))),
         runs: &[strict(
             Fail,
             "n1",
@@ -58,7 +61,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "returns objects as ids",
-        mistake: Sends(&["generate_ok"], |reply| {
+        bug: Sends(&["generate_ok"], |reply| {
             let id = Json::Object(vec![("id".into(), reply.copy("id"))]);
             reply.deliver_with("id", id)
         }),
@@ -80,11 +83,11 @@ fn a_wrong_sum_and_an_invalid_id_fail() {
     check(CASES);
 }
 
-/// Shows the same value of a field in all replies of a type.
+/// Returns the same value for a field in every reply of one type.
 struct RepeatsField {
     kind: &'static str,
     field: &'static str,
-    /// The time since `init` after which the first value is repeated.
+    /// How long after `init` the value freezes.
     after: Duration,
     first: Option<Json<'static>>,
 }
@@ -100,7 +103,7 @@ impl RepeatsField {
     }
 }
 
-impl StatefulMistake for RepeatsField {
+impl StatefulBug for RepeatsField {
     fn send(&mut self, message: &Message<'_>) -> Effect {
         if message.kind != self.kind || message.age < self.after {
             return message.deliver();

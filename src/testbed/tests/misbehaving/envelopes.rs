@@ -1,10 +1,10 @@
-//! Nodes that write lines which are no messages, and nodes that write or expect special envelopes.
-//! The envelope is the part of a message outside its body: `id`, `src` and `dest`.
+//! Nodes that write malformed lines, or that write or expect unusual envelopes. The envelope is
+//! everything outside the body: `id`, `src` and `dest`.
 
-use super::Mistake::{ReceivesAny, Sends};
+use super::Bug::{ReceivesAny, Sends};
 use super::{ALL, Case, Effect, Fail, MIDDLE, Message, Pass, VALID, check, maelstrom, strict};
 
-/// The types of the messages that Maelstrom and hubcast's own nodes send to a node of `broadcast`.
+/// The message types that a `broadcast` node gets from Maelstrom and from hubcast's own nodes.
 const KNOWN_TYPES: [&str; 7] = [
     "init",
     "topology",
@@ -18,7 +18,7 @@ const KNOWN_TYPES: [&str; 7] = [
 const CASES: &[Case] = &[
     Case {
         behaviour: "writes a line that is not JSON",
-        mistake: ReceivesAny(|message| write_in_the_middle(message, "I am fine")),
+        bug: ReceivesAny(|message| write_in_the_middle(message, "I am fine")),
         runs: &[strict(
             Fail,
             "n1",
@@ -32,7 +32,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "writes a blank line",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             Effect::Deliver([b"\n", reply.line].concat())
         }),
         runs: &[maelstrom(
@@ -44,7 +44,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "sends in the name of a node that does not exist",
-        mistake: ReceivesAny(|message| {
+        bug: ReceivesAny(|message| {
             write_in_the_middle(
                 message,
                 r#"{"src":"n99","dest":"n2","body":{"type":"hello"}}"#,
@@ -59,7 +59,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "sends its neighbour more than the network can hold",
-        mistake: Sends(&["broadcast_ok", "read_ok"], |reply| {
+        bug: Sends(&["broadcast_ok", "read_ok"], |reply| {
             // 9 of these messages exceed the limit, because the network duplicates each one.
             let text = "x".repeat((16 << 20) - 100);
             let flood =
@@ -75,7 +75,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has an unknown key in the envelope",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             reply.deliver_with_start(r#"{"time":1,"#)
         }),
         runs: &[maelstrom(
@@ -87,7 +87,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has null for the id in the envelope",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             reply.deliver_with_start(r#"{"id":null,"#)
         }),
         runs: &[maelstrom(
@@ -99,43 +99,50 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has an id in the envelope",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             reply.deliver_with_start(r#"{"id":7,"#)
         }),
         runs: &[maelstrom(Pass, ALL, "efficient", VALID)],
     },
     Case {
         behaviour: "sends in the name of another node",
-        mistake: Sends(&["read_ok"], |reply| reply.deliver_from("n2")),
+        bug: Sends(&["read_ok"], |reply| reply.deliver_from("n2")),
         runs: &[maelstrom(Pass, "n1", "efficient", VALID)],
     },
     Case {
         behaviour: "exits at a message without an id in the envelope",
-        mistake: ReceivesAny(|message| match message.has_id() {
-            true => message.deliver(),
-            false => Effect::Exit,
+        bug: ReceivesAny(|message| {
+            if message.has_id() {
+                message.deliver()
+            } else {
+                Effect::Exit
+            }
         }),
         runs: &[maelstrom(Pass, ALL, "workload echo", VALID)],
     },
     Case {
         behaviour: "exits at a message of a type that Maelstrom does not send",
-        mistake: ReceivesAny(|message| match KNOWN_TYPES.contains(&message.kind) {
-            true => message.deliver(),
-            false => Effect::Exit,
+        bug: ReceivesAny(|message| {
+            if KNOWN_TYPES.contains(&message.kind) {
+                message.deliver()
+            } else {
+                Effect::Exit
+            }
         }),
         runs: &[maelstrom(Pass, ALL, "partition", VALID)],
     },
 ];
 
 #[test]
-fn a_line_that_maelstrom_does_not_accept_fails_and_any_other_one_passes() {
+fn exactly_the_lines_that_maelstrom_rejects_fail() {
     check(CASES);
 }
 
-/// Writes this line instead of handling a message in the middle of the load.
+/// Writes `line` instead of handling one message in mid-run.
 fn write_in_the_middle(message: &Message<'_>, line: &str) -> Effect {
-    match message.received == MIDDLE {
-        true => Effect::Write(line.as_bytes().to_vec()),
-        false => message.deliver(),
+    if message.received == MIDDLE {
+        Effect::Write(line.as_bytes().to_vec())
+    } else {
+        message.deliver()
     }
 }

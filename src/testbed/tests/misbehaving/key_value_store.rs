@@ -1,29 +1,29 @@
-//! A key-value store for `lin-kv`. The first node has the values, and the other nodes forward their
-//! requests to it. It is linearizable, except for the mistake of each [`Variant`].
+//! A `lin-kv` store in which the first node holds the data and the others forward to it. It is
+//! linearizable, except for the bug in each [`Variant`].
 
 use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use super::Mistake::Program;
+use super::Bug::Program;
 use super::{ALL, Case, Fail, Pass, VALID, check, maelstrom, run_nodes, seeds, strict};
 use crate::nodes::sans_io::Node;
 use crate::run::options::{Job, Options};
 use crate::workloads::Verdict;
 
-/// A run with enough operations for a key to show each mistake.
+/// A run with enough operations per key to expose each bug.
 const MANY: &str = "workload lin-kv --rate 400";
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "forwards all requests to the first node, which has the values",
-        mistake: Program(|| Store::start(Variant::Honest)),
+        bug: Program(|| Store::start(Variant::Honest)),
         runs: &[maelstrom(Pass, ALL, MANY, VALID)],
     },
     Case {
         behaviour: "answers a read with the last value that it has seen itself",
-        mistake: Program(|| Store::start(Variant::LocalReads)),
+        bug: Program(|| Store::start(Variant::LocalReads)),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -36,7 +36,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "acknowledges a write that it does not store",
-        mistake: Program(|| Store::start(Variant::LosesWrites)),
+        bug: Program(|| Store::start(Variant::LosesWrites)),
         // Only every tenth write is lost, so this run is longer.
         runs: &[maelstrom(
             Fail,
@@ -47,7 +47,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "executes cas without a comparison",
-        mistake: Program(|| Store::start(Variant::BlindCas)),
+        bug: Program(|| Store::start(Variant::BlindCas)),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -57,7 +57,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows null in all reads",
-        mistake: Program(|| Store::start(Variant::NullReads)),
+        bug: Program(|| Store::start(Variant::NullReads)),
         runs: &[
             maelstrom(
                 Pass,
@@ -79,7 +79,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "forgets all keys after a while",
-        mistake: Program(|| Store::start(Variant::ForgetsKeys)),
+        bug: Program(|| Store::start(Variant::ForgetsKeys)),
         runs: &[maelstrom(
             Pass,
             ALL,
@@ -94,7 +94,7 @@ fn stores_get_their_verdicts() {
     check(CASES);
 }
 
-/// Runs a store with partitions. Returns the verdict, and the number of timeouts.
+/// Runs a store under partitions. Returns the verdict and the number of timeouts.
 fn run_with_partitions(variant: Variant, seed: u64) -> (Verdict, u64) {
     let words = format!(
         "-w lin-kv --rate 100 --time-limit 20 --latency 10 --nemesis partition \
@@ -119,17 +119,21 @@ fn a_linearizable_store_is_valid_under_partitions() {
 }
 
 #[test]
-fn the_checker_finds_each_misbehaving_store_mostly_with_a_few_operations() {
+fn most_counterexamples_have_only_a_few_operations() {
     for variant in [Variant::LocalReads, Variant::LosesWrites, Variant::BlindCas] {
         let mut lengths: Vec<usize> = (1..=9)
             .map(|seed| {
                 let (verdict, _) = run_with_partitions(variant, seed);
-                let disorder = verdict.disorders.first();
-                disorder.expect("a disorder").operations.len()
+                verdict
+                    .disorders
+                    .first()
+                    .expect("a disorder")
+                    .operations
+                    .len()
             })
             .collect();
         lengths.sort_unstable();
-        // An operation without an answer may explain a wrong read, so it must be in this list, too.
+        // An unanswered operation may explain a wrong read, so it has to be listed too.
         assert!(lengths[6] <= 4, "{variant:?}: {lengths:?}");
     }
 }
@@ -138,31 +142,29 @@ fn the_checker_finds_each_misbehaving_store_mostly_with_a_few_operations() {
 enum Variant {
     /// The store is linearizable.
     Honest,
-    /// A node answers a read with the last value that it has seen itself.
+    /// Reads return the last value that the node itself has seen.
     LocalReads,
-    /// The first node acknowledges some writes and does not store them.
+    /// The first node acknowledges some writes without storing them.
     LosesWrites,
     /// The first node does not compare before it sets.
     BlindCas,
-    /// The first node looks for the values of reads in the wrong place.
+    /// Every read returns null.
     NullReads,
-    /// The first node finds no key after [`REMEMBERED_WRITES`].
+    /// The first node forgets every key after [`REMEMBERED_WRITES`].
     ForgetsKeys,
 }
 
-/// `LosesWrites` loses one of this many writes.
+/// `LosesWrites` loses one write in this many.
 const WRITES_PER_LOSS: u64 = 10;
 
-/// After this many writes, `ForgetsKeys` finds no key.
 const REMEMBERED_WRITES: u64 = 20;
 
-/// A node of the store.
 struct Store {
     variant: Variant,
     name: String,
-    /// The name of the node that has the values.
+    /// The node that holds the data.
     first: String,
-    /// All values in the first node. Any other node has the values of the writes that it forwarded.
+    /// The data on the first node. Other nodes keep only the writes that they forwarded.
     values: BTreeMap<String, Json<'static>>,
     writes: u64,
 }
@@ -182,7 +184,7 @@ impl Store {
         })
     }
 
-    /// Handles a line. Returns the node's own line, if it has one to send.
+    /// Handles a line, and returns the line to send, if any.
     fn handle(&mut self, line: &[u8]) -> Option<String> {
         let message = Json::parse(line).expect("a message").to_static();
         let body = message.get("body").expect("a body");
@@ -196,16 +198,16 @@ impl Store {
                 (src, format!(r#"{{"type":"init_ok","in_reply_to":{id}}}"#))
             }
             "forward" => {
-                let answer = self.apply(body.get("request").expect("a request"));
+                let reply = self.apply(body.get("request").expect("a request"));
                 let client = text(body.get("client"));
                 (
                     src,
-                    format!(r#"{{"type":"back","client":"{client}","answer":{answer}}}"#),
+                    format!(r#"{{"type":"back","client":"{client}","answer":{reply}}}"#),
                 )
             }
             "back" => {
-                let answer = body.get("answer").expect("an answer");
-                (text(body.get("client")), answer.to_string())
+                let reply = body.get("answer").expect("an answer");
+                (text(body.get("client")), reply.to_string())
             }
             "read" | "write" | "cas" if self.name == self.first => (src, self.apply(body)),
             "read" if self.variant == Variant::LocalReads && self.copy(body).is_some() => {
@@ -230,12 +232,12 @@ impl Store {
         ))
     }
 
-    /// Returns the value that this node has seen last.
+    /// Returns the last value that this node has seen for the request's key.
     fn copy(&self, request: &Json<'static>) -> Option<&Json<'static>> {
         self.values.get(&request.get("key")?.to_string())
     }
 
-    /// Executes a request. Returns the body of the reply.
+    /// Executes a request and returns the reply's body.
     fn apply(&mut self, request: &Json<'static>) -> String {
         let field = |name| request.get(name).cloned().unwrap_or(Json::Null);
         let (kind, id, key) = (

@@ -1,14 +1,14 @@
-//! Nodes of `kafka` that lose messages or committed offsets, or show wrong logs.
+//! `kafka` nodes that lose messages or committed offsets, or return wrong logs.
 
 use hubcast::json::Json;
 
-use super::Mistake::{Receives, Sends};
+use super::Bug::{Receives, Sends};
 use super::{ALL, Case, Effect, Fail, Message, Pass, VALID, check, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "does not show message 2",
-        mistake: Sends(&["poll_ok"], |reply| {
+        bug: Sends(&["poll_ok"], |reply| {
             let is_kept = |entry: &Json<'_>| pair(entry).is_none_or(|[_, sent]| sent != Some(2));
             change_logs(reply, |entries| entries.retain(is_kept))
         }),
@@ -32,7 +32,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows only the first three messages of each log",
-        mistake: Sends(&["poll_ok"], |reply| {
+        bug: Sends(&["poll_ok"], |reply| {
             let is_old = |entry: &Json<'_>| pair(entry).is_some_and(|[offset, _]| offset < Some(3));
             change_logs(reply, |entries| entries.retain(is_old))
         }),
@@ -45,7 +45,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "appends messages twice",
-        mistake: Receives(&["send"], |request| Effect::Repeat(request.line.to_vec())),
+        bug: Receives(&["send"], |request| Effect::Repeat(request.line.to_vec())),
         runs: &[strict(
             Fail,
             "n1",
@@ -55,7 +55,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows logs backwards",
-        mistake: Sends(&["poll_ok"], |reply| {
+        bug: Sends(&["poll_ok"], |reply| {
             change_logs(reply, |entries| entries.reverse())
         }),
         runs: &[strict(
@@ -67,7 +67,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows a message that no client sent to the log",
-        mistake: Sends(&["poll_ok"], |reply| {
+        bug: Sends(&["poll_ok"], |reply| {
             let entry = Json::Array(vec![Json::Int(1_000_000), Json::Int(1_000_000)]);
             change_logs(reply, |entries| entries.push(entry.clone()))
         }),
@@ -80,7 +80,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows an empty log of a key that no client used",
-        mistake: Sends(&["poll_ok"], |reply| {
+        bug: Sends(&["poll_ok"], |reply| {
             let more = ("1000000".into(), Json::Array(Vec::new()));
             let logs = logs(reply).into_iter().chain([more]);
             reply.deliver_with("msgs", Json::Object(logs.collect()))
@@ -94,7 +94,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has null for a log without entries",
-        mistake: Sends(&["poll_ok"], |reply| {
+        bug: Sends(&["poll_ok"], |reply| {
             let logs = logs(reply).into_iter().map(|(key, entries)| match entries {
                 Json::Array(entries) if entries.is_empty() => (key, Json::Null),
                 entries => (key, entries),
@@ -105,7 +105,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has null for all logs",
-        mistake: Sends(&["poll_ok"], |reply| reply.deliver_with("msgs", Json::Null)),
+        bug: Sends(&["poll_ok"], |reply| reply.deliver_with("msgs", Json::Null)),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -115,7 +115,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "loses committed offsets",
-        mistake: Sends(&["list_committed_offsets_ok"], |reply| {
+        bug: Sends(&["list_committed_offsets_ok"], |reply| {
             reply.deliver_with("offsets", Json::Object(Vec::new()))
         }),
         runs: &[
@@ -135,7 +135,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "exits at a poll that names no key",
-        mistake: Receives(&["poll"], |request| match request.get("offsets") {
+        bug: Receives(&["poll"], |request| match request.get("offsets") {
             Some(Json::Object(keys)) if keys.is_empty() => Effect::Exit,
             _ => request.deliver(),
         }),
@@ -143,9 +143,9 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "refuses polls that name keys",
-        mistake: Receives(&["poll"], |request| match request.get("offsets") {
+        bug: Receives(&["poll"], |request| match request.get("offsets") {
             Some(Json::Object(keys)) if keys.is_empty() => request.deliver(),
-            _ => request.refuse(11),
+            _ => request.reject(11),
         }),
         runs: &[maelstrom(
             Fail,
@@ -155,9 +155,9 @@ const CASES: &[Case] = &[
         )],
     },
     Case {
-        // A client commits after each poll. If the commit is refused, the poll fails, too.
+        // A client commits after each poll, so a rejected commit fails the poll too.
         behaviour: "refuses commits",
-        mistake: Receives(&["commit_offsets"], |request| request.refuse(11)),
+        bug: Receives(&["commit_offsets"], |request| request.reject(11)),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -172,17 +172,17 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "does not support list_committed_offsets",
-        mistake: Receives(&["list_committed_offsets"], |request| request.refuse(10)),
+        bug: Receives(&["list_committed_offsets"], |request| request.reject(10)),
         runs: &[maelstrom(Pass, ALL, "workload kafka", VALID)],
     },
 ];
 
 #[test]
-fn a_log_that_is_not_as_the_clients_wrote_it_fails() {
+fn a_log_that_differs_from_what_clients_wrote_fails() {
     check(CASES);
 }
 
-/// Returns the offset and the message of an entry.
+/// Returns an entry's offset and message.
 fn pair(entry: &Json<'_>) -> Option<[Option<i64>; 2]> {
     let [offset, message] = entry.as_array()? else {
         return None;
@@ -198,7 +198,7 @@ fn logs(reply: &Message<'_>) -> super::message::Members {
     }
 }
 
-/// Delivers a `poll_ok` after a change of each log's entries.
+/// Delivers a `poll_ok` after applying `change` to each log.
 fn change_logs(reply: &Message<'_>, change: impl Fn(&mut Vec<Json<'static>>)) -> Effect {
     let mut logs = logs(reply);
     for (_, entries) in &mut logs {

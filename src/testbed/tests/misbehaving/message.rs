@@ -1,4 +1,4 @@
-//! The messages of a node, and the changes that a mistake makes to them.
+//! A node's messages, and the ways in which a bug can change them.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use hubcast::json::Json;
 pub struct Message<'a> {
     pub line: &'a [u8],
     json: &'a Json<'a>,
-    /// The type of the body, or an empty text.
+    /// The body's `type`, or an empty string.
     pub kind: &'a str,
     /// The time since `init`.
     pub age: Duration,
@@ -17,18 +17,17 @@ pub struct Message<'a> {
     pub received: u64,
 }
 
-/// The effect of a mistake on a message.
+/// What a bug does to a message.
 pub enum Effect {
-    /// The message is delivered, perhaps changed.
+    /// The message is delivered, possibly modified.
     Deliver(Vec<u8>),
     /// The message is delivered twice.
     Repeat(Vec<u8>),
-    /// The message is delivered after this delay.
     Delay(Duration, Vec<u8>),
     Drop,
     /// The node does not receive the message, and writes this line instead.
     Write(Vec<u8>),
-    /// The node does not receive the message, because its program ends.
+    /// The node exits instead of receiving the message.
     Exit,
 }
 
@@ -50,22 +49,22 @@ impl<'a> Message<'a> {
         }
     }
 
-    /// Returns a field of the body.
+    /// Returns a body field.
     pub fn get(&self, field: &str) -> Option<&'a Json<'a>> {
         self.json.get("body")?.get(field)
     }
 
-    /// Returns an integer of the body, or 0.
+    /// Returns an integer body field, or 0.
     pub fn int(&self, field: &str) -> i64 {
         self.get(field).and_then(Json::as_int).unwrap_or(0)
     }
 
-    /// Returns a list of the body, or an empty one.
+    /// Returns an array body field, or an empty slice.
     pub fn list(&self, field: &str) -> &'a [Json<'a>] {
         self.get(field).and_then(Json::as_array).unwrap_or(&[])
     }
 
-    /// Returns a copy of a field of the body, or null.
+    /// Returns a copy of a body field, or null.
     pub fn copy(&self, field: &str) -> Json<'static> {
         self.get(field).map_or(Json::Null, Json::to_static)
     }
@@ -80,23 +79,22 @@ impl<'a> Message<'a> {
         Effect::Deliver(self.line.to_vec())
     }
 
-    /// Delivers the message after this delay.
     pub fn delay(&self, time: Duration) -> Effect {
         Effect::Delay(time, self.line.to_vec())
     }
 
-    /// Delivers the message with another value for a field of its body.
+    /// Delivers the message with a body field set to `value`.
     pub fn deliver_with(&self, field: &str, value: Json<'static>) -> Effect {
         with_field(self.json, field, value).into()
     }
 
-    /// Delivers the message with other text at the beginning of its line, instead of the bracket.
+    /// Delivers the message with `start` in place of its opening brace.
     pub fn deliver_with_start(&self, start: &str) -> Effect {
         Effect::Deliver([start.as_bytes(), &self.line[1..]].concat())
     }
 
-    /// Replies to a request with this error. The node does not receive the request.
-    pub fn refuse(&self, code: i64) -> Effect {
+    /// Replies with an error, without passing the request to the node.
+    pub fn reject(&self, code: i64) -> Effect {
         let name = |field| self.json.get(field).and_then(Json::as_str).unwrap_or("");
         let (src, dest, id) = (name("dest"), name("src"), self.int("msg_id"));
         let reply = format!(
@@ -105,17 +103,15 @@ impl<'a> Message<'a> {
         Effect::Write(reply.into_bytes())
     }
 
-    /// Delivers the message after a change of the members of its body.
+    /// Delivers the message after applying `change` to its body.
     pub fn deliver_changed(&self, change: impl FnOnce(&mut Members)) -> Effect {
         change_body(self.json, change).into()
     }
 
-    /// Delivers the message with this sender.
     pub fn deliver_from(&self, sender: &str) -> Effect {
         self.deliver_with_party("src", sender)
     }
 
-    /// Delivers the message to this node or client.
     pub fn deliver_to(&self, receiver: &str) -> Effect {
         self.deliver_with_party("dest", receiver)
     }
@@ -132,14 +128,14 @@ impl<'a> Message<'a> {
         Json::Object(members).into()
     }
 
-    /// Delivers this error instead of a reply of the node.
+    /// Replaces the node's reply with an error.
     pub fn deliver_as_error(&self, code: i64) -> Effect {
         let error = with_field(self.json, "type", Json::String("error".into()));
         with_field(&error, "code", Json::Int(code)).into()
     }
 }
 
-/// Returns the message with this value for a field of its body.
+/// Returns a copy of the message with a body field set to `value`.
 fn with_field(message: &Json<'_>, field: &str, value: Json<'static>) -> Json<'static> {
     change_body(message, |body| {
         match body.iter_mut().find(|(name, _)| name == field) {
@@ -152,7 +148,7 @@ fn with_field(message: &Json<'_>, field: &str, value: Json<'static>) -> Json<'st
 /// The members of a JSON object.
 pub type Members = Vec<(Cow<'static, str>, Json<'static>)>;
 
-/// Returns the message after a change of its body.
+/// Returns a copy of the message with `change` applied to its body.
 fn change_body(message: &Json<'_>, change: impl FnOnce(&mut Members)) -> Json<'static> {
     let mut message = message.to_static();
     if let Json::Object(members) = &mut message

@@ -1,12 +1,12 @@
-//! Nodes that do not reply, or reply when the client has given up.
+//! Nodes that never reply, or reply after the client has given up.
 
-use super::Mistake::{Receives, Sends};
+use super::Bug::{Receives, Sends};
 use super::{ALL, Case, Effect, Fail, LATE, MIDDLE, Pass, VALID, check, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "answers no broadcast and no read",
-        mistake: Sends(&["read_ok", "broadcast_ok"], |_| Effect::Drop),
+        bug: Sends(&["read_ok", "broadcast_ok"], |_| Effect::Drop),
         runs: &[
             strict(
                 Fail,
@@ -24,15 +24,18 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "does not answer one echo",
-        mistake: Receives(&["echo"], |request| match request.received == MIDDLE {
-            true => Effect::Drop,
-            false => request.deliver(),
+        bug: Receives(&["echo"], |request| {
+            if request.received == MIDDLE {
+                Effect::Drop
+            } else {
+                request.deliver()
+            }
         }),
         runs: &[maelstrom(Pass, "n1", "workload echo --rate 200", VALID)],
     },
     Case {
         behaviour: "answers broadcasts and reads after 5.3 s",
-        mistake: Sends(&["read_ok", "broadcast_ok"], |reply| reply.delay(LATE)),
+        bug: Sends(&["read_ok", "broadcast_ok"], |reply| reply.delay(LATE)),
         runs: &[strict(
             Fail,
             ALL,
@@ -42,7 +45,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "answers broadcasts after 5.3 s",
-        mistake: Sends(&["broadcast_ok"], |reply| reply.delay(LATE)),
+        bug: Sends(&["broadcast_ok"], |reply| reply.delay(LATE)),
         runs: &[
             strict(Pass, "n1", "partition", VALID),
             strict(
@@ -67,7 +70,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "answers topology after 5.3 s",
-        mistake: Sends(&["topology_ok"], |reply| reply.delay(LATE)),
+        bug: Sends(&["topology_ok"], |reply| reply.delay(LATE)),
         runs: &[maelstrom(
             Fail,
             "n1",

@@ -1,4 +1,4 @@
-//! Mistakes of hubcast's own nodes, and their application to the messages of a node.
+//! Injects bugs into hubcast's own nodes by intercepting their messages.
 
 use hubcast::config::Config;
 use hubcast::json::Json;
@@ -9,8 +9,8 @@ use super::ALL;
 use super::message::{Effect, Message};
 use crate::nodes::sans_io::Node;
 
-/// The mistake of a node.
-pub enum Mistake {
+/// How a node misbehaves.
+pub enum Bug {
     /// The node is correct.
     None,
     /// The change applies to received messages of these types.
@@ -19,20 +19,19 @@ pub enum Mistake {
     ReceivesAny(Change),
     /// The change applies to sent messages of these types.
     Sends(&'static [&'static str], Change),
-    /// The changes depend on earlier messages. The function returns the state at the start.
-    Stateful(fn() -> Box<dyn StatefulMistake>),
-    /// The node is not hubcast's, but this one.
+    /// The change depends on earlier messages. The function returns the initial state.
+    Stateful(fn() -> Box<dyn StatefulBug>),
+    /// This program runs instead of hubcast.
     Program(fn() -> Box<dyn Node>),
 }
 
-/// The effect of a mistake on a message.
 type Change = fn(&Message<'_>) -> Effect;
 
-/// The number of an input line in the middle of the load, some time after `init` and `topology`.
+/// The index of an input line in mid-run, well after `init` and `topology`.
 pub const MIDDLE: u64 = 20;
 
-/// A mistake whose effect on a message depends on earlier messages.
-pub trait StatefulMistake {
+/// A bug whose effect on a message depends on earlier messages.
+pub trait StatefulBug {
     /// Handles a message that the node receives.
     fn receive(&mut self, message: &Message<'_>) -> Effect {
         message.deliver()
@@ -44,33 +43,32 @@ pub trait StatefulMistake {
     }
 }
 
-/// One of hubcast's own nodes. A mistake changes the lines that it receives and sends.
+/// A hubcast node whose input and output pass through a bug.
 pub struct MisbehavingNode {
     node: Box<dyn AnyNode>,
-    mistake: &'static Mistake,
-    state: Option<Box<dyn StatefulMistake>>,
+    bug: &'static Bug,
+    state: Option<Box<dyn StatefulBug>>,
     /// The name of the node that misbehaves, or [`ALL`].
     at: &'static str,
-    /// Whether this node misbehaves. If `at` is a name, `init` decides it.
+    /// If `at` is a name, this is only known after `init`.
     is_misbehaving: bool,
     /// When the node received its first line.
     started: Option<Instant>,
     /// The number of lines that the node has received.
     received: u64,
-    /// Lines that are sent later, with the times to do so.
+    /// Held-back lines, each with the time to send it.
     delayed: Vec<(Instant, Vec<u8>)>,
     has_exited: bool,
 }
 
 impl MisbehavingNode {
-    /// Creates a node with these settings. It makes the mistake if its name is `at`, or if `at` is
-    /// [`ALL`].
-    pub fn new(config: Config, mistake: &'static Mistake, at: &'static str) -> MisbehavingNode {
+    /// Creates a node that has the bug if `at` is its name or [`ALL`].
+    pub fn new(config: Config, bug: &'static Bug, at: &'static str) -> MisbehavingNode {
         MisbehavingNode {
             node: create_node(config),
-            mistake,
-            state: match mistake {
-                Mistake::Stateful(new) => Some(new()),
+            bug,
+            state: match bug {
+                Bug::Stateful(new) => Some(new()),
                 _ => None,
             },
             at,
@@ -82,7 +80,7 @@ impl MisbehavingNode {
         }
     }
 
-    /// Returns the effect of the mistake on a line that the node receives.
+    /// Applies the bug to an incoming line.
     fn receive(&mut self, now: Instant, line: &[u8]) -> Effect {
         self.received += 1;
         let age = now - *self.started.get_or_insert(now);
@@ -91,25 +89,23 @@ impl MisbehavingNode {
         if let Some(name) = message.get("node_id").and_then(Json::as_str) {
             self.is_misbehaving |= self.at == name;
         }
-        match (self.mistake, &mut self.state) {
+        match (self.bug, &mut self.state) {
             _ if !self.is_misbehaving => message.deliver(),
-            (Mistake::Receives(kinds, change), _) if kinds.contains(&message.kind) => {
-                change(&message)
-            }
-            (Mistake::ReceivesAny(change), _) => change(&message),
+            (Bug::Receives(kinds, change), _) if kinds.contains(&message.kind) => change(&message),
+            (Bug::ReceivesAny(change), _) => change(&message),
             (_, Some(state)) => state.receive(&message),
             _ => message.deliver(),
         }
     }
 
-    /// Returns the effect of the mistake on a line that the node sends.
+    /// Applies the bug to an outgoing line.
     fn send(&mut self, now: Instant, line: &[u8]) -> Effect {
         let age = now - self.started.unwrap_or(now);
         let json = Json::parse(line).expect("hubcast sends JSON");
         let message = Message::new(line, &json, age, self.received);
-        match (self.mistake, &mut self.state) {
+        match (self.bug, &mut self.state) {
             _ if !self.is_misbehaving => message.deliver(),
-            (Mistake::Sends(kinds, change), _) if kinds.contains(&message.kind) => change(&message),
+            (Bug::Sends(kinds, change), _) if kinds.contains(&message.kind) => change(&message),
             (_, Some(state)) => state.send(&message),
             _ => message.deliver(),
         }
@@ -152,8 +148,11 @@ impl Node for MisbehavingNode {
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        let delayed = self.delayed.iter().map(|(due, _)| *due);
-        delayed.chain(self.node.poll_timeout()).min()
+        self.delayed
+            .iter()
+            .map(|(due, _)| *due)
+            .chain(self.node.poll_timeout())
+            .min()
     }
 
     fn has_exited(&self) -> bool {

@@ -1,14 +1,14 @@
-//! Nodes that misbehave, each beside the verdicts that it must get.
+//! Misbehaving nodes, each with the verdicts that it must get.
 //!
-//! Everything here is about what nodes *say*, so the nodes are in memory, on a virtual clock. The
-//! same seed leads to the same run, and a busy machine changes no verdict. Nodes that misbehave as
-//! processes (they exit, or write half a line) are in `tests/testbed_process/faulty_nodes.rs`.
+//! These tests are about what nodes *say*, so the nodes run in memory on a virtual clock: a seed
+//! determines the run, and a busy machine cannot change a verdict. Nodes that misbehave as
+//! processes, by exiting or writing half a line, are in `tests/testbed_process/faulty_nodes.rs`.
 //!
 //! | module | nodes |
 //! |---|---|
 //! | [`services`] | nodes that use Maelstrom's key-value services, as published solutions do |
 //! | [`key_value_store`] | nodes of a key-value store |
-//! | all others | hubcast's own nodes, with a [`Mistake`] in the messages that they receive or send |
+//! | all others | hubcast's own nodes, with a [`Bug`] applied to their input or output |
 //!
 //! ```text
 //! $ cargo test --bin testbed misbehaving -- --nocapture
@@ -44,17 +44,17 @@ use crate::run::result::RunResult;
 use crate::run::run;
 use crate::tests::in_scratch_folder;
 use message::{Effect, Message};
-use mistake::{MIDDLE, MisbehavingNode, Mistake, StatefulMistake};
+use mistake::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
 
 /// A misbehaving node, and the verdicts that it must get.
 struct Case {
-    /// The node's behaviour, as the end of a sentence: "the run fails if a node …".
+    /// Completes the sentence "the run fails if a node …".
     behaviour: &'static str,
-    mistake: Mistake,
+    bug: Bug,
     runs: &'static [Run],
 }
 
-/// A run of the testbed with misbehaving nodes, and its expected result.
+/// A testbed run with misbehaving nodes, and its expected result.
 struct Run {
     rules: Rules,
     verdict: Verdict,
@@ -62,12 +62,12 @@ struct Run {
     node: &'static str,
     /// The testbed's command and its options.
     command: &'static str,
-    /// Texts that the testbed must print, each within one line. A star stands for any text. `first
-    /// problem: ` stands for the beginning of the first problem.
-    texts: &'static [&'static str],
+    /// Patterns that must each match a line of output. `*` matches anything, and the prefix `first
+    /// ` restricts a pattern to the first problem.
+    patterns: &'static [&'static str],
 }
 
-/// The value of [`Run::node`] with which all nodes misbehave.
+/// The [`Run::node`] that makes every node misbehave.
 const ALL: &str = "all";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,7 @@ enum Verdict {
 }
 use Verdict::{Fail, Pass};
 
-/// The rules that decide about the verdict.
+/// The rules that determine the verdict.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Rules {
     /// Maelstrom's rules and the testbed's own, which are stricter (`--strict`).
@@ -86,80 +86,82 @@ enum Rules {
     Maelstrom,
 }
 
-/// A run in which all rules decide.
+/// A run under [`Rules::Strict`].
 const fn strict(
     verdict: Verdict,
     node: &'static str,
     command: &'static str,
-    texts: &'static [&'static str],
+    patterns: &'static [&'static str],
 ) -> Run {
     Run {
         rules: Rules::Strict,
         verdict,
         node,
         command,
-        texts,
+        patterns,
     }
 }
 
-/// A run in which only Maelstrom's rules decide.
+/// A run under [`Rules::Maelstrom`].
 const fn maelstrom(
     verdict: Verdict,
     node: &'static str,
     command: &'static str,
-    texts: &'static [&'static str],
+    patterns: &'static [&'static str],
 ) -> Run {
     Run {
         rules: Rules::Maelstrom,
-        ..strict(verdict, node, command, texts)
+        ..strict(verdict, node, command, patterns)
     }
 }
 
-/// The line that the testbed prints after a run without any problem.
+/// What a clean run prints.
 const VALID: &[&str] = &["PASS: "];
 
-/// The time since `init` after which some nodes no longer show what they have shown.
+/// How long after `init` some bugs take effect.
 const LATER: Duration = Duration::from_millis(700);
 
 /// The delay of a late reply. A client waits for 5 s.
 const LATE: Duration = Duration::from_millis(5300);
 
-/// The options of every run. The run's own options come later and override them.
+/// Default options, which a run's own options override.
 const SMALL: &str = "--node-count 5 --time-limit 1 --latency 2 --quiet 1 --bin misbehaving";
 
-/// Settings with a short promise. The latency is a few milliseconds here, and a run with faults
-/// should recover within two seconds.
+/// A short latency target, because the network takes only a few milliseconds here and a run with
+/// faults should recover within two seconds.
 const SETTINGS: [&str; 2] = ["--within-ms", "20"];
 
-/// Carries out a run in virtual time. `start` starts the program of a node.
+/// Runs a cluster in virtual time, calling `start` to create each node.
 fn run_nodes(
     options: &Options,
     start: impl Fn() -> Box<dyn Node> + 'static,
 ) -> Result<RunResult, Failure> {
     let mut nodes = Cluster::new(options.nodes, start);
-    in_scratch_folder(|folder| {
-        let recording = Recording::create(folder)?;
+    in_scratch_folder(|dir| {
+        let recording = Recording::create(dir)?;
         let (result, _) = run(options, &mut nodes, recording, false)?;
-        replay::check_recording(options, &result, folder);
+        replay::check_recording(options, &result, dir);
         agreement::check_headline(&result);
         Ok(result)
     })
 }
 
-/// Returns the seeds of a test's runs: from 1 to this number, or to the variable `SEEDS`.
+/// Returns the seeds from 1 to `$SEEDS`, or to `default` if that is not set.
 fn seeds(default: u64) -> RangeInclusive<u64> {
     let last = std::env::var("SEEDS").map(|seeds| seeds.parse().expect("a number"));
     1..=last.unwrap_or(default)
 }
 
-/// Runs all these nodes, and checks that each one gets its verdicts.
+/// Checks that every case gets its verdicts.
 fn check(cases: &'static [Case]) {
-    let runs = cases.iter().flat_map(|case| {
-        let runs = case.runs.iter();
-        runs.flat_map(move |run| seeds(1).map(move |seed| (case, run, seed)))
-    });
-    let wrong = runs.filter(|(case, run, seed)| !run.has_expected_result(case, *seed));
-    let wrong: Vec<String> = wrong
+    let wrong: Vec<String> = cases
+        .iter()
+        .flat_map(|case| {
+            case.runs
+                .iter()
+                .flat_map(move |run| seeds(1).map(move |seed| (case, run, seed)))
+        })
+        .filter(|(case, run, seed)| !run.has_expected_result(case, *seed))
         .map(|(case, run, seed)| run.describe(case, seed))
         .collect();
     assert!(wrong.is_empty(), "wrong verdicts: {wrong:#?}");
@@ -184,9 +186,9 @@ impl Run {
         format!("seed {seed}: {command} {verdict}{rules} if {node} {behaviour}")
     }
 
-    /// Carries out the run. Prints the result, and after an unexpected one also the report.
+    /// Executes the run and prints its result, with the full report if it is unexpected.
     fn has_expected_result(&self, case: &'static Case, seed: u64) -> bool {
-        let (verdict, report) = self.carry_out(case, seed);
+        let (verdict, report) = self.execute(case, seed);
         let first_problem = report.lines().find(|line| line.starts_with("problem: "));
         let find_line = |text: &&str| {
             let has_text = |text: &str, line: &str| text.split('*').all(|part| line.contains(part));
@@ -195,11 +197,15 @@ impl Run {
                 None => report.lines().find(|line| has_text(text, line)),
             }
         };
-        let missing: Vec<_> = (self.texts.iter())
+        let missing: Vec<_> = (self.patterns.iter())
             .filter(|text| find_line(text).is_none())
             .collect();
         let is_expected = verdict == self.verdict && missing.is_empty();
-        let line = self.texts.first().and_then(find_line).unwrap_or_default();
+        let line = self
+            .patterns
+            .first()
+            .and_then(find_line)
+            .unwrap_or_default();
         println!("{}: {line}", self.describe(case, seed));
         let verdict = report
             .lines()
@@ -214,7 +220,7 @@ impl Run {
     }
 
     fn options(&self, seed: u64) -> Options {
-        // The options follow the name of the command, or of the workload.
+        // The defaults go after the command or workload name.
         let end = self.command.find(" --").unwrap_or(self.command.len());
         let (command, own) = self.command.split_at(end);
         let rules = match self.rules {
@@ -228,8 +234,8 @@ impl Run {
         }
     }
 
-    /// Carries out the run with this seed. Returns the verdict and the report.
-    fn carry_out(&self, case: &'static Case, seed: u64) -> (Verdict, String) {
+    /// Returns the run's verdict and report.
+    fn execute(&self, case: &'static Case, seed: u64) -> (Verdict, String) {
         let options = self.options(seed);
         let mut settings = vec!["--workload", options.workload.name()];
         settings.extend(SETTINGS);
@@ -237,17 +243,19 @@ impl Run {
         let config = options::node_config(&settings).expect("hubcast takes these settings");
         let at = self.node;
         let start = move || -> Box<dyn Node> {
-            match case.mistake {
-                Mistake::Program(start) => start(),
-                _ => Box::new(MisbehavingNode::new(config.clone(), &case.mistake, at)),
+            match case.bug {
+                Bug::Program(start) => start(),
+                _ => Box::new(MisbehavingNode::new(config.clone(), &case.bug, at)),
             }
         };
         match run_nodes(&options, start) {
             Ok(result) if result.passes() => (Pass, result.text()),
             // The report omits the problems that its causes explain.
             Ok(result) => {
-                let problems = result.problems.iter();
-                let problems = problems.map(|problem| format!("problem: {problem}\n"));
+                let problems = result
+                    .problems
+                    .iter()
+                    .map(|problem| format!("problem: {problem}\n"));
                 (Fail, problems.collect::<String>() + &result.text())
             }
             Err(failure) => (Fail, failure.text),
@@ -255,10 +263,10 @@ impl Run {
     }
 }
 
-/// The correct node. It must pass, or the other verdicts would mean nothing.
+/// The control: unless a correct node passes, the other verdicts mean nothing.
 const CORRECT: &[Case] = &[Case {
     behaviour: "follows the protocol",
-    mistake: Mistake::None,
+    bug: Bug::None,
     runs: &[
         strict(Pass, ALL, "efficient", VALID),
         strict(Pass, ALL, "workload g-counter", VALID),

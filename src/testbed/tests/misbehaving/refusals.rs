@@ -1,18 +1,18 @@
-//! Nodes that refuse requests. Error 11 is definite: the node must not execute the request. After
-//! error 13 the client does not know whether it was executed.
+//! Nodes that reject requests. Error 11 is definite, so the request must not take effect. Error 13
+//! leaves that open.
 
 use std::collections::BTreeSet;
 
-use super::Mistake::{Receives, Stateful};
+use super::Bug::{Receives, Stateful};
 use super::broadcast::show;
 use super::{
-    ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulMistake, VALID, check, maelstrom, strict,
+    ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulBug, VALID, check, maelstrom, strict,
 };
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "refuses every third request",
-        mistake: Stateful(|| Box::new(RefusesSome::new(11, false))),
+        bug: Stateful(|| Box::new(RejectsSome::new(11, false))),
         runs: &[
             strict(Pass, ALL, "partition", VALID),
             strict(
@@ -31,7 +31,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "refuses every third request and executes it",
-        mistake: Stateful(|| Box::new(RefusesSome::new(11, true))),
+        bug: Stateful(|| Box::new(RejectsSome::new(11, true))),
         runs: &[
             strict(
                 Fail,
@@ -61,7 +61,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "answers every third request with the indefinite error 13 and executes it",
-        mistake: Stateful(|| Box::new(RefusesSome::new(13, true))),
+        bug: Stateful(|| Box::new(RejectsSome::new(13, true))),
         runs: &[
             strict(Pass, ALL, "partition", VALID),
             maelstrom(Pass, "n1", "workload echo", VALID),
@@ -69,7 +69,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "refuses all broadcasts",
-        mistake: Receives(&["broadcast"], |request| request.refuse(11)),
+        bug: Receives(&["broadcast"], |request| request.reject(11)),
         runs: &[strict(
             Fail,
             ALL,
@@ -81,9 +81,12 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "refuses its final read",
-        mistake: Receives(&["read"], |request| match request.age > LATER * 2 {
-            true => request.refuse(11),
-            false => request.deliver(),
+        bug: Receives(&["read"], |request| {
+            if request.age > LATER * 2 {
+                request.reject(11)
+            } else {
+                request.deliver()
+            }
         }),
         runs: &[strict(
             Fail,
@@ -94,38 +97,38 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "refuses some values, shows them, and drops them",
-        mistake: Stateful(|| Box::new(DropsRefusedValues::default())),
+        bug: Stateful(|| Box::new(DropsRejectedValues::default())),
         runs: &[maelstrom(Fail, ALL, "partition", &[" values were lost: "])],
     },
 ];
 
 #[test]
-fn a_refused_request_must_not_be_executed() {
+fn a_rejected_request_must_not_take_effect() {
     check(CASES);
 }
 
-/// Answers every third request of a client with an error.
-struct RefusesSome {
+/// Replies to every third client request with an error.
+struct RejectsSome {
     code: i64,
-    /// Whether the node executes these requests nevertheless.
+    /// Whether the node executes those requests anyway.
     is_executed: bool,
     requests: u64,
-    /// The `msg_id` of each request that is executed, and answered with the error.
-    refused: BTreeSet<i64>,
+    /// The `msg_id`s of executed requests whose reply becomes an error.
+    rejected: BTreeSet<i64>,
 }
 
-impl RefusesSome {
-    fn new(code: i64, is_executed: bool) -> RefusesSome {
-        RefusesSome {
+impl RejectsSome {
+    fn new(code: i64, is_executed: bool) -> RejectsSome {
+        RejectsSome {
             code,
             is_executed,
             requests: 0,
-            refused: BTreeSet::new(),
+            rejected: BTreeSet::new(),
         }
     }
 }
 
-impl StatefulMistake for RefusesSome {
+impl StatefulBug for RejectsSome {
     fn receive(&mut self, message: &Message<'_>) -> Effect {
         if !["broadcast", "add", "echo"].contains(&message.kind) {
             return message.deliver();
@@ -135,39 +138,40 @@ impl StatefulMistake for RefusesSome {
             return message.deliver();
         }
         if !self.is_executed {
-            return message.refuse(self.code);
+            return message.reject(self.code);
         }
-        self.refused.insert(message.int("msg_id"));
+        self.rejected.insert(message.int("msg_id"));
         message.deliver()
     }
 
     fn send(&mut self, message: &Message<'_>) -> Effect {
         let is_reply = ["broadcast_ok", "add_ok", "echo_ok"].contains(&message.kind);
-        match is_reply && self.refused.remove(&message.int("in_reply_to")) {
-            true => message.deliver_as_error(self.code),
-            false => message.deliver(),
+        if is_reply && self.rejected.remove(&message.int("in_reply_to")) {
+            message.deliver_as_error(self.code)
+        } else {
+            message.deliver()
         }
     }
 }
 
-/// Refuses every third value with a definite error, but shows it for a while.
+/// Rejects every third value with a definite error, but returns it in reads for a while.
 #[derive(Default)]
-struct DropsRefusedValues {
-    /// The `msg_id` of each refused request.
-    refused: BTreeSet<i64>,
+struct DropsRejectedValues {
+    /// The `msg_id`s of rejected requests.
+    rejected: BTreeSet<i64>,
 }
 
-impl DropsRefusedValues {
-    fn is_refused(value: i64) -> bool {
+impl DropsRejectedValues {
+    fn is_rejected(value: i64) -> bool {
         value % 3 == 0
     }
 }
 
-impl StatefulMistake for DropsRefusedValues {
+impl StatefulBug for DropsRejectedValues {
     fn receive(&mut self, message: &Message<'_>) -> Effect {
         let value = message.get("message").and_then(|value| value.as_int());
-        if message.kind == "broadcast" && value.is_some_and(Self::is_refused) {
-            self.refused.insert(message.int("msg_id"));
+        if message.kind == "broadcast" && value.is_some_and(Self::is_rejected) {
+            self.rejected.insert(message.int("msg_id"));
         }
         message.deliver()
     }
@@ -175,9 +179,9 @@ impl StatefulMistake for DropsRefusedValues {
     fn send(&mut self, message: &Message<'_>) -> Effect {
         match message.kind {
             "read_ok" if message.age > LATER => show(message, |values| {
-                values.retain(|&value| !Self::is_refused(value));
+                values.retain(|&value| !Self::is_rejected(value));
             }),
-            "broadcast_ok" if self.refused.remove(&message.int("in_reply_to")) => {
+            "broadcast_ok" if self.rejected.remove(&message.int("in_reply_to")) => {
                 message.deliver_as_error(11)
             }
             _ => message.deliver(),

@@ -1,4 +1,4 @@
-//! A check of every run here: the checker finds the same contradictions in its recording.
+//! Checks that replaying a run's recording finds the same contradictions as the live run.
 
 use std::path::Path;
 
@@ -11,33 +11,34 @@ use crate::run::result::RunResult;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{AnomalyKind, Verdict};
 
-/// The items of the contradictions, each with its kind, and with the places of its operations in the
-/// recording.
+/// Returns each contradiction's item, its kind, and the indices of its operations in the recording.
 fn contradictions<'a>(
     run: &Recorded<'_>,
     verdict: &'a Verdict,
 ) -> Vec<(&'a str, AnomalyKind, Vec<usize>)> {
     let found = verdict.problems.contradictions().iter();
-    let found = found.map(|found| {
-        let operations = found.operations.iter().map(|id| {
-            let operation = find_operation(run, *id).expect("a recorded operation");
-            let mut all = run.operations.iter();
-            let place = all.position(|each| std::ptr::eq(each, operation));
-            place.expect("an operation of the recording")
-        });
-        let item = found.item.as_deref().unwrap_or_default();
-        (item, found.kind, operations.collect())
-    });
-    found.collect()
+    found
+        .map(|found| {
+            let operations = found.operations.iter().map(|id| {
+                let operation = find_operation(run, *id).expect("a recorded operation");
+                run.operations
+                    .iter()
+                    .position(|each| std::ptr::eq(each, operation))
+                    .expect("an operation of the recording")
+            });
+            let item = found.item.as_deref().unwrap_or_default();
+            (item, found.kind, operations.collect())
+        })
+        .collect()
 }
 
-/// Compares the verdict of a run with that on its recording in this folder.
-pub fn check_recording(options: &Options, result: &RunResult, folder: &Path) {
+/// Compares a run's verdict with the verdict on its recording in `dir`.
+pub fn check_recording(options: &Options, result: &RunResult, dir: &Path) {
     // The history does not say which transactions are the final reads of a strict run.
     if options.is_strict() && matches!(options.workload, Name::Txn | Name::TxnListAppend) {
         return;
     }
-    let files = Files::read(folder).expect("a recording");
+    let files = Files::read(dir).expect("a recording");
     let run = files.parse();
     let models = options.consistency().unwrap_or(Consistency::READ_COMMITTED);
     let again = replay(&run, models);

@@ -1,16 +1,14 @@
-//! Nodes whose replies have wrong, missing or additional fields.
+//! Nodes whose replies have wrong, missing or extra fields.
 
 use hubcast::json::Json;
 
-use super::Mistake::{Sends, Stateful};
-use super::{
-    ALL, Case, Effect, Fail, Message, Pass, StatefulMistake, VALID, check, maelstrom, strict,
-};
+use super::Bug::{Sends, Stateful};
+use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulBug, VALID, check, maelstrom, strict};
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "has null for in_reply_to in its read_ok",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             reply.deliver_with("in_reply_to", Json::Null)
         }),
         runs: &[maelstrom(
@@ -22,7 +20,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has null for in_reply_to in all replies",
-        mistake: Sends(&["read_ok", "broadcast_ok"], |reply| {
+        bug: Sends(&["read_ok", "broadcast_ok"], |reply| {
             reply.deliver_with("in_reply_to", Json::Null)
         }),
         runs: &[maelstrom(
@@ -37,7 +35,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has the in_reply_to of another request",
-        mistake: Sends(&["read_ok", "broadcast_ok"], |reply| {
+        bug: Sends(&["read_ok", "broadcast_ok"], |reply| {
             let other = reply.int("in_reply_to") + 1000;
             reply.deliver_with("in_reply_to", Json::Int(other))
         }),
@@ -50,7 +48,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has an in_reply_to that is not an integer",
-        mistake: Sends(&["read_ok", "broadcast_ok"], |reply| {
+        bug: Sends(&["read_ok", "broadcast_ok"], |reply| {
             let text = reply.int("in_reply_to").to_string();
             reply.deliver_with("in_reply_to", Json::String(text.into()))
         }),
@@ -63,7 +61,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has a msg_id that is not an integer",
-        mistake: Sends(&["broadcast_ok"], |reply| {
+        bug: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("msg_id", Json::String("1".into()))
         }),
         runs: &[maelstrom(
@@ -75,14 +73,14 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has a msg_id above 2^63",
-        mistake: Sends(&["broadcast_ok", "topology_ok"], |reply| {
+        bug: Sends(&["broadcast_ok", "topology_ok"], |reply| {
             reply.deliver_with("msg_id", Json::Number("13021272457183853949".into()))
         }),
         runs: &[maelstrom(Pass, ALL, "efficient", &[])],
     },
     Case {
         behaviour: "answers a broadcast with another type",
-        mistake: Sends(&["broadcast_ok"], |reply| {
+        bug: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("type", Json::String("fine".into()))
         }),
         runs: &[strict(
@@ -94,7 +92,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "leaves out the type of its replies",
-        mistake: Sends(&["echo_ok"], |reply| {
+        bug: Sends(&["echo_ok"], |reply| {
             reply.deliver_changed(|body| body.retain(|(name, _)| name != "type"))
         }),
         runs: &[maelstrom(
@@ -108,7 +106,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "answers a read with a number instead of a list",
-        mistake: Sends(&["read_ok"], |reply| {
+        bug: Sends(&["read_ok"], |reply| {
             reply.deliver_with("messages", Json::Int(1))
         }),
         runs: &[
@@ -123,7 +121,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has null for an empty list",
-        mistake: Sends(&["read_ok"], |reply| match reply.get("messages") {
+        bug: Sends(&["read_ok"], |reply| match reply.get("messages") {
             Some(Json::Array(values)) if values.is_empty() => {
                 reply.deliver_with("messages", Json::Null)
             }
@@ -136,7 +134,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "leaves the message in each broadcast_ok",
-        mistake: Sends(&["broadcast_ok"], |reply| {
+        bug: Sends(&["broadcast_ok"], |reply| {
             reply.deliver_with("message", Json::Int(1))
         }),
         runs: &[maelstrom(
@@ -151,7 +149,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "leaves the message in one broadcast_ok",
-        mistake: Stateful(|| Box::new(LeavesMessageOnce::default())),
+        bug: Stateful(|| Box::new(LeavesMessageOnce::default())),
         runs: &[maelstrom(
             Pass,
             "n1",
@@ -164,14 +162,14 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has an additional field in its init_ok",
-        mistake: Sends(&["init_ok"], |reply| {
+        bug: Sends(&["init_ok"], |reply| {
             reply.deliver_with("version", Json::Int(1))
         }),
         runs: &[maelstrom(Pass, ALL, "efficient", VALID)],
     },
     Case {
         behaviour: "leaves out the type of its topology_ok",
-        mistake: Sends(&["topology_ok"], |reply| {
+        bug: Sends(&["topology_ok"], |reply| {
             reply.deliver_changed(|body| body.retain(|(name, _)| name != "type"))
         }),
         runs: &[maelstrom(
@@ -183,7 +181,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "has an additional field in its topology_ok",
-        mistake: Sends(&["topology_ok"], |reply| {
+        bug: Sends(&["topology_ok"], |reply| {
             reply.deliver_with("version", Json::Int(1))
         }),
         runs: &[maelstrom(
@@ -206,7 +204,7 @@ struct LeavesMessageOnce {
     was_left: bool,
 }
 
-impl StatefulMistake for LeavesMessageOnce {
+impl StatefulBug for LeavesMessageOnce {
     fn send(&mut self, message: &Message<'_>) -> Effect {
         if message.kind != "broadcast_ok" || self.was_left {
             return message.deliver();

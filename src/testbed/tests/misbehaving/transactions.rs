@@ -1,11 +1,11 @@
-//! Nodes of `txn-rw-register` that show states between two transactions, or store nothing.
+//! `txn-rw-register` nodes that expose partial transactions, or store nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use hubcast::json::Json;
 
-use super::Mistake::{Sends, Stateful};
-use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulMistake, check, maelstrom, strict};
+use super::Bug::{Sends, Stateful};
+use super::{ALL, Case, Effect, Fail, Message, Pass, StatefulBug, check, maelstrom, strict};
 
 /// A run with enough transactions for some to write to a key twice.
 const MANY: &str = "workload txn-rw-register --rate 400 --time-limit 3";
@@ -13,7 +13,7 @@ const MANY: &str = "workload txn-rw-register --rate 400 --time-limit 3";
 const CASES: &[Case] = &[
     Case {
         behaviour: "shows only one of the writes of a transaction",
-        mistake: Stateful(|| Box::new(ShowsOneWrite::default())),
+        bug: Stateful(|| Box::new(ShowsOneWrite::default())),
         runs: &[
             strict(Fail, ALL, MANY, &[" is torn: it saw T"]),
             maelstrom(Pass, ALL, MANY, &["this run fails: T"]),
@@ -21,7 +21,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "shows an intermediate value",
-        mistake: Stateful(|| Box::new(DropsLastWrite::default())),
+        bug: Stateful(|| Box::new(DropsLastWrite::default())),
         runs: &[
             strict(Fail, "n1", MANY, &[" before it finished (G1b)"]),
             maelstrom(Fail, "n1", MANY, &[" before it finished (G1b)"]),
@@ -29,7 +29,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "stores nothing",
-        mistake: Sends(&["txn_ok"], |reply| {
+        bug: Sends(&["txn_ok"], |reply| {
             let mut steps = copy_steps(reply);
             for step in &mut steps {
                 clear_read(step, |_| true);
@@ -44,39 +44,38 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn a_transaction_that_is_not_whole_fails() {
+fn a_partly_visible_transaction_fails() {
     check(CASES);
 }
 
-/// Returns a transaction's steps.
 fn copy_steps(message: &Message<'_>) -> Vec<Json<'static>> {
-    let steps = message.list("txn").iter();
-    steps.map(Json::to_static).collect()
+    message.list("txn").iter().map(Json::to_static).collect()
 }
 
-/// A write of a transaction.
 struct Write {
-    /// The index of its step.
+    /// The write's index in its transaction.
     step: usize,
     key: i64,
     value: i64,
 }
 
-/// Returns a transaction's writes.
 fn writes(message: &Message<'_>) -> Vec<Write> {
-    let steps = message.list("txn").iter().enumerate();
-    let writes = steps.filter_map(|(step, parts)| match parts.as_array()? {
-        [kind, Json::Int(key), Json::Int(value)] if kind.as_str() == Some("w") => Some(Write {
-            step,
-            key: *key,
-            value: *value,
-        }),
-        _ => None,
-    });
-    writes.collect()
+    message
+        .list("txn")
+        .iter()
+        .enumerate()
+        .filter_map(|(step, parts)| match parts.as_array()? {
+            [kind, Json::Int(key), Json::Int(value)] if kind.as_str() == Some("w") => Some(Write {
+                step,
+                key: *key,
+                value: *value,
+            }),
+            _ => None,
+        })
+        .collect()
 }
 
-/// Shows nothing in this step if it reads one of the chosen keys.
+/// Nulls the step's result if it reads one of the chosen keys.
 fn clear_read(step: &mut Json<'static>, is_chosen: impl Fn(i64) -> bool) {
     if let Json::Array(parts) = step
         && parts[0].as_str() == Some("r")
@@ -86,14 +85,14 @@ fn clear_read(step: &mut Json<'static>, is_chosen: impl Fn(i64) -> bool) {
     }
 }
 
-/// Shows nothing for a key if the reply shows another write of the same transaction.
+/// Hides a write if the reply shows another write from the same transaction.
 #[derive(Default)]
 struct ShowsOneWrite {
     /// For each key and value, another key that the same transaction wrote.
     other_keys: BTreeMap<(i64, i64), i64>,
 }
 
-impl StatefulMistake for ShowsOneWrite {
+impl StatefulBug for ShowsOneWrite {
     fn receive(&mut self, message: &Message<'_>) -> Effect {
         if message.kind == "txn" {
             let writes = writes(message);
@@ -111,11 +110,14 @@ impl StatefulMistake for ShowsOneWrite {
             return message.deliver();
         }
         let mut steps = copy_steps(message);
-        let shown = steps.iter().filter_map(|step| match step.as_array() {
-            Some([_, Json::Int(key), Json::Int(value)]) => self.other_keys.get(&(*key, *value)),
-            _ => None,
-        });
-        let mut hidden: BTreeSet<i64> = shown.copied().collect();
+        let mut hidden: BTreeSet<i64> = steps
+            .iter()
+            .filter_map(|step| match step.as_array() {
+                Some([_, Json::Int(key), Json::Int(value)]) => self.other_keys.get(&(*key, *value)),
+                _ => None,
+            })
+            .copied()
+            .collect();
         for write in writes(message) {
             hidden.remove(&write.key);
         }
@@ -126,15 +128,15 @@ impl StatefulMistake for ShowsOneWrite {
     }
 }
 
-/// Does not execute the last write of a transaction that has written to the same key before. The
-/// reply has the write again.
+/// Skips a transaction's last write if it overwrites an earlier one, but still lists it in the
+/// reply.
 #[derive(Default)]
 struct DropsLastWrite {
-    /// The dropped steps with their indexes, by the `msg_id` of their requests.
+    /// The skipped steps and their indices, by the request's `msg_id`.
     dropped: BTreeMap<i64, (usize, Json<'static>)>,
 }
 
-impl StatefulMistake for DropsLastWrite {
+impl StatefulBug for DropsLastWrite {
     fn receive(&mut self, message: &Message<'_>) -> Effect {
         if message.kind != "txn" {
             return message.deliver();

@@ -19,7 +19,7 @@ fn the_deadline_of_lin_kv_costs_no_availability_on_a_slow_network() {
         let Ok(Command::Run(options)) = parse(&args) else {
             panic!("{line}");
         };
-        let result = in_scratch_folder(|folder| measure(&options, folder).expect(&line));
+        let result = in_scratch_folder(|dir| measure(&options, dir).expect(&line));
         let availability = result.availability.expect("some operations");
         assert!(availability >= bound, "{line}: {availability}");
     }

@@ -5,13 +5,13 @@ use super::*;
 /// The longest time from a broadcast to its arrival at the last running node.
 const BOUND: Duration = secs(3);
 
-/// What the cluster does from its start, apart from the value that is timed.
+/// The load on the cluster, apart from the value being timed.
 #[derive(Clone, Copy, Debug)]
 enum Traffic {
     Nothing,
-    /// One value, given to this node at the start.
+    /// One value, sent to this node at the start.
     OneValue(usize),
-    /// This many values a second, given to the leaves.
+    /// This many values per second, sent to the leaves.
     Steady(u64),
 }
 
@@ -22,33 +22,33 @@ struct Case {
     killed_at: Duration,
     /// The leaf that gets the timed value.
     leaf: usize,
-    given_at: Duration,
+    sent_at: Duration,
 }
 
 impl Case {
     /// How long the value takes to reach every leaf.
     fn spread_time(self) -> Duration {
-        let mut test = TestCluster::new(self.nodes, ms(100), Distribution::Constant);
+        let mut test = Scenario::new(self.nodes, ms(100), Distribution::Constant);
         match self.traffic {
             Traffic::Nothing => {}
             Traffic::OneValue(node) => test.send_value(node),
-            Traffic::Steady(rate) => test.add_load(rate, self.given_at + BOUND, 1..self.nodes),
+            Traffic::Steady(rate) => test.add_load(rate, self.sent_at + BOUND, 1..self.nodes),
         }
-        if self.killed_at <= self.given_at {
+        if self.killed_at <= self.sent_at {
             test.run(Instant::ZERO + self.killed_at);
             test.cluster.kill(HUB, 0);
         }
-        test.run(Instant::ZERO + self.given_at);
+        test.run(Instant::ZERO + self.sent_at);
         let mut value = IntervalSet::new();
         value.insert(test.all_values.len() as i64);
         test.send_value(self.leaf);
         let leaves: Vec<usize> = (1..self.nodes).collect();
-        if self.killed_at > self.given_at {
+        if self.killed_at > self.sent_at {
             test.run(Instant::ZERO + self.killed_at);
             test.cluster.kill(HUB, 0);
         }
         test.run_until_complete(&leaves, &value);
-        test.now() - (Instant::ZERO + self.given_at)
+        test.now() - (Instant::ZERO + self.sent_at)
     }
 
     /// Draws a case. The hub dies in the first seconds, up to half a second after the broadcast.
@@ -66,7 +66,7 @@ impl Case {
             traffic,
             killed_at,
             leaf: 1 + rng.below(nodes as u64 - 1) as usize,
-            given_at: (killed_at + ms(rng.below(spread))).saturating_sub(ms(500)),
+            sent_at: (killed_at + ms(rng.below(spread))).saturating_sub(ms(500)),
         }
     }
 }
@@ -96,7 +96,7 @@ fn a_value_spreads_within_3_s_whenever_the_hub_dies() {
 
 #[test]
 fn rare_coincidences_do_not_delay_a_failover() {
-    for (nodes, source, killed_at, leaf, given_at) in [
+    for (nodes, source, killed_at, leaf, sent_at) in [
         // The leaf gets its first sample while the value is in flight.
         (5, 4, 1867, 2, 1683),
         // The hub acknowledges the value just before its flush.
@@ -109,7 +109,7 @@ fn rare_coincidences_do_not_delay_a_failover() {
             traffic: Traffic::OneValue(source),
             killed_at: ms(killed_at),
             leaf,
-            given_at: ms(given_at),
+            sent_at: ms(sent_at),
         };
         assert!(case.spread_time() <= BOUND, "{case:?}");
     }

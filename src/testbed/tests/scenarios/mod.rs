@@ -1,7 +1,7 @@
 //! Tests of whole clusters: restarts, partitions, bursts, slow networks, idle clusters.
 //!
-//! They run in virtual time, so their results are always the same. Each test prints its
-//! measurements and their bounds. The long tests are ignored by default:
+//! They run in virtual time, so they are deterministic. Each test prints its measurements and their
+//! bounds. The long ones are ignored by default:
 //!
 //! ```text
 //! $ cargo test --bin testbed scenarios -- --include-ignored --nocapture
@@ -47,7 +47,7 @@ const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// The number of messages, by type, and of their values.
+/// Messages by type, and the values that they carry.
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
     deltas: u64,
@@ -62,7 +62,7 @@ impl Count {
     }
 }
 
-/// An event of the network or of a client, in the cluster's queue.
+/// A network or client event in the cluster's queue.
 enum TestEvent {
     /// A line from the first node arrives at the second.
     Line(usize, usize, Vec<u8>),
@@ -76,44 +76,43 @@ struct Value {
     start: Instant,
     /// For each node, whether the value has arrived there.
     arrivals: Vec<bool>,
-    /// The time until its last arrival at a further node.
+    /// The time until it last reached a new node.
     spread_time: Duration,
 }
 
-/// A cluster on a network. It counts all messages.
-struct TestCluster {
+/// A cluster on a simulated network that counts every message.
+struct Scenario {
     cluster: Cluster<TestEvent>,
     network: Network,
-    /// The messages from each node to each other one, by `source * nodes + destination`.
+    /// The traffic on each directed link, indexed by `source * nodes + destination`.
     counts: Vec<Count>,
     /// When the last message was sent.
     last_message: Instant,
-    /// The numbers of all values: 0, 1, 2 and so on.
+    /// Every value sent so far: 0, 1, 2 and so on.
     all_values: IntervalSet,
-    /// When the first delta was sent over each link, in the same order as `counts`.
+    /// When each link carried its first delta, indexed like `counts`.
     first_deltas: Vec<Option<Instant>>,
     /// For each retransmission, the time since the first delta over the same link.
     retransmission_ages: Vec<Duration>,
     /// How often a node raised its epoch because a neighbour had seen a higher one.
     raised_epochs: usize,
-    /// The values, by number.
+    /// Indexed by value.
     values: Vec<Value>,
     rng: Rng,
 }
 
-impl TestCluster {
-    /// Creates a cluster with this mean latency.
-    fn new(nodes: usize, latency: Duration, distribution: Distribution) -> TestCluster {
-        TestCluster::with_config(nodes, latency, distribution, Config::default())
+impl Scenario {
+    /// Creates a cluster with the given mean latency.
+    fn new(nodes: usize, latency: Duration, distribution: Distribution) -> Scenario {
+        Scenario::with_config(nodes, latency, distribution, Config::default())
     }
 
-    /// Creates a cluster with these settings of the nodes.
     fn with_config(
         nodes: usize,
         latency: Duration,
         distribution: Distribution,
         config: Config,
-    ) -> TestCluster {
+    ) -> Scenario {
         let mut options = Options::new(Job::Efficient);
         (options.nodes, options.network.latency) = (nodes, latency);
         options.network.latency_dist = distribution;
@@ -121,7 +120,7 @@ impl TestCluster {
             log: Level::Debug,
             ..config
         };
-        let mut test = TestCluster {
+        let mut test = Scenario {
             cluster: Cluster::new(nodes, &config),
             network: Network::new(options.nodes, options.network, options.seed),
             counts: vec![Count::default(); nodes * nodes],
@@ -138,11 +137,11 @@ impl TestCluster {
     }
 
     /// Creates the standard cluster: 25 nodes with a constant latency of 100 ms.
-    fn standard() -> TestCluster {
-        TestCluster::new(25, ms(100), Distribution::Constant)
+    fn standard() -> Scenario {
+        Scenario::new(25, ms(100), Distribution::Constant)
     }
 
-    /// Starts a node that was killed.
+    /// Restarts a killed node.
     fn start(&mut self, node: usize) {
         self.cluster.start(node);
         self.cluster.init_one(node);
@@ -156,8 +155,7 @@ impl TestCluster {
         self.cluster.now()
     }
 
-    /// From now on clients send `rate` values a second, for `time`, each to a random one of
-    /// `nodes`.
+    /// Schedules `rate` values per second for the next `time`, each to a random one of `nodes`.
     fn add_load(&mut self, rate: u64, time: Duration, nodes: std::ops::Range<usize>) {
         let count = rate * time.as_micros() as u64 / 1_000_000;
         for step in 0..count {
@@ -167,7 +165,7 @@ impl TestCluster {
         }
     }
 
-    /// A client sends the next value to a node, unless the node is down.
+    /// Sends the next value to a node, unless it is down.
     fn send_value(&mut self, node: usize) {
         if !self.cluster.is_down(node) {
             let value = self.all_values.len() as i64;
@@ -216,7 +214,7 @@ impl TestCluster {
         }
     }
 
-    /// Notes which values arrive at a node for the first time with this message.
+    /// Records the values that reach `dest` for the first time in this message.
     fn note_arrivals(&mut self, dest: usize, line: &[u8]) {
         let json = Json::parse(line).expect("JSON");
         let message = Message::read(&json).expect("a message");
@@ -232,11 +230,14 @@ impl TestCluster {
 
     /// The longest time that a value needed to reach all nodes.
     fn longest_spread_time(&self) -> Duration {
-        let times = self.values.iter().map(|value| value.spread_time);
-        times.max().unwrap_or_default()
+        self.values
+            .iter()
+            .map(|value| value.spread_time)
+            .max()
+            .unwrap_or_default()
     }
 
-    /// Counts a message of a node, and sends it over the network.
+    /// Counts a node's message and puts it on the network.
     fn send(&mut self, src: usize, line: Vec<u8>) {
         let json = Json::parse(&line).expect("JSON");
         let message = Message::read(&json).expect("a message");
@@ -277,7 +278,7 @@ impl TestCluster {
         self.run(self.now() + time);
     }
 
-    /// Runs until there are no more events. This must be the case within ten minutes.
+    /// Runs until there are no more events, and fails if that takes over ten minutes.
     fn run_until_quiet(&mut self) {
         let limit = self.now() + secs(600);
         while self.cluster.due().is_some() {
@@ -286,7 +287,7 @@ impl TestCluster {
         }
     }
 
-    /// Runs until each of `nodes` has all of `values`. Returns the time that this took.
+    /// Runs until each of `nodes` has all of `values`, and returns how long that took.
     fn run_until_complete(&mut self, nodes: &[usize], values: &IntervalSet) -> Duration {
         let start = self.now();
         while !nodes.iter().all(|&node| self.has_all(node, values)) {
@@ -297,17 +298,16 @@ impl TestCluster {
         self.now() - start
     }
 
-    /// Whether a node has all of these values.
     fn has_all(&self, node: usize, values: &IntervalSet) -> bool {
         let own = self.cluster.node::<Broadcast>(node).workload().values();
-        // The quick comparison of the numbers is enough most of the time.
+        // The cheap length check usually settles it.
         own.len() >= values.len() && {
             let own: Vec<_> = own.ranges().collect();
             values.without(&own).is_empty()
         }
     }
 
-    /// The number of nodes that do not have all values.
+    /// Counts the nodes that lack a value.
     fn count_incomplete(&self) -> usize {
         (0..self.nodes())
             .filter(|&node| !self.has_all(node, &self.all_values))
@@ -318,8 +318,8 @@ impl TestCluster {
         (0..self.nodes()).collect()
     }
 
-    /// Counts the messages since the last [`TestCluster::reset_counts`]. `is_counted` decides by
-    /// source and destination which of them count.
+    /// Sums the traffic since [`Scenario::reset_counts`] over the (source, destination) pairs that
+    /// `is_counted` accepts.
     fn count_sent(&self, is_counted: impl Fn(usize, usize) -> bool) -> Count {
         let nodes = self.nodes();
         let mut sum = Count::default();
@@ -338,15 +338,14 @@ impl TestCluster {
         self.count_sent(|_, _| true)
     }
 
-    /// Sets the message counts to zero.
     fn reset_counts(&mut self) {
         self.counts.fill(Count::default());
     }
 }
 
-/// An idle cluster after ten seconds with 50 values a second.
-fn after_load() -> TestCluster {
-    let mut test = TestCluster::standard();
+/// An idle cluster after ten seconds at 50 values per second.
+fn after_load() -> Scenario {
+    let mut test = Scenario::standard();
     test.add_load(50, secs(10), 0..25);
     test.run_until_quiet();
     assert_eq!(test.count_incomplete(), 0);
@@ -356,10 +355,10 @@ fn after_load() -> TestCluster {
 const LEAF: usize = 7;
 const HUB: usize = 0;
 
-/// Runs these options in virtual time, and deletes the files of the run.
+/// Runs in virtual time, and deletes the run's files afterwards.
 fn run_options(options: &Options) -> RunResult {
-    let (result, _) = in_scratch_folder(|folder| {
-        let recording = Recording::create(folder).expect("a folder for the run");
+    let (result, _) = in_scratch_folder(|dir| {
+        let recording = Recording::create(dir).expect("a folder for the run");
         run_virtual(options, recording, None, false).expect("a run")
     });
     assert!(result.verdict.lost.is_empty(), "seed {}", options.seed);

@@ -1,12 +1,12 @@
-//! Partitions, and times without a hub.
+//! Partitions and hub outages.
 
 use super::*;
 use crate::test_size::full_or_reduced;
 
-/// Cuts these directions for 60 s, with 50 values a second. Returns the number of messages during
-/// the cut, and the number until the cluster is idle again.
-fn run_with_cut(nodes: usize, directions: &[(usize, usize)]) -> (u64, u64) {
-    let mut test = TestCluster::new(nodes, ms(100), Distribution::Constant);
+/// Cuts these directed links for 60 s at 50 values per second. Returns the message counts at the
+/// heal, and once the cluster is idle again.
+fn run_partition(nodes: usize, directions: &[(usize, usize)]) -> (u64, u64) {
+    let mut test = Scenario::new(nodes, ms(100), Distribution::Constant);
     test.add_load(50, secs(80), 0..nodes);
     test.run_for(secs(10));
     test.reset_counts();
@@ -19,14 +19,14 @@ fn run_with_cut(nodes: usize, directions: &[(usize, usize)]) -> (u64, u64) {
     (meanwhile, test.count_all_sent().messages())
 }
 
-/// Checks that a cut of one direction between the hub and all leaves costs at most half more
-/// messages than a cut of both directions.
-fn check_one_way_cuts(nodes: usize) {
+/// Checks that a one-way partition between the hub and its leaves costs at most 50% more messages
+/// than a two-way one.
+fn check_one_way_partitions(nodes: usize) {
     let from_hub: Vec<_> = (1..nodes).map(|leaf| (HUB, leaf)).collect();
     let to_hub: Vec<_> = (1..nodes).map(|leaf| (leaf, HUB)).collect();
-    let both = run_with_cut(nodes, &[from_hub.clone(), to_hub.clone()].concat());
+    let both = run_partition(nodes, &[from_hub.clone(), to_hub.clone()].concat());
     for (name, directions) in [("from the hub", from_hub), ("to the hub", to_hub)] {
-        let one = run_with_cut(nodes, &directions);
+        let one = run_partition(nodes, &directions);
         let ratio = one.0 as f64 / both.0 as f64;
         let total_ratio = one.1 as f64 / both.1 as f64;
         println!(
@@ -44,21 +44,21 @@ fn check_one_way_cuts(nodes: usize) {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_one_way_cut_costs_at_most_half_more_than_a_two_way_cut() {
-    check_one_way_cuts(25);
-    check_one_way_cuts(100);
+fn a_one_way_partition_costs_at_most_50_percent_more() {
+    check_one_way_partitions(25);
+    check_one_way_partitions(100);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_one_way_cut_costs_at_most_half_more_than_a_two_way_cut_with_500_nodes() {
-    check_one_way_cuts(500);
+fn a_one_way_partition_of_500_nodes_costs_at_most_50_percent_more() {
+    check_one_way_partitions(500);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn during_a_fault_all_values_soon_reach_all_connected_nodes() {
-    // The bounds for partitions into two halves, and for all other faults.
+fn values_soon_reach_all_connected_nodes_during_a_fault() {
+    // The bounds for an even split, and for every other fault.
     let halves = ms(2500);
     let others = ms(1500);
     for (tool, kind, bound) in [
@@ -101,14 +101,15 @@ fn during_a_fault_all_values_soon_reach_all_connected_nodes() {
 
 /// Both directions between the hub and each of its 24 leaves.
 fn hub_directions() -> Vec<(usize, usize)> {
-    let directions = (1..25).flat_map(|leaf| [(HUB, leaf), (leaf, HUB)]);
-    directions.collect()
+    (1..25)
+        .flat_map(|leaf| [(HUB, leaf), (leaf, HUB)])
+        .collect()
 }
 
-/// A cluster with 20 values a second, just after its hub was killed or cut off for this time. The
-/// load continues.
-fn after_hub_outage(is_killed: bool, time: Duration) -> TestCluster {
-    let mut test = TestCluster::standard();
+/// A cluster under 20 values per second whose hub has just come back after being killed or cut off
+/// for `time`.
+fn after_hub_outage(is_killed: bool, time: Duration) -> Scenario {
+    let mut test = Scenario::standard();
     let directions = hub_directions();
     test.add_load(20, secs(20) + time, 1..25);
     test.run_for(secs(5));
@@ -127,16 +128,18 @@ fn after_hub_outage(is_killed: bool, time: Duration) -> TestCluster {
 }
 
 #[test]
-fn a_backup_hub_soon_replaces_a_hub_that_is_cut_off_when_the_load_begins() {
+fn a_backup_soon_replaces_a_hub_cut_off_before_the_load_starts() {
     for idle in [0, 500, 3000] {
-        let mut test = TestCluster::standard();
+        let mut test = Scenario::standard();
         test.run_for(ms(idle));
         test.network.cut(&hub_directions());
         test.add_load(20, secs(8), 1..25);
         test.run_for(secs(8));
         let counted = ms(idle + 2000)..ms(idle + 6500);
-        let values = test.values.iter();
-        let values = values.filter(|value| counted.contains(&(value.start - Instant::ZERO)));
+        let values = test
+            .values
+            .iter()
+            .filter(|value| counted.contains(&(value.start - Instant::ZERO)));
         let time = |value: &Value| {
             let is_everywhere = value.arrivals[1..].iter().all(|arrived| *arrived);
             is_everywhere.then_some(value.spread_time)
@@ -154,7 +157,7 @@ fn while_a_lower_hub_is_down_its_idle_leaves_get_new_values() {
         hubs: Some(5),
         ..Config::default()
     };
-    let mut test = TestCluster::with_config(25, ms(100), Distribution::Constant, config);
+    let mut test = Scenario::with_config(25, ms(100), Distribution::Constant, config);
     test.add_load(20, secs(5), 0..25);
     test.run_until_quiet();
     let lower_hub = 1;
@@ -162,12 +165,12 @@ fn while_a_lower_hub_is_down_its_idle_leaves_get_new_values() {
     test.run_for(secs(1));
     test.send_value(HUB);
     test.run_for(secs(4));
-    // Only the node that is down does not have the value.
+    // Only the dead node lacks the value.
     assert_eq!(test.count_incomplete(), 1);
 }
 
 #[test]
-fn ten_seconds_after_the_hub_answers_again_all_backup_links_are_closed() {
+fn backup_links_close_within_10_s_of_the_hubs_return() {
     for is_killed in [false, true] {
         let mut test = after_hub_outage(is_killed, secs(8));
         let is_between_leaves = |src, dest| src != HUB && dest != HUB;
@@ -187,15 +190,20 @@ fn ten_seconds_after_the_hub_answers_again_all_backup_links_are_closed() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn after_ten_minutes_without_its_leaves_the_hub_has_all_values_within_3_s() {
-    let mut test = TestCluster::standard();
+fn the_hub_catches_up_within_3_s_of_a_ten_minute_partition() {
+    let mut test = Scenario::standard();
     let directions = hub_directions();
     test.add_load(50, secs(620), 1..25);
     test.run_for(secs(5));
     test.network.cut(&directions);
     test.run_for(secs(600));
-    let links = test.cluster.nodes().iter().flat_map(|node| node.links());
-    let waiting: u64 = links.map(|(_, link)| link.nxt - link.una).sum();
+    let waiting: u64 = test
+        .cluster
+        .nodes()
+        .iter()
+        .flat_map(|node| node.links())
+        .map(|(_, link)| link.nxt - link.una)
+        .sum();
     let values = test.all_values.clone();
     test.network.heal(&directions);
     let mut time = 0;
@@ -212,8 +220,8 @@ fn after_ten_minutes_without_its_leaves_the_hub_has_all_values_within_3_s() {
 }
 
 #[test]
-fn while_the_hub_is_down_a_leaf_of_an_idle_cluster_probes_its_backup_hub_five_times_a_minute() {
-    let mut test = TestCluster::standard();
+fn an_idle_leaf_probes_its_backup_hub_five_times_a_minute() {
+    let mut test = Scenario::standard();
     test.add_load(20, secs(15), 1..25);
     test.run_for(secs(5));
     test.cluster.kill(HUB, 0);
@@ -232,7 +240,7 @@ fn while_the_hub_is_down_a_leaf_of_an_idle_cluster_probes_its_backup_hub_five_ti
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn over_many_runs_the_median_recovery_from_a_partition_takes_at_most_750_ms() {
+fn median_recovery_from_a_partition_takes_at_most_750_ms() {
     let mut kinds: BTreeMap<&str, Vec<Duration>> = BTreeMap::new();
     for seed in 1..=full_or_reduced(600, 30) {
         let mut options = Options::new(Job::Partition);

@@ -1,4 +1,4 @@
-//! The partitions of the challenges and of `test` expose a node that never retries.
+//! The partitions in the challenges and in `test` must expose a node that never retries.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -73,7 +73,7 @@ fn parse(job: Job, args: &str) -> Options {
 }
 
 fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> RunResult {
-    in_scratch_folder(|folder| run(Recording::create(folder).expect("a directory")).0)
+    in_scratch_folder(|dir| run(Recording::create(dir).expect("a directory")).0)
 }
 
 fn run_built_in(options: &Options) -> RunResult {
@@ -160,7 +160,7 @@ fn an_explicit_seed_is_kept_even_if_it_separates_no_nodes() {
 }
 
 #[test]
-fn a_run_that_separates_nodes_counts_its_partitions_and_has_no_warning() {
+fn a_run_that_separates_nodes_counts_partitions_and_does_not_warn() {
     let result = run_built_in(&parse(Job::Test, TEST).nth_run(0));
     assert!(!has_warning(&result, "no partition"));
     assert!(
@@ -178,8 +178,11 @@ fn the_verdict_counts_the_partitions_in_the_table() {
         is_verbose: false,
         ..Layout::FILE
     });
-    let rows = text.lines().skip(1).take_while(|row| !row.is_empty());
-    let count = rows.count();
+    let count = text
+        .lines()
+        .skip(1)
+        .take_while(|row| !row.is_empty())
+        .count();
     assert!(result.counts.separations < count, "no ring: {text}");
     assert!(
         text.contains(&format!("despite {count} partitions")),

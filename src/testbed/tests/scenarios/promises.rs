@@ -1,14 +1,14 @@
-//! The promise: the time within which a value reaches all nodes.
+//! The latency target: how soon a value must reach every node.
 
 use super::*;
 use crate::test_size::full_or_reduced;
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_first_values_of_an_idle_cluster_keep_the_promise_also_during_the_first_digests() {
+fn first_values_meet_the_target_during_the_initial_digests() {
     for (node, after) in [(HUB, 2000), (LEAF, 2000), (LEAF, 900)] {
         for first in (700..4500).step_by(50) {
-            let mut test = TestCluster::standard();
+            let mut test = Scenario::standard();
             test.run_for(ms(first));
             for (node, wait) in [(node, after), (3, 0)] {
                 let mut values = IntervalSet::new();
@@ -24,7 +24,7 @@ fn the_first_values_of_an_idle_cluster_keep_the_promise_also_during_the_first_di
 }
 
 #[test]
-fn a_promise_above_a_second_is_kept_from_the_start_with_any_latency_and_several_hubs() {
+fn a_long_target_is_met_from_the_start_on_slow_networks() {
     for (latency, hubs, within) in [
         (100, 5, 2663),
         (450, 5, 5000),
@@ -48,7 +48,7 @@ fn a_promise_above_a_second_is_kept_from_the_start_with_any_latency_and_several_
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn with_5_percent_loss_99_of_100_values_reach_all_nodes_within_a_second() {
+fn p99_latency_is_under_a_second_with_5_percent_loss() {
     for seed in 1..=20 {
         let mut options = Options::new(Job::Efficient);
         (options.network.loss, options.seed) = (0.05, seed);
@@ -60,13 +60,12 @@ fn with_5_percent_loss_99_of_100_values_reach_all_nodes_within_a_second() {
     }
 }
 
-/// The number of seeds with which the late values are counted. Of some 40 000 values about 35 are
-/// late, so one or two more do not decide.
+/// Enough seeds for about 35 late values in 40,000, so that one or two more do not decide the test.
 const SEEDS: u64 = 40;
 
-/// Runs `efficient` with [`SEEDS`] seeds and this promise, on machines that stall, and with the delays
-/// of a JVM. Returns the messages per operation, the number of late values, the number of all
-/// values, and the longest latency in milliseconds.
+/// Runs `efficient` with [`SEEDS`] seeds, on stalling machines with JVM-like delays. Returns the
+/// messages per operation, the late and total value counts, and the longest latency in
+/// milliseconds.
 fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
     let (mut messages, mut late, mut values, mut longest) = (0.0, 0, 0, 0);
     for seed in 1..=SEEDS {
@@ -101,7 +100,7 @@ fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn on_stalling_machines_at_most_one_value_in_a_thousand_is_late_and_by_50_ms_at_most() {
+fn stalls_make_at_most_one_value_in_1000_late_by_up_to_50_ms() {
     let mut violations = Vec::new();
     for (within, bound) in [(400, 1.70), (585, 1.10), (1700, 0.39)] {
         let (messages, late, values, longest) = run_on_stalling_machines(within);
@@ -117,15 +116,15 @@ fn on_stalling_machines_at_most_one_value_in_a_thousand_is_late_and_by_50_ms_at_
     assert!(violations.is_empty(), "{violations:#?}");
 }
 
-/// Runs a cluster whose load changes between 5 and 500 values a second. Returns the longest time
-/// that a value needed to reach all nodes.
+/// Varies the load between 5 and 500 values per second, and returns the longest time that a value
+/// took to reach every node.
 fn run_changing_load(nodes: usize, hubs: usize, within: Duration) -> Duration {
     let config = Config {
         within,
         hubs: Some(hubs),
         ..Config::default()
     };
-    let mut test = TestCluster::with_config(nodes, ms(100), Distribution::Constant, config);
+    let mut test = Scenario::with_config(nodes, ms(100), Distribution::Constant, config);
     for (rate, time) in [
         (5, 20),
         (500, 10),
@@ -143,12 +142,12 @@ fn run_changing_load(nodes: usize, hubs: usize, within: Duration) -> Duration {
     test.longest_spread_time()
 }
 
-/// Checks that clusters keep their promises while the load changes. Each entry has the number of
-/// nodes, the number of hubs, and the promises in milliseconds.
-fn check_promises(clusters: &[(usize, usize, &[u64])]) {
+/// Checks that each cluster meets its targets under changing load. An entry is the node count, the
+/// hub count and the targets in milliseconds.
+fn check_targets(clusters: &[(usize, usize, &[u64])]) {
     let mut violations = Vec::new();
-    for &(nodes, hubs, promises) in clusters {
-        for &within in promises {
+    for &(nodes, hubs, targets) in clusters {
+        for &within in targets {
             let longest = run_changing_load(nodes, hubs, ms(within));
             println!("{nodes} nodes, {hubs} hubs, within {within} ms: {longest:?}");
             if longest > ms(within) {
@@ -161,31 +160,31 @@ fn check_promises(clusters: &[(usize, usize, &[u64])]) {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_promise_holds_while_the_load_changes() {
-    check_promises(&[(25, 1, &[250, 350, 400, 600, 1700])]);
+fn the_target_is_met_under_changing_load() {
+    check_targets(&[(25, 1, &[250, 350, 400, 600, 1700])]);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_promise_holds_under_several_hubs_while_the_load_changes() {
-    check_promises(&[(100, 5, &[450, 500, 700, 1000, 1700])]);
+fn several_hubs_meet_the_target_under_changing_load() {
+    check_targets(&[(100, 5, &[450, 500, 700, 1000, 1700])]);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_promise_holds_under_any_number_of_hubs_while_the_load_changes() {
-    let promises = &[450, 500, 700, 1000, 1700];
+fn any_number_of_hubs_meets_the_target_under_changing_load() {
+    let targets = &[450, 500, 700, 1000, 1700];
     let clusters: &[(_, _, &[_])] = &[
-        (25, 2, promises),
-        (25, 3, promises),
-        (25, 24, promises),
-        (100, 2, promises),
-        (100, 10, promises),
-        (100, 32, promises),
+        (25, 2, targets),
+        (25, 3, targets),
+        (25, 24, targets),
+        (100, 2, targets),
+        (100, 10, targets),
+        (100, 32, targets),
         (500, 1, &[250, 300, 400, 1700]),
         (500, 22, &[450, 600, 1000]),
         (1000, 1, &[400]),
         (1000, 32, &[600]),
     ];
-    check_promises(full_or_reduced(clusters, &clusters[..4]));
+    check_targets(full_or_reduced(clusters, &clusters[..4]));
 }

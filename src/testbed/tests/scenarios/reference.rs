@@ -1,5 +1,4 @@
-//! The reference page of the workloads (`src/docs/workloads.md`) must say what the clients send and
-//! expect. This holds each row of its tables against a run.
+//! Checks the tables in `src/docs/workloads.md` against what clients really send and expect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,29 +13,32 @@ use hubcast::workload::Name;
 
 const PAGE: &str = include_str!("../../../docs/workloads.md");
 
-/// The fields of each type of message.
+/// The fields of each message type.
 type Types = BTreeMap<String, BTreeSet<String>>;
 
-/// The names in backticks. An example, which also has quotes or brackets, is no name.
+/// The names in backticks, skipping examples, which contain quotes or brackets.
 fn code_words(text: &str) -> BTreeSet<String> {
     let words = text.split('`').skip(1).step_by(2);
     let is_name = |word: &&str| !word.contains(['"', '[', '{']);
     words.filter(is_name).map(String::from).collect()
 }
 
-/// The cells of all rows in the section with this heading.
+/// The table rows under this heading, split into cells.
 fn rows(heading: &str) -> Vec<Vec<&'static str>> {
-    let section = PAGE.split("\n## ").find(|part| part.starts_with(heading));
-    let section = section.unwrap_or_else(|| panic!("no section '{heading}'"));
+    let section = PAGE
+        .split("\n## ")
+        .find(|part| part.starts_with(heading))
+        .unwrap_or_else(|| panic!("no section '{heading}'"));
     let rows = section.lines().filter(|line| line.starts_with("| "));
     let cells = |row: &'static str| row.trim_matches('|').split('|').map(str::trim).collect();
     rows.skip(1).map(cells).collect()
 }
 
-/// The requests and replies of a workload, as the page says it.
+/// A workload's requests and replies, as documented.
 fn types_on_page(workload: &str) -> Types {
-    let rows = rows("Requests and replies").into_iter();
-    let rows = rows.filter(|row| code_words(row[0]).contains(workload));
+    let rows = rows("Requests and replies")
+        .into_iter()
+        .filter(|row| code_words(row[0]).contains(workload));
     let mut types = Types::new();
     for row in rows {
         for (kind, fields) in [(row[1], row[2]), (row[3], row[4])] {
@@ -60,11 +62,11 @@ fn types_in_run(workload: Name) -> Types {
         ..Options::new(Job::Workload)
     };
     let options = options.with(&[]).expect("options");
-    let recording = in_scratch_folder(|folder| {
-        let recording = Recording::create(folder).expect("a folder for the run");
+    let recording = in_scratch_folder(|dir| {
+        let recording = Recording::create(dir).expect("a folder for the run");
         let (_, mut recording) = run_virtual(&options, recording, None, false).expect("a run");
         recording.flush().expect("a disk");
-        std::fs::read_to_string(folder.join("messages.jsonl")).expect("a recording")
+        std::fs::read_to_string(dir.join("messages.jsonl")).expect("a recording")
     });
     let load = options.create_load();
     let mut types = Types::new();
@@ -78,33 +80,33 @@ fn types_in_run(workload: Name) -> Types {
         let Some(index) = kinds.clone().position(|known| Some(*known) == kind) else {
             continue;
         };
-        let members = body.and_then(Json::as_object).unwrap_or_default().iter();
-        let names = members.map(|(name, _)| name.to_string());
-        let names = names.filter(|name| !["type", "msg_id"].contains(&name.as_str()));
+        let names = body
+            .and_then(Json::as_object)
+            .unwrap_or_default()
+            .iter()
+            .map(|(name, _)| name.to_string())
+            .filter(|name| !["type", "msg_id"].contains(&name.as_str()));
         let kind = load.kinds()[index];
         types.entry(kind.into()).or_default().extend(names);
-        let answer = load
-            .answer_fields(index)
-            .iter()
-            .map(|name| name.to_string());
+        let fields = load.reply_fields(index).iter().map(|name| name.to_string());
         types
             .entry(format!("{kind}_ok"))
             .or_default()
-            .extend(answer);
+            .extend(fields);
     }
     types
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_page_of_the_workloads_has_each_request_and_reply_with_its_fields() {
+fn the_reference_lists_each_request_and_reply_with_its_fields() {
     for (name, workload) in Name::ALL {
         assert_eq!(types_on_page(name), types_in_run(workload), "{name}");
     }
 }
 
 #[test]
-fn the_page_of_the_workloads_has_each_error_code_with_its_meaning() {
+fn the_reference_lists_each_error_code_with_its_meaning() {
     let rows = rows("Errors");
     let expected = ERRORS.map(|error| {
         let is_definite = if error.is_definite { "yes" } else { "no" };
@@ -114,8 +116,9 @@ fn the_page_of_the_workloads_has_each_error_code_with_its_meaning() {
             is_definite.into(),
         ]
     });
-    let shown = rows.iter().filter(|row| row[0].parse::<i64>().is_ok());
-    let shown: Vec<_> = shown
+    let shown: Vec<_> = rows
+        .iter()
+        .filter(|row| row[0].parse::<i64>().is_ok())
         .map(|row| [row[0], row[1], row[2]].map(String::from))
         .collect();
     assert_eq!(shown, expected);

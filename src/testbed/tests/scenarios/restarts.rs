@@ -1,9 +1,9 @@
-//! Restarts: the time until all nodes have all values, and the messages that this takes.
+//! How long recovery from a restart takes, and how many messages it costs.
 
 use super::*;
 
 #[test]
-fn in_an_idle_cluster_a_restarted_node_has_all_values_within_2500_ms() {
+fn a_restarted_node_catches_up_within_2500_ms_when_idle() {
     for (name, node) in [("leaf", LEAF), ("hub", HUB)] {
         for age in [5, 600] {
             let mut test = after_load();
@@ -31,18 +31,17 @@ fn in_an_idle_cluster_a_restarted_node_has_all_values_within_2500_ms() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn in_a_busy_cluster_a_restarted_node_has_all_values_within_1_s() {
+fn a_restarted_node_catches_up_within_1_s_under_load() {
     for (name, node) in [("leaf", LEAF), ("hub", HUB)] {
         let mut worst = Duration::ZERO;
         for down in [200, 1000, 3000, 5000, 5500, 6000, 20_000] {
-            let mut test = TestCluster::standard();
+            let mut test = Scenario::standard();
             test.add_load(50, secs(60), 1..25);
             test.run_for(secs(10));
             test.cluster.kill(node, 0);
             test.run_for(ms(down));
             test.start(node);
-            // These are all values at the time of the restart. If the hub restarts, some of them
-            // are only on one leaf.
+            // If the hub is the one restarting, some of these values exist only on one leaf.
             let values = test.all_values.clone();
             let time = test.run_until_complete(&[node], &values);
             let all = test.run_until_complete(&test.all_nodes(), &values);
@@ -97,7 +96,7 @@ fn values_that_only_a_restarted_node_has_reach_all_others() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn after_restarts_of_a_leaf_and_the_hub_all_nodes_have_all_values() {
+fn the_cluster_converges_after_a_leaf_and_the_hub_restart() {
     for is_busy in [false, true] {
         for is_hub_first in [false, true] {
             for gap in [0, 100, 1000, 4000] {
@@ -131,13 +130,13 @@ fn after_restarts_of_a_leaf_and_the_hub_all_nodes_have_all_values() {
     }
 }
 
-/// The time on the nodes' clocks at the beginning. Unit: microseconds.
+/// The nodes' initial clock reading, in microseconds.
 const CLOCK: u64 = 1_700_000_000_000_000;
 
-/// The time after the clocks were set back. Unit: microseconds.
+/// The reading after the clocks are set back, in microseconds.
 const SET_BACK: u64 = 1_600_000_000_000_000;
 
-/// The journals of the restarted nodes.
+/// What happens to the restarted nodes' journals.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Journals {
     None,
@@ -145,9 +144,8 @@ enum Journals {
     Lost,
 }
 
-/// Restarts these nodes, with clocks that were set back. If `has_new_value` is true, the first one
-/// gets a new value at once. Returns the time until all nodes have all values, and how many epochs
-/// were raised.
+/// Restarts `nodes` with their clocks set back. With `has_new_value`, the first one immediately
+/// gets a new value. Returns the time to converge and the number of epochs raised.
 fn restart_with_earlier_clocks(
     nodes: &[usize],
     journals: Journals,
@@ -159,7 +157,7 @@ fn restart_with_earlier_clocks(
         data_dir: (journals != Journals::None).then(|| "memory".into()),
         ..Config::default()
     };
-    let mut test = TestCluster::with_config(25, ms(100), Distribution::Constant, config);
+    let mut test = Scenario::with_config(25, ms(100), Distribution::Constant, config);
     test.add_load(50, secs(10), 0..25);
     test.run_until_quiet();
     if is_busy {
@@ -193,7 +191,7 @@ fn restart_with_earlier_clocks(
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn after_a_restart_with_a_clock_set_back_all_nodes_have_all_values_within_2500_ms() {
+fn the_cluster_converges_within_2500_ms_after_a_clock_is_set_back() {
     for nodes in [&[LEAF][..], &[HUB], &[LEAF, HUB]] {
         for journals in [Journals::None, Journals::Kept, Journals::Lost] {
             for (is_busy, has_new_value) in
@@ -209,8 +207,8 @@ fn after_a_restart_with_a_clock_set_back_all_nodes_have_all_values_within_2500_m
                      {raised_epochs} epochs raised"
                 );
                 assert!(time <= ms(2500), "{case}: {time:?}");
-                // If the hub restarts, too, it has not seen the leaf's last incarnation. So only
-                // one epoch is raised.
+                // A hub that also restarts has forgotten the leaf's last incarnation, so only one
+                // epoch is raised.
                 let expected = usize::from(journals != Journals::Kept);
                 assert_eq!(raised_epochs, expected, "{case}");
             }
@@ -220,7 +218,7 @@ fn after_a_restart_with_a_clock_set_back_all_nodes_have_all_values_within_2500_m
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn no_value_of_a_leaf_is_lost_whenever_the_hub_is_killed() {
+fn no_leaf_value_is_lost_whenever_the_hub_is_killed() {
     let mut worst = Duration::ZERO;
     for has_old_values in [false, true] {
         for kill_time in (0..2600).step_by(50) {
@@ -228,7 +226,7 @@ fn no_value_of_a_leaf_is_lost_whenever_the_hub_is_killed() {
                 let mut test = if has_old_values {
                     after_load()
                 } else {
-                    TestCluster::standard()
+                    Scenario::standard()
                 };
                 for _ in 0..30 {
                     test.send_value(LEAF);
@@ -250,9 +248,9 @@ fn no_value_of_a_leaf_is_lost_whenever_the_hub_is_killed() {
     assert!(worst <= ms(4500), "{worst:?}");
 }
 
-/// An idle cluster in which all nodes have the same 100 000 values.
-fn with_100_000_values() -> TestCluster {
-    let mut test = TestCluster::standard();
+/// An idle cluster in which every node has the same 100,000 values.
+fn with_100_000_values() -> Scenario {
+    let mut test = Scenario::standard();
     for _ in 0..100_000 {
         test.send_value(HUB);
     }
@@ -281,12 +279,13 @@ fn after_a_restart_nodes_exchange_only_missing_values() {
             let time = test.run_until_complete(&[node], &values);
             test.run_until_quiet();
             assert_eq!(test.count_incomplete(), 0);
-            // The values in the messages to the restarted node, and in those to the others.
             let to_node = test.count_sent(|_, dest| dest == node).values;
             let to_others = test.count_sent(|_, dest| dest != node).values;
             let total = test.all_values.len();
-            let others = (0..25).filter(|&other| other != node);
-            let needed: u64 = others.map(|other| total - before[other]).sum();
+            let needed: u64 = (0..25)
+                .filter(|&other| other != node)
+                .map(|other| total - before[other])
+                .sum();
             println!(
                 "{name}, busy {is_busy}: {to_node} values to it, {:.3} times {total} (bound 1.1)",
                 to_node as f64 / total as f64,

@@ -1,11 +1,11 @@
-//! The number of messages: bursts, slow networks, idle clusters.
+//! Message counts for bursts, slow networks and idle clusters.
 
 use super::*;
 
-/// A leaf gets 100 000 values at once. Returns the number of values in all messages, and the time
-/// until all nodes have all values.
+/// Sends a leaf 100,000 values at once. Returns the number of values transmitted, and the time to
+/// converge.
 fn run_burst(distribution: Distribution) -> (u64, Duration) {
-    let mut test = TestCluster::new(25, ms(100), distribution);
+    let mut test = Scenario::new(25, ms(100), distribution);
     for _ in 0..100_000 {
         test.send_value(LEAF);
     }
@@ -17,7 +17,7 @@ fn run_burst(distribution: Distribution) -> (u64, Duration) {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_burst_of_100_000_values_costs_little_more_if_messages_are_reordered() {
+fn reordering_adds_little_to_the_cost_of_a_burst() {
     let (min, constant) = run_burst(Distribution::Constant);
     let (sent, time) = run_burst(Distribution::Uniform);
     let ratio = sent as f64 / min as f64;
@@ -32,8 +32,8 @@ fn a_burst_of_100_000_values_costs_little_more_if_messages_are_reordered() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn with_up_to_2_s_of_latency_10_000_values_a_second_need_few_retransmissions() {
-    let mut test = TestCluster::new(25, secs(1), Distribution::Uniform);
+fn heavy_load_with_2_s_of_jitter_needs_few_retransmissions() {
+    let mut test = Scenario::new(25, secs(1), Distribution::Uniform);
     test.add_load(10_000, secs(10), 1..25);
     test.run_for(secs(10));
     let values = test.all_values.clone();
@@ -53,15 +53,15 @@ fn with_up_to_2_s_of_latency_10_000_values_a_second_need_few_retransmissions() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn with_a_constant_latency_there_are_no_retransmissions_even_on_a_slow_network() {
+fn constant_latency_causes_no_retransmissions_however_high() {
     let mut failed = Vec::new();
     for latency in [10, 100, 300, 1000, 2000] {
-        let mut test = TestCluster::new(25, ms(latency), Distribution::Constant);
+        let mut test = Scenario::new(25, ms(latency), Distribution::Constant);
         test.add_load(50, secs(30), 0..25);
         test.run_until_quiet();
         assert_eq!(test.count_incomplete(), 0);
-        // The ack of the first delta takes a round trip and the ack delay. The ack of the items
-        // that were sent meanwhile takes as long again.
+        // Acknowledging the first delta takes a round trip plus the ack delay. Acknowledging the
+        // items sent in the meantime takes as long again.
         let early = ms(latency) * 4 + secs(1);
         let late = test
             .retransmission_ages
@@ -82,9 +82,9 @@ fn with_a_constant_latency_there_are_no_retransmissions_even_on_a_slow_network()
 }
 
 #[test]
-fn an_idle_cluster_sends_only_its_first_digests_and_a_busy_one_sends_none() {
+fn only_an_idle_cluster_sends_digests_and_only_at_the_start() {
     for latency in [10, 100, 1000] {
-        let mut test = TestCluster::new(25, ms(latency), Distribution::Constant);
+        let mut test = Scenario::new(25, ms(latency), Distribution::Constant);
         test.run_until_quiet();
         let sent = test.count_all_sent();
         println!(
@@ -94,14 +94,14 @@ fn an_idle_cluster_sends_only_its_first_digests_and_a_busy_one_sends_none() {
         assert!(test.cluster.due().is_none());
         let nodes = test.cluster.nodes();
         assert!(nodes.iter().all(|node| node.poll_timeout().is_none()));
-        // Each end of a link sends a digest, and each answers. An unmeasured link waits for 1.25 s.
-        // If the answer takes longer, the leaves search for a backup hub until it arrives, and a
-        // second round trip confirms that the network is slow.
+        // Both ends of a link send a digest, and both reply. An unmeasured link waits 1.25 s. If
+        // the reply takes longer, the leaves look for a backup hub until it arrives, and a second
+        // round trip confirms that the network is slow.
         let (bound, trips) = if latency * 2 > 1250 { (45, 3) } else { (4, 2) };
         assert!(sent.messages() <= bound * 24, "{sent:?}");
         assert!(test.last_message <= Instant::ZERO + secs(1) + ms(latency) * 2 * trips);
     }
-    let mut test = TestCluster::standard();
+    let mut test = Scenario::standard();
     test.add_load(50, secs(20), 0..25);
     test.run_until_quiet();
     println!("with load: {:?}", test.count_all_sent());

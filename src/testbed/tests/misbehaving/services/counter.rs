@@ -1,37 +1,36 @@
-//! Solutions of challenge 4: counters in `seq-kv`.
+//! Solutions to challenge 4: counters in `seq-kv`.
 
 use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start};
-use crate::tests::misbehaving::Mistake::Program;
+use crate::tests::misbehaving::Bug::Program;
 use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
 
-/// A shorter run of challenge 4. Some nodes read their sum only now and then, and need a quiet
-/// phase.
+/// A shortened challenge 4. It needs a quiet phase, because some nodes only poll their sum.
 const CHALLENGE_4: &str = "workload g-counter --node-count 3 --rate 100 --latency 0 \
                            --time-limit 3 --quiet 3 --nemesis partition --nemesis-interval 0.5";
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "adds to one sum in seq-kv, and reads it now and then",
-        mistake: Program(|| start(Counter::new(Variant::OneKey))),
+        bug: Program(|| start(Counter::new(Variant::OneKey))),
         runs: &[strict(Pass, ALL, CHALLENGE_4, VALID)],
     },
     Case {
         behaviour: "has a sum of its own in seq-kv, and reads all sums now and then",
-        mistake: Program(|| start(Counter::new(Variant::KeyPerNode))),
+        bug: Program(|| start(Counter::new(Variant::KeyPerNode))),
         runs: &[strict(Pass, ALL, CHALLENGE_4, VALID)],
     },
     Case {
         behaviour: "adds to one sum in seq-kv, and writes before it reads it",
-        mistake: Program(|| start(Counter::new(Variant::WriteBeforeRead))),
+        bug: Program(|| start(Counter::new(Variant::WriteBeforeRead))),
         runs: &[strict(Pass, ALL, CHALLENGE_4, VALID)],
     },
     Case {
         behaviour: "reads its sum from seq-kv only when a client requests it",
-        mistake: Program(|| start(Counter::new(Variant::ReadOnRequest))),
+        bug: Program(|| start(Counter::new(Variant::ReadOnRequest))),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -45,7 +44,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "treats a failed cas as a successful one",
-        mistake: Program(|| start(Counter::new(Variant::IgnoreFailedCas))),
+        bug: Program(|| start(Counter::new(Variant::IgnoreFailedCas))),
         runs: &[strict(
             Fail,
             ALL,
@@ -59,7 +58,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "reads the sum and writes a new one, without a cas",
-        mistake: Program(|| start(Counter::new(Variant::BlindWrite))),
+        bug: Program(|| start(Counter::new(Variant::BlindWrite))),
         runs: &[strict(
             Fail,
             ALL,
@@ -73,7 +72,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "uses a service that does not exist",
-        mistake: Program(|| start(Counter::new(Variant::UnknownService))),
+        bug: Program(|| start(Counter::new(Variant::UnknownService))),
         runs: &[strict(
             Fail,
             ALL,
@@ -84,7 +83,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn solutions_of_challenge_4_get_their_verdicts() {
+fn solutions_to_challenge_4_get_their_verdicts() {
     check(CASES);
 }
 
@@ -95,25 +94,25 @@ fn a_failure_of_challenge_4_fits_on_one_screen() {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Variant {
-    /// All nodes change one sum by `cas`, and read it now and then.
+    /// All nodes update one sum with `cas`, and poll it.
     OneKey,
-    /// Each node writes a sum of its own. A node reads all sums now and then, and adds them up.
+    /// Each node writes its own sum, and polls and adds up everyone's.
     KeyPerNode,
-    /// As `OneKey`, and the node writes something new before each read, to get the newest state.
+    /// Like `OneKey`, but writes a fresh value before each read to get the latest state.
     WriteBeforeRead,
-    /// As `OneKey`, but the node reads the sum only when a client requests it.
+    /// Like `OneKey`, but reads the sum only when a client asks.
     ReadOnRequest,
-    /// As `WriteBeforeRead`, but a `cas` that failed counts as one that succeeded.
+    /// Like `WriteBeforeRead`, but treats a failed `cas` as a success.
     IgnoreFailedCas,
-    /// As `WriteBeforeRead`, but with a read and a write instead of a `cas`.
+    /// Like `WriteBeforeRead`, but uses a read and a write instead of `cas`.
     BlindWrite,
-    /// As `WriteBeforeRead`, but with a service that does not exist.
+    /// Like `WriteBeforeRead`, but calls a service that does not exist.
     UnknownService,
 }
 
 struct Counter {
     variant: Variant,
-    /// The sums that the node has read or written last, by key.
+    /// The sum last read or written under each key.
     sums: BTreeMap<String, i64>,
 }
 
@@ -152,7 +151,7 @@ impl Counter {
         self.sums.insert("sum".into(), int(&before) + delta);
     }
 
-    /// Returns the sum that a client gets.
+    /// Returns the sum to report to a client.
     async fn read(&mut self, node: &mut Node) -> i64 {
         match self.variant {
             Variant::OneKey | Variant::KeyPerNode => {}
@@ -163,7 +162,7 @@ impl Counter {
             | Variant::IgnoreFailedCas
             | Variant::BlindWrite
             | Variant::UnknownService => {
-                // After a write of something new even `seq-kv` shows this node the newest state.
+                // A fresh write forces even `seq-kv` to show this node the latest state.
                 let (key, unique) = (format!("barrier-{}", node.name), node.last_id);
                 node.write("seq-kv", &key, &Json::Int(unique)).await;
                 self.refresh(node).await;
@@ -174,7 +173,7 @@ impl Counter {
 }
 
 impl Solution for Counter {
-    async fn answer(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String> {
+    async fn handle(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String> {
         match field(request, "type").as_str()? {
             "add" => {
                 self.add(node, int(field(request, "delta"))).await;

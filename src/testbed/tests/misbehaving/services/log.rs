@@ -1,31 +1,31 @@
-//! Solutions of challenge 5b: logs in `lin-kv`.
+//! Solutions to challenge 5b: logs in `lin-kv`.
 
 use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start, text};
-use crate::tests::misbehaving::Mistake::Program;
+use crate::tests::misbehaving::Bug::Program;
 use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
 
-/// A shorter run of challenge 5b.
+/// A shortened challenge 5b.
 const CHALLENGE_5B: &str = "workload kafka --node-count 2 --concurrency 2n --rate 1000 \
                             --latency 0 --time-limit 2";
 
 const CASES: &[Case] = &[
     Case {
         behaviour: "has a key in lin-kv for each entry of a log",
-        mistake: Program(|| start(Log::new(Variant::KeyPerEntry))),
+        bug: Program(|| start(Log::new(Variant::KeyPerEntry))),
         runs: &[strict(Pass, ALL, CHALLENGE_5B, VALID)],
     },
     Case {
         behaviour: "has a key in lin-kv for each log",
-        mistake: Program(|| start(Log::new(Variant::KeyPerLog))),
+        bug: Program(|| start(Log::new(Variant::KeyPerLog))),
         runs: &[strict(Pass, ALL, CHALLENGE_5B, VALID)],
     },
     Case {
         behaviour: "ignores a message with the same number as one in another log",
-        mistake: Program(|| start(Log::new(Variant::IgnoreRepeatedNumbers))),
+        bug: Program(|| start(Log::new(Variant::IgnoreRepeatedNumbers))),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -35,11 +35,11 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "reads a log and writes a longer one, without a cas",
-        mistake: Program(|| start(Log::new(Variant::BlindWrite))),
+        bug: Program(|| start(Log::new(Variant::BlindWrite))),
         runs: &[maelstrom(
             Fail,
             ALL,
-            // Without any latency no other node is between the read and the write.
+            // With zero latency, no other node could get between the read and the write.
             "workload kafka --node-count 2 --concurrency 2n --rate 200 --time-limit 2",
             &[
                 "was assigned twice: to messages ",
@@ -52,7 +52,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn solutions_of_challenge_5b_get_their_verdicts() {
+fn solutions_to_challenge_5b_get_their_verdicts() {
     check(CASES);
 }
 
@@ -61,24 +61,24 @@ fn a_failure_of_challenge_5b_fits_on_one_screen() {
     crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
 }
 
-/// The maximum number of entries that a reply to a poll has for each key, if each entry has a key.
+/// The most entries per log that a poll returns with `KeyPerEntry`.
 const PAGE: i64 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Variant {
-    /// `cas` assigns the next offset of a log. Each entry has a key of its own.
+    /// Each entry has its own key, and `cas` assigns the offsets.
     KeyPerEntry,
-    /// A log is one value, to which `cas` appends.
+    /// Each log is a single value, extended with `cas`.
     KeyPerLog,
-    /// As `KeyPerLog`, but a message is ignored if any log has had its number.
+    /// Like `KeyPerLog`, but ignores a message that any log has already seen.
     IgnoreRepeatedNumbers,
-    /// As `KeyPerLog`, but with a read and a write instead of a `cas`.
+    /// Like `KeyPerLog`, but uses a read and a write instead of `cas`.
     BlindWrite,
 }
 
 struct Log {
     variant: Variant,
-    /// The offset for a message whose number the node has had before, by message.
+    /// The offset to return for each message seen before.
     repeated: BTreeMap<String, i64>,
 }
 
@@ -94,7 +94,7 @@ impl Log {
         }
     }
 
-    /// Appends a message to a log. Returns its offset.
+    /// Appends a message and returns its offset.
     async fn append(&mut self, node: &mut Node, key: &str, message: &Json<'static>) -> i64 {
         if self.variant == Variant::IgnoreRepeatedNumbers {
             if let Some(offset) = self.repeated.get(&message.to_string()) {
@@ -130,7 +130,7 @@ impl Log {
         offset
     }
 
-    /// Returns the entries from these offsets on, by key.
+    /// Returns each log's entries, starting at the given offset.
     async fn poll(&self, node: &mut Node, offsets: &Json<'static>) -> Json<'static> {
         let offsets = offsets.as_object().unwrap_or(&[]);
         let offsets: Vec<(String, i64)> = offsets
@@ -146,22 +146,25 @@ impl Log {
     }
 }
 
-/// Returns the entries from these offsets on, if each log is one value.
+/// Polls logs that are stored as one value each.
 async fn read_logs(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Json<'static>>> {
     let keys = offsets.iter().map(|(key, _)| format!("log/{key}"));
     let logs = node.read("lin-kv", &keys.collect::<Vec<_>>()).await;
-    let logs = logs.iter().zip(offsets).map(|(log, (_, from))| {
-        let log = log.as_array().unwrap_or(&[]).iter().cloned();
-        let entries = (0..).zip(log).filter(|(offset, _)| offset >= from);
-        entries
-            .map(|(offset, message)| pair(offset, message))
-            .collect()
-    });
-    logs.collect()
+    logs.iter()
+        .zip(offsets)
+        .map(|(log, (_, from))| {
+            let log = log.as_array().unwrap_or(&[]).iter().cloned();
+            (0..)
+                .zip(log)
+                .filter(|(offset, _)| offset >= from)
+                .map(|(offset, message)| pair(offset, message))
+                .collect()
+        })
+        .collect()
 }
 
-/// Returns up to [`PAGE`] entries of each log from these offsets on, if each entry has a key. Each
-/// step reads the next entry of all logs that have not ended.
+/// Polls up to [`PAGE`] entries from logs that have a key per entry. Each round reads the next
+/// entry of every log that has not ended.
 async fn read_entries(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Json<'static>>> {
     let mut entries = vec![Vec::new(); offsets.len()];
     let mut open: Vec<usize> = (0..offsets.len()).collect();
@@ -171,8 +174,9 @@ async fn read_entries(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Jso
             format!("log/{key}/{}", from + step)
         });
         let found = node.read("lin-kv", &keys.collect::<Vec<_>>()).await;
-        let found = open.into_iter().zip(found);
-        let found: Vec<_> = found
+        let found: Vec<_> = open
+            .into_iter()
+            .zip(found)
             .filter(|(_, message)| *message != Json::Null)
             .collect();
         open = found.iter().map(|(log, _)| *log).collect();
@@ -183,7 +187,7 @@ async fn read_entries(node: &mut Node, offsets: &[(String, i64)]) -> Vec<Vec<Jso
     entries
 }
 
-/// Commits these offsets, unless later ones are committed.
+/// Commits the offsets, never moving one backwards.
 async fn commit(node: &mut Node, offsets: &Json<'static>) {
     for (key, offset) in offsets.as_object().unwrap_or(&[]) {
         let offset = int(offset);
@@ -193,17 +197,18 @@ async fn commit(node: &mut Node, offsets: &Json<'static>) {
     }
 }
 
-/// Returns the committed offsets of these keys.
 async fn list_committed(node: &mut Node, keys: &Json<'static>) -> Json<'static> {
     let keys: Vec<String> = keys.as_array().unwrap_or(&[]).iter().map(text).collect();
     let stored: Vec<String> = keys.iter().map(|key| format!("commit/{key}")).collect();
-    let offsets = keys.into_iter().zip(node.read("lin-kv", &stored).await);
-    let offsets = offsets.filter(|(_, offset)| *offset != Json::Null);
+    let offsets = keys
+        .into_iter()
+        .zip(node.read("lin-kv", &stored).await)
+        .filter(|(_, offset)| *offset != Json::Null);
     Json::Object(offsets.map(|(key, offset)| (key.into(), offset)).collect())
 }
 
 impl Solution for Log {
-    async fn answer(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String> {
+    async fn handle(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String> {
         let field = |name| field(request, name);
         Some(match field("type").as_str()? {
             "send" => {

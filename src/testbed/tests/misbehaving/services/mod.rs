@@ -1,5 +1,5 @@
-//! Nodes that keep their state in Maelstrom's key-value services, as published solutions of
-//! challenges 4 and 5b do, and chapter 5 of Maelstrom's guide.
+//! Nodes that keep their state in Maelstrom's key-value services, like published solutions to
+//! challenges 4 and 5b and chapter 5 of Maelstrom's guide.
 
 mod counter;
 mod log;
@@ -18,51 +18,48 @@ use hubcast::time::Instant;
 
 use crate::nodes::sans_io;
 
-/// The time without input after which a node reads its state again. `seq-kv` may answer with an old
-/// state each time. With 20 reads per second, the newest one comes soon.
+/// How often an idle node rereads its state. Any read from `seq-kv` may be stale, but at 20 reads
+/// per second the latest state soon shows up.
 const REFRESH_AFTER: Duration = Duration::from_millis(50);
 
-/// The part of a node that depends on the workload.
+/// The workload-specific part of a node.
 trait Solution: 'static {
     /// Handles a client's request. Returns the fields of the reply's body except `in_reply_to`, or
     /// `None` if the node does not support the request.
-    async fn answer(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String>;
+    async fn handle(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String>;
 
-    /// Reads the state again while no requests arrive.
+    /// Rereads the state while the node is idle.
     async fn refresh(&mut self, _node: &mut Node) {}
 }
 
-/// The input and the output of a node, and its clock.
+/// A node's input, output and clock.
 #[derive(Default)]
 struct Pipes {
     now: Instant,
     /// Messages that the node has not received yet.
     input: VecDeque<Json<'static>>,
     output: Vec<u8>,
-    /// Until when the node waits for a message; `None`: for any time.
+    /// When the current wait for a message times out, if ever.
     waits_until: Option<Instant>,
 }
 
-/// A node that handles one request after another.
+/// A node that handles one request at a time.
 struct Node {
     pipes: Rc<RefCell<Pipes>>,
     name: String,
-    /// The names of all nodes.
     nodes: Vec<String>,
     /// Requests that arrived while the node waited for a service.
     waiting: VecDeque<Json<'static>>,
-    /// The last `msg_id` of the node's own requests.
+    /// The last `msg_id` that this node sent.
     last_id: i64,
 }
 
-/// A program that waits for its messages, as a node without I/O. Each line continues the program
-/// until it waits again.
+/// Adapts a blocking program to the sans-IO interface. Each turn resumes it until it blocks again.
 struct Program {
     pipes: Rc<RefCell<Pipes>>,
     code: Pin<Box<dyn Future<Output = ()>>>,
 }
 
-/// Returns a node with this solution.
 fn start(solution: impl Solution) -> Box<dyn sans_io::Node> {
     let pipes = Rc::<RefCell<Pipes>>::default();
     let node = Node {
@@ -94,7 +91,7 @@ impl sans_io::Node for Program {
     }
 }
 
-/// Returns a field of a message's body, or null.
+/// Returns a body field, or null.
 fn field<'a>(message: &'a Json<'static>, name: &str) -> &'a Json<'static> {
     let body = message.get("body").expect("a body");
     body.get(name).unwrap_or(&Json::Null)
@@ -122,7 +119,7 @@ impl Node {
         }
     }
 
-    /// Waits for the next message until this time, or for any time.
+    /// Waits for the next message, giving up at `end` if there is one.
     async fn receive_until(&self, end: Option<Instant>) -> Option<Json<'static>> {
         poll_fn(|_| {
             let pipes = &mut *self.pipes.borrow_mut();
@@ -135,13 +132,12 @@ impl Node {
         .await
     }
 
-    /// Waits for the next message.
     async fn receive(&self) -> Json<'static> {
         let message = self.receive_until(None).await;
         message.expect("the node waits until there is one")
     }
 
-    /// Waits for the next message. Returns `None` if there is none within this time.
+    /// Waits up to `time` for the next message.
     async fn receive_within(&self, time: Duration) -> Option<Json<'static>> {
         let now = self.pipes.borrow().now;
         self.receive_until(Some(now + time)).await
@@ -164,7 +160,7 @@ impl Node {
                 self.nodes = nodes.iter().map(text).collect();
                 Some(r#""type":"init_ok""#.into())
             }
-            _ => solution.answer(self, request).await,
+            _ => solution.handle(self, request).await,
         };
         if let Some(fields) = reply {
             let client = text(request.get("src").expect("a client"));
@@ -173,7 +169,7 @@ impl Node {
         }
     }
 
-    /// Sends requests to a service, all at once. Returns the replies in the same order.
+    /// Sends requests to a service concurrently, and returns the replies in request order.
     async fn request(&mut self, service: &str, requests: &[String]) -> Vec<Json<'static>> {
         let first = self.last_id + 1;
         for fields in requests {
@@ -195,14 +191,16 @@ impl Node {
         replies
     }
 
-    /// Returns the values of these keys, or null for a key without a value.
+    /// Returns each key's value, or null if it has none.
     async fn read(&mut self, service: &str, keys: &[String]) -> Vec<Json<'static>> {
         let requests = keys
             .iter()
             .map(|key| format!(r#""type":"read","key":"{key}""#));
         let replies = self.request(service, &requests.collect::<Vec<_>>()).await;
-        let values = replies.iter().map(|reply| field(reply, "value").clone());
-        values.collect()
+        replies
+            .iter()
+            .map(|reply| field(reply, "value").clone())
+            .collect()
     }
 
     async fn write(&mut self, service: &str, key: &str, value: &Json<'_>) {
@@ -210,7 +208,7 @@ impl Node {
         self.request(service, &[write]).await;
     }
 
-    /// Replaces the value `from` by `to`. Returns whether it was still `from`.
+    /// Returns whether the value was still `from`, and so was replaced.
     async fn compare_and_set(
         &mut self,
         service: &str,
@@ -229,8 +227,7 @@ impl Node {
         }
     }
 
-    /// Changes a value, and tries again if another node has changed it meanwhile. Returns the value
-    /// before the change.
+    /// Applies `change` to a value, retrying on conflict. Returns the previous value.
     async fn update(
         &mut self,
         service: &str,

@@ -1,14 +1,14 @@
-//! Nodes of `txn-list-append` with the lists in `lin-kv`, as in chapter 5 of Maelstrom's guide.
+//! `txn-list-append` nodes that keep their lists in `lin-kv`, as in chapter 5 of Maelstrom's guide.
 
 use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
 use super::{Node, Solution, field, int, start, text};
-use crate::tests::misbehaving::Mistake::Program;
+use crate::tests::misbehaving::Bug::Program;
 use crate::tests::misbehaving::{ALL, Case, Fail, Pass, VALID, check, maelstrom, strict};
 
-/// Runs with a few transactions, and with some that often use the same lists.
+/// A light run, and one whose transactions often touch the same lists.
 const FEW: &str = "workload txn-list-append --rate 80 --time-limit 2";
 const CONTENDED: &str = "workload txn-list-append --rate 80 --time-limit 3 --key-count 2 \
                          --max-txn-length 6";
@@ -16,12 +16,12 @@ const CONTENDED: &str = "workload txn-list-append --rate 80 --time-limit 3 --key
 const CASES: &[Case] = &[
     Case {
         behaviour: "executes transactions by cas of one value in lin-kv",
-        mistake: Program(|| start(Transactions::new(Variant::OneValue))),
+        bug: Program(|| start(Transactions::new(Variant::OneValue))),
         runs: &[maelstrom(Pass, ALL, FEW, VALID)],
     },
     Case {
         behaviour: "answers reads from the last state that it has had",
-        mistake: Program(|| start(Transactions::new(Variant::StaleReads))),
+        bug: Program(|| start(Transactions::new(Variant::StaleReads))),
         runs: &[
             maelstrom(
                 Fail,
@@ -42,7 +42,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "refuses transactions that it has stored",
-        mistake: Program(|| start(Transactions::new(Variant::RefusesStored))),
+        bug: Program(|| start(Transactions::new(Variant::RejectsStored))),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -57,7 +57,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "acknowledges appends that it does not store",
-        mistake: Program(|| start(Transactions::new(Variant::LosesAppends))),
+        bug: Program(|| start(Transactions::new(Variant::LosesAppends))),
         runs: &[
             maelstrom(
                 Fail,
@@ -79,7 +79,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "executes each step as a transaction of its own",
-        mistake: Program(|| start(Transactions::new(Variant::SeparateSteps))),
+        bug: Program(|| start(Transactions::new(Variant::SeparateSteps))),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -93,7 +93,7 @@ const CASES: &[Case] = &[
     },
     Case {
         behaviour: "does not notice that a list has changed since it was read",
-        mistake: Program(|| start(Transactions::new(Variant::SeparateLists))),
+        bug: Program(|| start(Transactions::new(Variant::SeparateLists))),
         runs: &[maelstrom(
             Fail,
             ALL,
@@ -113,19 +113,18 @@ fn transactions_in_lin_kv_get_their_verdicts() {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Variant {
-    /// All lists are one value, which a transaction changes by `cas`.
+    /// All lists form one value, which a transaction updates with `cas`.
     OneValue,
-    /// As `OneValue`, but transactions without appends are answered from the last state that the
-    /// node has had.
+    /// Like `OneValue`, but serves read-only transactions from the node's cached state.
     StaleReads,
-    /// As `OneValue`, but some transactions are refused after they were stored.
-    RefusesStored,
-    /// As `OneValue`, but some appends are only acknowledged.
+    /// Like `OneValue`, but rejects some transactions after storing them.
+    RejectsStored,
+    /// Like `OneValue`, but acknowledges some appends without storing them.
     LosesAppends,
-    /// As `OneValue`, but each step is a transaction of its own.
+    /// Like `OneValue`, but runs each step as its own transaction.
     SeparateSteps,
-    /// Each list is a value of its own. A transaction reads all its lists first, and does not
-    /// notice if they change before it appends.
+    /// Each list is a separate value. A transaction reads its lists first, and does not notice if
+    /// they change before it appends.
     SeparateLists,
 }
 
@@ -135,12 +134,12 @@ struct Transactions {
     lists: Json<'static>,
 }
 
-/// Whether `RefusesStored` refuses this append, and `LosesAppends` loses it.
-fn is_mistreated(element: i64) -> bool {
+/// Whether appending this element triggers the bug in `RejectsStored` and `LosesAppends`.
+fn triggers_bug(element: i64) -> bool {
     element % 8 == 3
 }
 
-/// Returns the parts of a step: whether it is an append, the key and the value.
+/// Splits a step into whether it is an append, its key and its value.
 fn parts(step: &Json<'static>) -> (bool, String, Json<'static>) {
     let step = step.as_array().expect("a step");
     (
@@ -150,36 +149,40 @@ fn parts(step: &Json<'static>) -> (bool, String, Json<'static>) {
     )
 }
 
-/// Executes steps on lists. Returns the lists afterwards and the completed steps.
+/// Returns the updated lists and the completed steps.
 fn execute(
     lists: &Json<'static>,
     steps: &[Json<'static>],
     loses_appends: bool,
 ) -> (Json<'static>, Vec<Json<'static>>) {
-    let lists = lists.as_object().unwrap_or(&[]).iter();
     let mut lists: BTreeMap<String, Json<'static>> = lists
+        .as_object()
+        .unwrap_or(&[])
+        .iter()
         .map(|(key, list)| (key.to_string(), list.clone()))
         .collect();
-    let completed = steps.iter().map(|step| {
-        let (is_append, key, value) = parts(step);
-        let list = lists.entry(key).or_insert(Json::Array(Vec::new()));
-        let mut completed = step.as_array().expect("a step").to_vec();
-        match list {
-            Json::Array(elements) if is_append => {
-                let is_lost = loses_appends && is_mistreated(int(&value));
-                elements.extend((!is_lost).then_some(value));
+    let completed = steps
+        .iter()
+        .map(|step| {
+            let (is_append, key, value) = parts(step);
+            let list = lists.entry(key).or_insert(Json::Array(Vec::new()));
+            let mut completed = step.as_array().expect("a step").to_vec();
+            match list {
+                Json::Array(elements) if is_append => {
+                    let is_lost = loses_appends && triggers_bug(int(&value));
+                    elements.extend((!is_lost).then_some(value));
+                }
+                list => completed[2] = list.clone(),
             }
-            list => completed[2] = list.clone(),
-        }
-        Json::Array(completed)
-    });
-    let completed = completed.collect();
+            Json::Array(completed)
+        })
+        .collect();
     let lists = lists.into_iter().map(|(key, list)| (key.into(), list));
     (Json::Object(lists.collect()), completed)
 }
 
 impl Solution for Transactions {
-    async fn answer(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String> {
+    async fn handle(&mut self, node: &mut Node, request: &Json<'static>) -> Option<String> {
         let steps = field(request, "txn").as_array()?.to_vec();
         let has_append = steps.iter().any(|step| parts(step).0);
         let completed = match self.variant {
@@ -194,14 +197,15 @@ impl Solution for Transactions {
             Variant::StaleReads if !has_append => execute(&self.lists, &steps, false).1,
             _ => self.execute_at_once(node, &steps).await,
         };
-        let is_refused = |step| {
+        let is_rejected = |step| {
             let (is_append, _, value) = parts(step);
-            is_append && is_mistreated(int(&value))
+            is_append && triggers_bug(int(&value))
         };
         Some(
-            match self.variant == Variant::RefusesStored && steps.iter().any(is_refused) {
-                true => r#""type":"error","code":30,"text":"a conflict""#.into(),
-                false => format!(r#""type":"txn_ok","txn":{}"#, Json::Array(completed)),
+            if self.variant == Variant::RejectsStored && steps.iter().any(is_rejected) {
+                r#""type":"error","code":30,"text":"a conflict""#.into()
+            } else {
+                format!(r#""type":"txn_ok","txn":{}"#, Json::Array(completed))
             },
         )
     }
@@ -215,7 +219,7 @@ impl Transactions {
         }
     }
 
-    /// Executes steps on the value that has all lists.
+    /// Executes the steps atomically on the value that holds all lists.
     async fn execute_at_once(
         &mut self,
         node: &mut Node,
@@ -230,12 +234,16 @@ impl Transactions {
     }
 }
 
-/// Reads all lists, and then appends to some of them, one after another.
+/// Reads all the lists, then performs the appends one at a time.
 async fn execute_on_separate_lists(node: &mut Node, steps: &[Json<'static>]) -> Vec<Json<'static>> {
     let keys: Vec<String> = steps.iter().map(|step| parts(step).1).collect();
     let lists = node.read("lin-kv", &keys).await.into_iter();
-    let lists = keys.iter().map(|key| key.clone().into()).zip(lists);
-    let lists = lists.filter(|(_, list)| *list != Json::Null).collect();
+    let lists = keys
+        .iter()
+        .map(|key| key.clone().into())
+        .zip(lists)
+        .filter(|(_, list)| *list != Json::Null)
+        .collect();
     let (_, completed) = execute(&Json::Object(lists), steps, false);
     for (is_append, key, value) in steps.iter().map(parts) {
         if is_append {
