@@ -13,7 +13,7 @@ use hubcast::json::Json;
 
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{self, Draws, Load, Mark, OperationId, Verdict};
+use crate::workloads::{self, KeyDistribution, Load, Mark, OperationId, Verdict};
 
 /// The checker's verdict on a recorded run; empty if the run has no workload. Transactions are
 /// checked against `consistency`.
@@ -26,7 +26,12 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
     let Some(workload) = run.workload() else {
         return Verdict::default();
     };
-    let mut load = workloads::create(workload, consistency, Draws::default(), run.nodes.len());
+    let mut load = workloads::create(
+        workload,
+        consistency,
+        KeyDistribution::default(),
+        run.nodes.len(),
+    );
     let final_reads = find_final_reads(run, &*load);
     // Invocations and completions, in chronological order.
     let mut events: Vec<(Mark, bool, usize)> = Vec::new();
@@ -77,7 +82,7 @@ fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Oper
             // The original run's checker already reported malformed replies.
             let _ = load.handle_ok(&operation, &body);
         }
-        (Outcome::Failed, Some(code)) => load.handle_refusal(&operation, code),
+        (Outcome::Failed, Some(code)) => load.handle_rejection(&operation, code),
         (Outcome::Unknown, _) if !operation.is_idempotent => {
             load.handle_replacement(recorded.client);
         }
@@ -85,9 +90,9 @@ fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Oper
     }
 }
 
-/// Rebuilds the reply that [`Load::write_answer`] recorded. It has at most one workload field.
+/// Rebuilds the reply that [`Load::write_reply`] recorded. It has at most one workload field.
 fn rebuild_reply(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'static> {
-    let Some(name) = load.answer_fields(kind).first() else {
+    let Some(name) = load.reply_fields(kind).first() else {
         return Json::Object(Vec::new());
     };
     let value = match &recorded.shown {

@@ -135,7 +135,7 @@ fn measure_point(at: f64, options: &Options, dir: &Path) -> Result<Point, Failur
 /// aggregation* (Oswald, Schmid and Wattenhofer, 2008).
 fn lower_bound(options: &Options) -> Option<f64> {
     let span = options
-        .promise()?
+        .latency_target()?
         .within
         .checked_sub(options.network.latency * 2)?
         .as_secs_f64();

@@ -74,7 +74,7 @@ fn rank(found: &Contradiction) -> usize {
     match found.kind {
         AnomalyKind::UnknownMessage => 0,
         AnomalyKind::SharedOffset => 1,
-        AnomalyKind::RefusedMessage => 2,
+        AnomalyKind::RejectedMessage => 2,
         AnomalyKind::TwoOffsets => 3,
         AnomalyKind::SkippedOffset(_) => 4,
         AnomalyKind::LostMessage | AnomalyKind::UnseenMessage => 5,

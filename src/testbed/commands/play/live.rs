@@ -17,7 +17,7 @@ use crate::nodes::{Failure, FailureKind, cluster, locked, read_log_since, signal
 use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
-use crate::run::engine::orders::{Answer, Order, Orders};
+use crate::run::engine::interactive_steps::{InteractiveStep, InteractiveSteps, StepReply};
 use crate::run::options::Concurrency;
 use crate::run::run_live;
 use crate::story::MAX_NODES;
@@ -55,13 +55,13 @@ struct Shared {
 /// it steps.
 pub struct Live {
     dir: PathBuf,
-    orders: Sender<(Order, Answer)>,
+    orders: Sender<(InteractiveStep, StepReply)>,
     shared: Mutex<Shared>,
 }
 
 impl Live {
     /// Creates a session that records in `dir`, and the channel to pass to [`Live::run`].
-    pub fn new(dir: &Path) -> (Live, Orders) {
+    pub fn new(dir: &Path) -> (Live, InteractiveSteps) {
         let (sender, orders) = mpsc::channel();
         let live = Live {
             dir: dir.to_owned(),
@@ -75,7 +75,7 @@ impl Live {
     /// story.
     pub fn step(&self, step: &str, text: &str) -> Result<String, String> {
         if let Some(id) = read_loss(step) {
-            self.order(Order::Lose(id))?;
+            self.order(InteractiveStep::Lose(id))?;
             return story::add_loss(text, &self.read_sent(), id)
                 .ok_or("there is no such message".into());
         }
@@ -88,7 +88,7 @@ impl Live {
         // What a step means, and whether it makes sense, depends on the earlier ones.
         let parsed = parse_story(&story::add_step(&text, last, step))?;
         let (_, action) = parsed.actions.last().ok_or("there is no step")?;
-        let time = self.order(Order::Step(action.clone()))?;
+        let time = self.order(InteractiveStep::Step(action.clone()))?;
         Ok(story::add_step(&text, time.max(last), step))
     }
 
@@ -100,7 +100,7 @@ impl Live {
     /// If there is no recording yet.
     pub fn read(&self) -> Result<Files, String> {
         // If the run is over, the recording stays as it is.
-        let is_running = self.order(Order::Read).is_ok();
+        let is_running = self.order(InteractiveStep::Read).is_ok();
         let started = std::time::Instant::now();
         loop {
             thread::sleep(Duration::from_millis(50));
@@ -116,7 +116,7 @@ impl Live {
         Files::read(&self.dir).map_or(Vec::new(), |files| story::read_sent(&files.parse()))
     }
 
-    fn order(&self, order: Order) -> Result<Duration, String> {
+    fn order(&self, order: InteractiveStep) -> Result<Duration, String> {
         {
             let shared = locked(&self.shared);
             if shared.has_ended && shared.next.is_none() {
@@ -137,7 +137,7 @@ impl Live {
         // Tell the current run to end only once. Anything queued after that is for the next run.
         if shared.next.replace(story.to_owned()).is_none() && !shared.has_ended {
             let (sender, _) = mpsc::channel();
-            let _ = self.orders.send((Order::End, sender));
+            let _ = self.orders.send((InteractiveStep::End, sender));
         }
         Ok(())
     }
@@ -197,7 +197,12 @@ impl Live {
     }
 
     /// Runs one story after another, each with new processes.
-    pub fn run(&self, story: &str, program: &Program, orders: &Orders) -> Result<(), Failure> {
+    pub fn run(
+        &self,
+        story: &str,
+        program: &Program,
+        orders: &InteractiveSteps,
+    ) -> Result<(), Failure> {
         // Ctrl-C is the normal way to end a session, so there is nothing to report.
         signals::store_signals_with_watchdog(|_| NodeFiles::finish_all());
         let mut story = story.to_owned();
@@ -224,7 +229,7 @@ impl Live {
     }
 
     /// Drops the steps that the run has not executed.
-    fn end_run(&self, failure: Failure, orders: &Orders) {
+    fn end_run(&self, failure: Failure, orders: &InteractiveSteps) {
         let mut shared = locked(&self.shared);
         shared.has_ended = true;
         if failure.kind == FailureKind::SessionEnded {
@@ -232,11 +237,16 @@ impl Live {
             shared.failure.clear();
             return;
         }
-        while !matches!(orders.try_recv(), Ok((Order::End, _)) | Err(_)) {}
+        while !matches!(orders.try_recv(), Ok((InteractiveStep::End, _)) | Err(_)) {}
         shared.failure = failure.text;
     }
 
-    fn run_once(&self, story: &str, program: &Program, orders: &Orders) -> Result<(), Failure> {
+    fn run_once(
+        &self,
+        story: &str,
+        program: &Program,
+        orders: &InteractiveSteps,
+    ) -> Result<(), Failure> {
         let parsed = parse_story(story).map_err(Failure::new)?;
         let mut options = story_options(&parsed, Some(program), &self.dir).map_err(Failure::new)?;
         options.time_limit = MAX_TIME;

@@ -30,9 +30,9 @@ pub fn data(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<S
     let names = options.node_ids();
     let workload = workloads::entry(options.workload);
     let (lines, has_all_lines) = pack_lines(dir, &names)?;
-    let old_answers = result
+    let stale_reads = result
         .verdict
-        .old_answers
+        .stale_reads
         .iter()
         .map(|(node, request)| format!("[{},{request}]", string(node)));
     let stable = result.verdict.stable.iter().take(MAX_STABLE).map(|item| {
@@ -50,7 +50,7 @@ pub fn data(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<S
     members.extend([
         ("parent", list(parents)),
         ("names", strings(&names)),
-        ("old_answers", list(old_answers)),
+        ("old_answers", list(stale_reads)),
         ("item", string(workload.item)),
         ("has_integers", workload.has_integer_items.to_string()),
         ("stable", list(stable)),

@@ -67,7 +67,7 @@ fn wanted(result: &RunResult, wrong: &[String]) -> Vec<String> {
     let stable = stable.into_iter().map(|item| item.value.to_string());
     let misled = result
         .verdict
-        .old_answers
+        .stale_reads
         .iter()
         .map(|(node, _)| format!("{node}{LAST_READ}"));
     let mut seen = BTreeSet::new();

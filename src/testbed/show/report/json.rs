@@ -68,7 +68,7 @@ impl RunResult {
             ("causes", self.causes_json()),
             (
                 "bill",
-                or_null(self.bill.as_ref().map(MessageBreakdown::to_json)),
+                or_null(self.breakdown.as_ref().map(MessageBreakdown::to_json)),
             ),
             ("warnings", strings(&self.warnings())),
             ("stricter", strings(&stricter)),
@@ -141,7 +141,7 @@ impl RunResult {
     /// The latency target, or `null` if the node has none. `kept` is `null` if it is unchecked or
     /// inconclusive.
     fn promise_json(&self) -> Json<'static> {
-        let Some(promise) = self.options.promise() else {
+        let Some(promise) = self.options.latency_target() else {
             return Json::Null;
         };
         let kept = self.target_outcome().map(is_met);

@@ -18,7 +18,8 @@ impl RunResult {
     /// separately, if any. Unless `is_verbose`, there are rows only if the target is impossible, or
     /// if it is checked and a value took longer.
     pub fn target_rows(&self, is_verbose: bool) -> Vec<TargetRow> {
-        let (Some(target), Some([.., max])) = (self.options.promise(), self.stable_latency) else {
+        let (Some(target), Some([.., max])) = (self.options.latency_target(), self.stable_latency)
+        else {
             return Vec::new();
         };
         let is_impossible = target.within < target.network;

@@ -112,7 +112,7 @@ impl RunResult {
             let text = disorder.text();
             paragraphs.push(text.lines().map(|line| format!("  {line}\n")).collect());
         }
-        if let Some(bill) = self.bill.as_ref().filter(|_| self.sends_too_much()) {
+        if let Some(bill) = self.breakdown.as_ref().filter(|_| self.sends_too_much()) {
             paragraphs.push(indented(&bill.to_string()));
         }
         if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
@@ -249,7 +249,7 @@ impl RunResult {
                 format!("maximum latency of {measured} ms, over the limit of {limit} ms")
             }
             Metric::Target => {
-                let target = match self.options.promise() {
+                let target = match self.options.latency_target() {
                     Some(target) if target.allowed > Some(target.within) => {
                         format!("{} ({limit} ms allowed)", millis(target.within))
                     }

@@ -353,7 +353,7 @@ impl Clients {
             // The operation may still happen.
             self.load.handle_replacement(operation.client);
         } else {
-            self.load.handle_refusal(operation, code);
+            self.load.handle_rejection(operation, code);
         }
         Ok(())
     }

@@ -120,7 +120,7 @@ fn registers(keys: &BTreeSet<i64>, verdict: &Verdict) -> Pairs {
 fn error_type(kind: AnomalyKind) -> Option<&'static str> {
     Some(match kind {
         AnomalyKind::SharedOffset => ":inconsistent-offsets",
-        AnomalyKind::RefusedMessage => ":G1a",
+        AnomalyKind::RejectedMessage => ":G1a",
         AnomalyKind::TwoOffsets => ":duplicate",
         AnomalyKind::SkippedOffset(Pair::WithinPoll) => ":int-poll-skip",
         AnomalyKind::SkippedOffset(_) => ":poll-skip",
