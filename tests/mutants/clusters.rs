@@ -16,8 +16,8 @@ pub const CLUSTERS: &[Patch] = &[
     Patch {
         mistake: "the journal does not store the cluster ID",
         file: NODE,
-        right: "journal::write_cluster(&mut self.records, &self.workload);",
-        wrong: "journal::write_cluster(&mut Vec::new(), &self.workload);",
+        right: "journal::write_cluster(&mut self.core.records, &self.core.workload);",
+        wrong: "journal::write_cluster(&mut Vec::new(), &self.core.workload);",
     },
     Patch {
         mistake: "a node serves clients during a conflict",

@@ -6,8 +6,8 @@
 
 use std::io;
 
-use super::Node;
-use crate::cluster::{Census, Claim, ClusterError, ClusterId, Inquiry, Member, Verdict};
+use super::Running;
+use crate::cluster::{Claim, ClusterError, ClusterId, Inquiry, Member, Verdict};
 use crate::consensus::MAX_VOTERS;
 use crate::item::Effects;
 use crate::journal::{self, Journal};
@@ -23,9 +23,9 @@ pub(super) fn write_cluster(workload: &impl Workload, body: &mut Object<'_>) {
     }
 }
 
-impl<W: Workload> Node<W> {
-    fn cluster(&self) -> Option<ClusterId> {
-        self.workload.member()?.cluster()
+impl<W: Workload> Running<W> {
+    pub(super) fn cluster(&self) -> Option<ClusterId> {
+        self.core.workload.member()?.cluster()
     }
 
     /// Checks the cluster ID in a message from another node, and adopts it if this node has none.
@@ -50,7 +50,7 @@ impl<W: Workload> Node<W> {
         &mut self,
         message: &Message<'_>,
     ) -> Result<Option<(usize, ClusterId)>, Refusal> {
-        let Some(member) = self.workload.member_mut() else {
+        let Some(member) = self.core.workload.member_mut() else {
             return Ok(None);
         };
         let read = |body: Fields<'_>, name: &str| body.read(name, "a cluster ID", ClusterId::read);
@@ -90,7 +90,9 @@ impl<W: Workload> Node<W> {
         };
         match (self.read_cluster(message)?, self.cluster()) {
             (Some((from, _)), Some(own)) => self.census.handle_inquiry(own, from, inquiry, claim),
-            _ => self.report_ignored(message, "not a peer in this cluster"),
+            _ => self
+                .core
+                .report_ignored(message, "not a peer in this cluster"),
         }
         Ok(())
     }
@@ -104,7 +106,7 @@ impl<W: Workload> Node<W> {
         let peer = self.gossip.name_of(to).expect("a node of the cluster");
         message::write(out, &self.id, peer, |body| {
             body.word("type", "census");
-            write_cluster(&self.workload, body);
+            write_cluster(&self.core.workload, body);
             body.list("lists", claim.lists, json::encode_count);
             body.value("vote", &Json::Bool(claim.has_vote));
             for (name, time) in [("asks", inquiry.asks), ("answers", inquiry.answers)] {
@@ -115,15 +117,15 @@ impl<W: Workload> Node<W> {
     }
 
     fn claim(&self) -> Option<Claim> {
-        self.workload.member()?.claim()
+        self.core.workload.member()?.claim()
     }
 
     /// Stores an ID that this node has just learned, and tells the neighbours except its `source`.
     /// An idle one would not hear of it otherwise.
     fn announce_cluster(&mut self, source: Option<usize>) {
         self.stored_cluster = self.cluster();
-        if self.config.data_dir.is_some() {
-            journal::write_cluster(&mut self.records, &self.workload);
+        if self.core.config.data_dir.is_some() {
+            journal::write_cluster(&mut self.core.records, &self.core.workload);
         }
         let neighbours = self.gossip.links().map(|(peer, _)| peer);
         for node in neighbours.filter_map(|peer| self.gossip.position_of(peer)) {
@@ -144,7 +146,7 @@ impl<W: Workload> Node<W> {
         let claim = self.claim().expect("only a node with an ID has conflicts");
         self.census.end_turn(now, &claim);
         match self.census.verdict() {
-            Verdict::Join(id) if self.config.data_dir.is_none() => self.join(now, id, None),
+            Verdict::Join(id) if self.core.config.data_dir.is_none() => self.join(now, id, None),
             Verdict::Join(_) => {}
             Verdict::Serve | Verdict::Stop { .. } => {
                 let conflict = self.conflict();
@@ -201,15 +203,16 @@ impl<W: Workload> Node<W> {
 
     /// Starts afresh in cluster `new`, as a new incarnation. The old journal is kept in `file`.
     fn join(&mut self, now: Instant, new: ClusterId, file: Option<String>) {
-        let mut left = std::mem::take(&mut self.workload);
-        let (Some(left), Some(member)) = (left.member_mut(), self.workload.member_mut()) else {
+        let mut left = std::mem::take(&mut self.core.workload);
+        let (Some(left), Some(member)) = (left.member_mut(), self.core.workload.member_mut())
+        else {
             return;
         };
         let old = left
             .cluster()
             .expect("only a node with an ID has conflicts");
         let error = ClusterError::SetAside { old, new, file };
-        let mut effects = Effects::<()>::new(now, &self.id, &mut self.replies);
+        let mut effects = Effects::<()>::new(now, &self.id, &mut self.core.replies);
         for (client, msg_id) in left.take_clients() {
             effects.reply_to(&client, &msg_id, "error", |body| {
                 body.count("code", ErrorCode::Timeout as u8);
@@ -219,23 +222,11 @@ impl<W: Workload> Node<W> {
         (self.cluster_error, self.logged_conflict) = (Some(error), None);
         member.adopt(new);
         member.lose_memory();
-        self.config.epoch += 1;
+        self.core.config.epoch += 1;
         self.direct.clear();
-        self.unsaved_items.clear();
-        self.gossip.restart(now, self.config.epoch, false);
+        self.core.unsaved_items.clear();
+        self.gossip.restart(now, self.core.config.epoch, false);
         self.begin(now);
         self.announce_cluster(None);
-    }
-
-    /// Prepares the workload and the census, when the node has its place and its journal.
-    pub(super) fn begin_cluster(&mut self) {
-        self.census = Census::new(self.place.index, self.voters.len());
-        self.stored_cluster = self.cluster();
-        // Without journals, nothing can outlive its cluster.
-        if let Some(member) = self.workload.member_mut()
-            && self.config.data_dir.is_some()
-        {
-            member.allow_founding();
-        }
     }
 }

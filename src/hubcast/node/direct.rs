@@ -7,14 +7,14 @@
 //! Nothing acknowledges or retransmits such a message. It carries only [direct](Item::is_direct)
 //! items, whose senders retry what matters.
 
-use super::{Node, write_cluster};
+use super::{Running, write_cluster};
 use crate::item::{Effects, Item};
 use crate::limits::Limit;
 use crate::message::{self, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::Workload;
 
-impl<W: Workload> Node<W> {
+impl<W: Workload> Running<W> {
     /// Sends an item straight to the node at `position`. A working link to it is cheaper, because
     /// the item can share a message there. But a heavy item would hold up the link's stream, and one
     /// that checks the route must not wait in it.
@@ -22,7 +22,7 @@ impl<W: Workload> Node<W> {
         if self.gossip.name_of(position).is_none() {
             return;
         }
-        if item.weight() < self.limits.get(Limit::RepeatedBytes)
+        if item.weight() < self.core.limits.get(Limit::RepeatedBytes)
             && !item.checks_route()
             && self.gossip.has_working_link(position)
         {
@@ -36,8 +36,11 @@ impl<W: Workload> Node<W> {
     fn queue_direct(&mut self, position: usize, item: W::Item) {
         let has_room = |items: &[W::Item]| {
             let bytes = items.iter().map(Item::weight).sum();
-            !self.limits.is_reached(Limit::SegmentItems, items.len())
-                && !self.limits.is_reached(Limit::PartBytes, bytes)
+            !self
+                .core
+                .limits
+                .is_reached(Limit::SegmentItems, items.len())
+                && !self.core.limits.is_reached(Limit::PartBytes, bytes)
         };
         match self.direct.iter_mut().rfind(|(to, _)| *to == position) {
             Some((_, items)) if has_room(items) => items.push(item),
@@ -57,7 +60,7 @@ impl<W: Workload> Node<W> {
         message::write(out, &self.id, peer, |body| {
             body.word("type", "direct");
             body.list("values", &items, Item::write);
-            write_cluster(&self.workload, body);
+            write_cluster(&self.core.workload, body);
         });
         true
     }
@@ -78,13 +81,14 @@ impl<W: Workload> Node<W> {
                 W::Item::read(json).filter(Item::is_direct)
             })?;
         if !self.gossip.has_node(message.src) {
-            self.report_ignored(message, "not a peer in this cluster");
+            self.core
+                .report_ignored(message, "not a peer in this cluster");
             return Ok(());
         }
-        let mut effects = Effects::new(now, &self.id, &mut self.replies);
+        let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
         for item in &items {
-            if self.workload.merge(item) {
-                self.workload.heard(item, &mut effects);
+            if self.core.workload.merge(item) {
+                self.core.workload.heard(item, &mut effects);
             }
         }
         let created = effects.into_created();

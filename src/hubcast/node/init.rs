@@ -1,7 +1,6 @@
 //! The `init` message, which gives the node its name and the list of all nodes.
 
-use super::Node;
-use crate::consensus::MAX_VOTERS;
+use super::{Core, Running};
 use crate::event::{self, Event};
 use crate::gossip::Gossip;
 use crate::item::{Effects, NodeInfo};
@@ -10,83 +9,88 @@ use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 
-impl<W: Workload> Node<W> {
-    /// The error for a message of type `kind` that arrives before `init`.
-    pub(super) fn refusal_before_init(kind: &str) -> Refusal {
-        let common_types = ["delta", "ack", "sync", "direct", "census", "stats", "echo"];
-        if !common_types.contains(&kind) && !W::REQUESTS.contains(&kind) {
-            return workload::unknown_request(kind, W::REQUESTS);
+pub(super) fn refusal_before_init<W: Workload>(kind: &str) -> Refusal {
+    let common_types = ["delta", "ack", "sync", "direct", "census", "stats", "echo"];
+    if !common_types.contains(&kind) && !W::REQUESTS.contains(&kind) {
+        return workload::unknown_request(kind, W::REQUESTS);
+    }
+    Refusal {
+        code: ErrorCode::TemporarilyUnavailable,
+        text: "the node is not initialised yet; send init first".into(),
+    }
+}
+
+/// Reads `node_id` and `node_ids`.
+fn read_init<'a>(message: &Message<'a>) -> Result<(&'a str, Vec<String>), String> {
+    let read_id = |id: &Json<'_>| id.as_str().map(str::to_owned);
+    let id = message.body.text("node_id")?;
+    Ok((id, message.body.list("node_ids", "a string", read_id)?))
+}
+
+impl<W: Workload> Running<W> {
+    /// Handles the first `init`. It copies `core`, so that an invalid `init` changes nothing.
+    pub(super) fn from_init(
+        core: &Core<W>,
+        now: Instant,
+        message: &Message<'_>,
+    ) -> Result<Self, Refusal> {
+        let (id, node_ids) = read_init(message)?;
+        let gossip = Gossip::with_limits(&core.config, core.limits.clone(), now, id, &node_ids)?;
+        let mut core = core.clone();
+        let parent = gossip.parent().unwrap_or("-").into();
+        core.events.push(Event::Init(
+            id.into(),
+            node_ids.len(),
+            parent,
+            gossip.children(),
+        ));
+        let mut node = Running {
+            place: NodeInfo {
+                index: node_ids.iter().position(|other| other == id).unwrap_or(0),
+                nodes: node_ids.len(),
+                is_root: gossip.parent().is_none(),
+                epoch: core.config.epoch,
+            },
+            needs_journal: core.config.data_dir.is_some(),
+            core,
+            id: id.into(),
+            node_ids,
+            gossip,
+            direct: Default::default(),
+            unfinished_turn: None,
+            stored_cluster: None,
+            census: Default::default(),
+            logged_conflict: None,
+            cluster_error: None,
+        };
+        if !node.needs_journal {
+            node.begin(now);
         }
-        Refusal {
-            code: ErrorCode::TemporarilyUnavailable,
-            text: "the node is not initialised yet; send init first".into(),
-        }
+        node.reply_init_ok(now, message);
+        Ok(node)
     }
 
-    /// Handles `init`. A repeated `init` is answered again, in case the first reply was lost, but
-    /// changes nothing.
-    ///
-    /// # Errors
-    ///
-    /// [`Refusal`] if a field is invalid, or differs from that in the first `init`.
-    pub(super) fn handle_init(
+    /// Replies to an identical `init` again, in case the first reply was dropped.
+    pub(super) fn handle_repeated_init(
         &mut self,
         now: Instant,
         message: &Message<'_>,
-    ) -> Result<(), Refusal> {
-        let id = message.body.text("node_id")?;
-        let read_id = |id: &Json<'_>| id.as_str().map(str::to_owned);
-        let ids = message.body.list("node_ids", "a string", read_id)?;
-        let node_ids = format!("{ids:?}");
-        match &self.node_ids {
-            None => self.join_cluster(now, id, &ids)?,
-            Some(_) if id != self.id => {
-                let own = event::clip(&self.id);
-                return Err(
-                    format!("node_id was {own} in the first init and cannot change").into(),
-                );
-            }
-            Some(first) if *first == node_ids => {}
-            Some(first) => {
-                let [first, repeated] = [first, &node_ids].map(|ids| event::clip(ids));
-                let text = "in the first init and cannot change to";
-                return Err(format!("node_ids was {first} {text} {repeated}").into());
-            }
+    ) -> Result<(), String> {
+        let (id, node_ids) = read_init(message)?;
+        let text = "in the first init and cannot change";
+        if id != self.id {
+            return Err(format!("node_id was {} {text}", event::clip(&self.id)));
         }
-        self.node_ids = Some(node_ids);
-        let mut effects = Effects::<()>::new(now, &self.id, &mut self.replies);
-        effects.reply(message, "init_ok", |_| ());
+        if node_ids != self.node_ids {
+            let [first, repeated] =
+                [&self.node_ids, &node_ids].map(|ids| event::clip(&format!("{ids:?}")));
+            return Err(format!("node_ids was {first} {text} to {repeated}"));
+        }
+        self.reply_init_ok(now, message);
         Ok(())
     }
 
-    /// Sets the node's name, its place in the tree and its neighbours.
-    ///
-    /// # Errors
-    ///
-    /// If the list of nodes is invalid. The text says why.
-    fn join_cluster(&mut self, now: Instant, id: &str, ids: &[String]) -> Result<(), String> {
-        self.gossip = Gossip::with_limits(&self.config, self.limits.clone(), now, id, ids)?;
-        let parent = self.gossip.parent();
-        self.place = NodeInfo {
-            index: ids.iter().position(|other| other == id).unwrap_or(0),
-            nodes: ids.len(),
-            is_root: parent.is_none(),
-            epoch: self.config.epoch,
-        };
-        self.id = id.to_owned();
-        if self.config.workload.has_log() {
-            self.voters = ids.iter().take(MAX_VOTERS).cloned().collect();
-        }
-        self.events.push(Event::Init(
-            self.id.clone(),
-            ids.len(),
-            parent.unwrap_or("-").to_owned(),
-            self.gossip.children(),
-        ));
-        self.needs_journal = self.config.data_dir.is_some();
-        if !self.needs_journal {
-            self.begin(now);
-        }
-        Ok(())
+    fn reply_init_ok(&mut self, now: Instant, init: &Message<'_>) {
+        Effects::<()>::new(now, &self.id, &mut self.core.replies).reply(init, "init_ok", |_| ());
     }
 }

@@ -22,6 +22,7 @@ use std::time::Duration;
 
 use crate::cluster::{Census, ClusterError, ClusterId, Verdict};
 use crate::config::Config;
+use crate::consensus::MAX_VOTERS;
 use crate::event::{self, Event, Events};
 use crate::gossip::Gossip;
 use crate::item::{Digest, Effects, Item, NodeInfo, Route};
@@ -59,47 +60,60 @@ const QUERIES: [&str; 7] = [
 
 /// A node with workload `W`. Drivers use it as an [`AnyNode`], which documents the contract.
 #[derive(Clone, Debug)]
-pub struct Node<W: Workload> {
+pub struct Node<W: Workload>(State<W>);
+
+#[derive(Clone, Debug)]
+enum State<W: Workload> {
+    /// The node has neither a name nor neighbours, and rejects everything but `init`.
+    BeforeInit(Core<W>),
+    Running(Box<Running<W>>),
+}
+
+/// What a node has both before and after `init`.
+#[derive(Clone, Debug)]
+struct Core<W: Workload> {
     config: Config,
     limits: Limits,
     workload: W,
-    /// The node list in the first `init`, which a repeated `init` must not change. `None` before
-    /// `init`: the node then has neither a name nor neighbours.
-    node_ids: Option<String>,
-    /// The node's name.
-    id: String,
-    place: NodeInfo,
-    /// The names of the nodes that keep the replicated log. Empty if the workload has none.
-    voters: Vec<String>,
-    gossip: Gossip<W::Item>,
-    /// Direct messages for the driver to take, each with its receiver's position.
-    direct: VecDeque<(usize, Vec<W::Item>)>,
     /// Replies to clients, for the driver to take.
     replies: Vec<u8>,
-    /// The time of a turn that continues when the driver has taken its output.
-    unfinished_turn: Option<Instant>,
     /// Journal records, for the driver to take.
     records: Vec<u8>,
     /// New items, for the next journal record.
     unsaved_items: Vec<W::Item>,
-    /// Whether the driver has to open the journal.
-    needs_journal: bool,
     /// Whether the state comes from a journal.
     is_restored: bool,
+    events: Events,
+}
+
+/// A node that knows its name and its peers.
+#[derive(Clone, Debug)]
+struct Running<W: Workload> {
+    core: Core<W>,
+    id: String,
+    node_ids: Vec<String>,
+    place: NodeInfo,
+    gossip: Gossip<W::Item>,
+    /// Direct messages for the driver to take, each with its receiver's position.
+    direct: VecDeque<(usize, Vec<W::Item>)>,
+    /// The time of a turn that continues when the driver has taken its output.
+    unfinished_turn: Option<Instant>,
+    needs_journal: bool,
     /// The cluster's ID in the journal.
     stored_cluster: Option<ClusterId>,
     census: Census,
-    /// The present conflict, once it has been logged.
+    /// The current conflict, once it has been logged.
     logged_conflict: Option<ClusterError>,
     /// An error for the driver to take.
     cluster_error: Option<ClusterError>,
-    events: Events,
 }
 
 impl<W: Workload> AnyNode for Node<W> {
     fn handle_line(&mut self, now: Instant, line: &[u8]) {
-        // The turn of this line takes over any backlog.
-        self.unfinished_turn = None;
+        if let Some(node) = self.running_mut() {
+            // This line's turn takes over any backlog.
+            node.unfinished_turn = None;
+        }
         // Editors and PowerShell put a byte-order mark before the first message.
         let line = match line.strip_prefix(BYTE_ORDER_MARK) {
             Some([]) => return,
@@ -111,20 +125,24 @@ impl<W: Workload> AnyNode for Node<W> {
             Err(error) => {
                 let cause = message::likely_cause(line, &error);
                 let cause = cause.map_or(String::new(), |cause| format!("; {cause}"));
-                return self.report_refused(line, format!("{error}{cause}"));
+                return self
+                    .core_mut()
+                    .report_refused(line, format!("{error}{cause}"));
             }
         };
         let message = match Message::read(&json) {
             Ok(message) => message,
-            Err(reason) => return self.report_refused(line, reason),
+            Err(reason) => return self.core_mut().report_refused(line, reason),
         };
         if let Err(mut refusal) = self.handle_message(now, &message) {
-            self.add_workload_hint(&message, &mut refusal);
-            self.report_ignored(&message, &refusal.text);
-            // Before `init` the node has no name, so it uses the one to which the message was sent.
-            let name = self.node_ids.as_ref().map_or(message.dest, |_| &self.id);
-            let mut effects = Effects::<()>::new(now, name, &mut self.replies);
-            effects.reply(&message, "error", |body| {
+            let (name, core) = match &mut self.0 {
+                // With no name yet, reply as whoever was addressed.
+                State::BeforeInit(core) => (message.dest, core),
+                State::Running(node) => (&*node.id, &mut node.core),
+            };
+            core.add_workload_hint(&message, &mut refusal);
+            core.report_ignored(&message, &refusal.text);
+            Effects::<()>::new(now, name, &mut core.replies).reply(&message, "error", |body| {
                 body.count("code", refusal.code as u8);
                 body.text("text", &refusal.text);
             });
@@ -132,7 +150,8 @@ impl<W: Workload> AnyNode for Node<W> {
     }
 
     fn wants_journal(&self) -> Option<&str> {
-        self.needs_journal.then_some(self.id.as_str())
+        let node = self.running()?;
+        node.needs_journal.then_some(&node.id)
     }
 
     fn open_journal(
@@ -147,78 +166,65 @@ impl<W: Workload> AnyNode for Node<W> {
     }
 
     fn has_stale_journal(&self) -> bool {
-        matches!(self.census.verdict(), Verdict::Join(_))
+        self.running()
+            .is_some_and(|node| matches!(node.census.verdict(), Verdict::Join(_)))
     }
 
     fn set_journal_aside(&mut self, now: Instant, journal: &mut Journal) -> std::io::Result<()> {
-        self.leave_stale_cluster(now, journal)
+        self.running_mut()
+            .map_or(Ok(()), |node| node.leave_stale_cluster(now, journal))
     }
 
     fn end_turn(&mut self, now: Instant) {
-        if self.workload.poll_timeout().is_some_and(|at| at <= now) {
-            if let Some(round_trip) = self.mean_round_trip() {
-                self.workload.set_round_trip(round_trip);
-            }
-            let mut effects = Effects::new(now, &self.id, &mut self.replies);
-            self.workload.handle_timeout(&mut effects);
-            let items = effects.into_created();
-            self.spread(now, items);
+        if let Some(node) = self.running_mut() {
+            node.end_turn(now);
         }
-        self.end_cluster_turn(now);
-        self.gossip.end_turn(now, &mut self.events);
-        self.unfinished_turn = self.workload.has_backlog().then_some(now);
     }
 
     fn poll_persist(&mut self, out: &mut Vec<u8>) -> bool {
-        let start = out.len();
-        out.append(&mut self.records);
-        journal::write_items(out, &self.unsaved_items);
-        self.unsaved_items.clear();
+        let (core, start) = (self.core_mut(), out.len());
+        out.append(&mut core.records);
+        journal::write_items(out, &core.unsaved_items);
+        core.unsaved_items.clear();
         out.len() > start
     }
 
     fn short_form(&self) -> Box<dyn Iterator<Item = Vec<u8>> + '_> {
+        let epoch = self.core().config.epoch;
         Box::new(journal::snapshot(
             self.journal_header(),
-            self.config.epoch,
-            &self.workload,
+            epoch,
+            self.workload(),
         ))
     }
 
     fn poll_transmit(&mut self, out: &mut Vec<u8>) -> bool {
-        while !self.take_output(out) {
-            let Some(now) = self.unfinished_turn else {
-                return false;
-            };
-            self.end_turn(now);
+        match &mut self.0 {
+            State::BeforeInit(core) => core.take_replies(out),
+            State::Running(node) => node.poll_transmit(out),
         }
-        true
     }
 
     fn poll_timeout(&self) -> Option<Instant> {
-        let timers = [
-            self.gossip.poll_timeout(),
-            self.workload.poll_timeout(),
-            self.census.poll_timeout(),
-        ];
-        timers.into_iter().flatten().min()
+        self.running()?.poll_timeout()
     }
 
     fn poll_event(&mut self) -> Option<Event> {
-        self.events.pop()
+        self.core_mut().events.pop()
     }
 
     fn poll_cluster_error(&mut self) -> Option<ClusterError> {
-        self.cluster_error.take()
+        self.running_mut()?.cluster_error.take()
     }
 
     fn links(&self) -> Vec<(&str, LinkState)> {
-        let links = self.gossip.links();
-        links.map(|(peer, link)| (peer, link.state())).collect()
+        Node::links(self)
+            .map(|(peer, link)| (peer, link.state()))
+            .collect()
     }
 
     fn items(&self) -> u64 {
-        self.workload.len()
+        self.workload().len()
     }
 
     fn copy(&self) -> Box<dyn AnyNode> {
@@ -238,39 +244,218 @@ impl<W: Workload> Node<W> {
 
     /// As [`new`](Node::new), with other limits. For simulators.
     pub fn with_limits(config: Config, limits: Limits) -> Node<W> {
-        let no_neighbours = Gossip::new(&config, Instant::ZERO, "", &[String::new()]);
-        Node {
+        Node(State::BeforeInit(Core {
             events: Events::new(config.log),
             config,
             limits,
             workload: W::default(),
-            node_ids: None,
-            id: String::new(),
-            place: NodeInfo::default(),
-            voters: Vec::new(),
-            gossip: no_neighbours.expect("a list that names only the node is valid"),
-            direct: VecDeque::new(),
             replies: Vec::new(),
-            unfinished_turn: None,
             records: Vec::new(),
             unsaved_items: Vec::new(),
-            needs_journal: false,
             is_restored: false,
-            stored_cluster: None,
-            census: Census::default(),
-            logged_conflict: None,
-            cluster_error: None,
-        }
+        }))
     }
 
     /// The workload, with all items that the node holds.
     pub fn workload(&self) -> &W {
-        &self.workload
+        &self.core().workload
     }
 
-    /// The neighbours and their links, in the order of the tree. There are none before `init`.
+    /// The neighbours and their links, in tree order. There are none before `init`.
     pub fn links(&self) -> impl Iterator<Item = (&str, &Link<W::Item>)> {
-        self.gossip.links()
+        self.running()
+            .into_iter()
+            .flat_map(|node| node.gossip.links())
+    }
+
+    /// Restores the state that was read from the journal, which may be empty. The node continues
+    /// in a new incarnation.
+    pub fn restore(&mut self, now: Instant, recovered: RecoveredState<W>) {
+        let mut records = Vec::new();
+        if recovered.length == 0 {
+            self.journal_header().write(&mut records);
+        }
+        let core = self.core_mut();
+        core.is_restored = recovered.length > 0;
+        // The clock may have been set back, and the journal may have been lost, so take the higher
+        // of their epochs.
+        let epoch = core.config.epoch.max(recovered.epoch + 1);
+        core.config.epoch = epoch;
+        journal::write_epoch(&mut records, epoch);
+        core.records.append(&mut records);
+        core.workload = recovered.workload;
+        if let Some(damage) = recovered.torn {
+            core.events.push(Event::Torn(damage.to_string()));
+        }
+        if let Some(node) = self.running_mut() {
+            node.needs_journal = false;
+            node.gossip
+                .restart(now, epoch, !node.core.workload.is_empty());
+            node.begin(now);
+        }
+        let core = self.core_mut();
+        core.events
+            .push(Event::Restored(core.workload.len(), epoch));
+    }
+
+    fn journal_header(&self) -> Header<'_> {
+        let (node, voters) = self
+            .running()
+            .map(|node| (&*node.id, node.voters()))
+            .unwrap_or_default();
+        let workload = Some(self.core().config.workload);
+        Header {
+            node,
+            workload,
+            voters,
+        }
+    }
+
+    /// Validates a message and executes it. The caller sends a [`Refusal`] as an error reply.
+    fn handle_message(&mut self, now: Instant, message: &Message<'_>) -> Result<(), Refusal> {
+        // In an `init`, `node_id` names the receiver. Hand-typed ones often have a different `dest`.
+        if let Some(node) = self.running_mut()
+            && message.dest != node.id
+            && (message.kind() != Ok("init") || message.body.text("node_id") != Ok(&node.id))
+        {
+            let (id, dest) = (&node.id, event::clip(message.dest));
+            let reason = format!("this node is {id}, but the message is addressed to {dest}");
+            node.core.report_ignored(message, &reason);
+            return Ok(());
+        }
+        if message.is_reply {
+            self.core_mut().report_ignored(
+                message,
+                "it is a reply, but this node has not sent a request",
+            );
+            return Ok(());
+        }
+        let kind = message.kind()?;
+        if message.msg_id.is_some() {
+            message.body.int("msg_id")?;
+        }
+        match &mut self.0 {
+            State::Running(node) => node.execute(now, kind, message),
+            State::BeforeInit(core) if kind == "init" => {
+                self.0 = State::Running(Running::from_init(core, now, message)?.into());
+                Ok(())
+            }
+            State::BeforeInit(_) => Err(init::refusal_before_init::<W>(kind)),
+        }
+    }
+
+    fn running(&self) -> Option<&Running<W>> {
+        match &self.0 {
+            State::BeforeInit(_) => None,
+            State::Running(node) => Some(node),
+        }
+    }
+
+    fn running_mut(&mut self) -> Option<&mut Running<W>> {
+        match &mut self.0 {
+            State::BeforeInit(_) => None,
+            State::Running(node) => Some(node),
+        }
+    }
+
+    fn core(&self) -> &Core<W> {
+        match &self.0 {
+            State::BeforeInit(core) => core,
+            State::Running(node) => &node.core,
+        }
+    }
+
+    fn core_mut(&mut self) -> &mut Core<W> {
+        match &mut self.0 {
+            State::BeforeInit(core) => core,
+            State::Running(node) => &mut node.core,
+        }
+    }
+}
+
+impl<W: Workload> Running<W> {
+    fn execute(&mut self, now: Instant, kind: &str, message: &Message<'_>) -> Result<(), Refusal> {
+        match kind {
+            "init" => self.handle_repeated_init(now, message)?,
+            "delta" | "ack" | "sync" | "direct" if !self.check_cluster(message)? => {}
+            "census" => self.handle_inquiry(message)?,
+            "delta" | "ack" | "sync" => self.handle_segment(now, kind, message)?,
+            "direct" => self.handle_direct(now, message)?,
+            "stats" => self.reply_stats(now, message),
+            "echo" => {
+                let mut effects = Effects::<()>::new(now, &self.id, &mut self.core.replies);
+                echo::echo(message, &mut effects)?;
+            }
+            _ => {
+                self.core.reject_foreign_read(message)?;
+                self.reject_in_conflict()?;
+                let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
+                self.core.workload.request(kind, message, &mut effects)?;
+                let items = effects.into_created();
+                self.spread(now, items);
+            }
+        }
+        if message.msg_id.is_none() && QUERIES.contains(&kind) {
+            self.core
+                .report_ignored(message, "msg_id is missing, so there is no reply");
+        }
+        Ok(())
+    }
+
+    /// Sends the items that this node's workload has created to the neighbours, and to the
+    /// journal.
+    fn spread(&mut self, now: Instant, items: impl Iterator<Item = (W::Item, Route)>) {
+        for (item, route) in items {
+            if let Route::To(position) = route
+                && item.is_direct()
+            {
+                self.send_direct(now, position, item);
+                continue;
+            }
+            self.gossip.spread_on_route(now, &item, route, None);
+            if is_stored(&self.core.config, &item) {
+                self.core.unsaved_items.push(item);
+            }
+        }
+    }
+
+    fn end_turn(&mut self, now: Instant) {
+        if self
+            .core
+            .workload
+            .poll_timeout()
+            .is_some_and(|at| at <= now)
+        {
+            if let Some(round_trip) = self.mean_round_trip() {
+                self.core.workload.set_round_trip(round_trip);
+            }
+            let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
+            self.core.workload.handle_timeout(&mut effects);
+            let items = effects.into_created();
+            self.spread(now, items);
+        }
+        self.end_cluster_turn(now);
+        self.gossip.end_turn(now, &mut self.core.events);
+        self.unfinished_turn = self.core.workload.has_backlog().then_some(now);
+    }
+
+    fn poll_transmit(&mut self, out: &mut Vec<u8>) -> bool {
+        while !self.take_output(out) {
+            let Some(now) = self.unfinished_turn else {
+                return false;
+            };
+            self.end_turn(now);
+        }
+        true
+    }
+
+    fn poll_timeout(&self) -> Option<Instant> {
+        let timers = [
+            self.gossip.poll_timeout(),
+            self.core.workload.poll_timeout(),
+            self.census.poll_timeout(),
+        ];
+        timers.into_iter().flatten().min()
     }
 
     /// The mean round trip of the links that have received anything; `None` if none has. Links
@@ -280,7 +465,11 @@ impl<W: Workload> Node<W> {
     /// low then, because fast messages overtake slow ones and long samples are capped, and a
     /// deadline that is too early fails requests that would have succeeded.
     fn mean_round_trip(&self) -> Option<Duration> {
-        let heard = || self.links().filter(|(_, link)| link.stats().received > 0);
+        let heard = || {
+            self.gossip
+                .links()
+                .filter(|(_, link)| link.stats().received > 0)
+        };
         let has_sample = heard().any(|(_, link)| link.round_trip().is_measured());
         let (sum, count) = heard()
             .map(|(_, link)| link.round_trip())
@@ -301,29 +490,22 @@ impl<W: Workload> Node<W> {
 
     /// Appends output that is ready. Returns whether there was any.
     fn take_output(&mut self, out: &mut Vec<u8>) -> bool {
-        if !self.replies.is_empty() {
-            if out.is_empty() && self.replies.len() > out.capacity() {
-                // A huge reply is handed over, not copied.
-                std::mem::swap(out, &mut self.replies);
-            } else {
-                out.append(&mut self.replies);
-            }
-            // The memory of a huge reply is released.
-            self.replies.shrink_to(REPLY_CAPACITY);
+        if self.core.take_replies(out)
+            || self.core.workload.poll_reply(out)
+            || self.write_inquiry(out)
+            || self.write_direct(out)
+        {
             return true;
         }
-        if self.workload.poll_reply(out) || self.write_inquiry(out) || self.write_direct(out) {
-            return true;
-        }
-        let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.events) else {
+        let Some((peer, segment)) = self.gossip.poll_transmit(&mut self.core.events) else {
             return false;
         };
         let start = out.len();
         message::write(out, &self.id, peer, |body| {
             segment.write(body);
-            write_cluster(&self.workload, body);
+            write_cluster(&self.core.workload, body);
             if segment.digest {
-                self.workload.digest().write(body.field("have"));
+                self.core.workload.digest().write(body.field("have"));
             }
         });
         if segment.digest {
@@ -332,121 +514,30 @@ impl<W: Workload> Node<W> {
         true
     }
 
-    /// The header of this node's journal.
-    fn journal_header(&self) -> Header<'_> {
-        Header {
-            node: &self.id,
-            workload: Some(self.config.workload),
-            voters: &self.voters,
-        }
+    /// The names of the nodes that keep the replicated log. Empty if the workload has none.
+    fn voters(&self) -> &[String] {
+        let max = if self.core.config.workload.has_log() {
+            MAX_VOTERS
+        } else {
+            0
+        };
+        &self.node_ids[..self.node_ids.len().min(max)]
     }
 
-    /// Restores the state that was read from the journal, which may be empty. The node continues
-    /// in a new incarnation.
-    pub fn restore(&mut self, now: Instant, recovered: RecoveredState<W>) {
-        self.needs_journal = false;
-        self.is_restored = recovered.length > 0;
-        // The configured epoch comes from the clock, which may have been set back. The other epoch
-        // comes from the journal, which may have been lost. So the node takes the higher one.
-        self.config.epoch = self.config.epoch.max(recovered.epoch + 1);
-        let epoch = self.config.epoch;
-        if recovered.length == 0 {
-            let mut records = std::mem::take(&mut self.records);
-            self.journal_header().write(&mut records);
-            self.records = records;
-        }
-        journal::write_epoch(&mut self.records, epoch);
-        self.workload = recovered.workload;
-        self.gossip.restart(now, epoch, !self.workload.is_empty());
-        if let Some(damage) = recovered.torn {
-            self.events.push(Event::Torn(damage.to_string()));
-        }
-        self.begin(now);
-        self.events
-            .push(Event::Restored(self.workload.len(), epoch));
-    }
-
-    /// Executes a message.
-    ///
-    /// # Errors
-    ///
-    /// [`Refusal`] if the message is invalid or cannot be executed now. The caller sends it as an
-    /// error reply.
-    fn handle_message(&mut self, now: Instant, message: &Message<'_>) -> Result<(), Refusal> {
-        let is_initialised = self.node_ids.is_some();
-        // In an `init`, `node_id` names the receiver. Hand-typed ones often have another `dest`.
-        let is_own_init =
-            || message.kind() == Ok("init") && message.body.text("node_id") == Ok(&self.id);
-        if is_initialised && message.dest != self.id && !is_own_init() {
-            let dest = event::clip(message.dest);
-            let reason = format!(
-                "this node is {}, but the message is addressed to {dest}",
-                self.id
-            );
-            self.report_ignored(message, &reason);
-            return Ok(());
-        }
-        if message.is_reply {
-            self.report_ignored(
-                message,
-                "it is a reply, but this node has not sent a request",
-            );
-            return Ok(());
-        }
-        let kind = message.kind()?;
-        if message.msg_id.is_some() {
-            message.body.int("msg_id")?;
-        }
-        match kind {
-            "init" => self.handle_init(now, message)?,
-            _ if !is_initialised => return Err(Self::refusal_before_init(kind)),
-            "delta" | "ack" | "sync" | "direct" if !self.check_cluster(message)? => {}
-            "census" => self.handle_inquiry(message)?,
-            "delta" | "ack" | "sync" => self.handle_segment(now, kind, message)?,
-            "direct" => self.handle_direct(now, message)?,
-            "stats" => self.reply_stats(now, message),
-            "echo" => {
-                let mut effects = Effects::<()>::new(now, &self.id, &mut self.replies);
-                echo::echo(message, &mut effects)?;
-            }
-            _ => {
-                self.reject_foreign_read(message)?;
-                self.reject_in_conflict()?;
-                let mut effects = Effects::new(now, &self.id, &mut self.replies);
-                self.workload.request(kind, message, &mut effects)?;
-                let items = effects.into_created();
-                self.spread(now, items);
-            }
-        }
-        if message.msg_id.is_none() && QUERIES.contains(&kind) {
-            self.report_ignored(message, "msg_id is missing, so there is no reply");
-        }
-        Ok(())
-    }
-
-    /// Sends the items that this node's workload has created to the neighbours, and to the
-    /// journal.
-    fn spread(&mut self, now: Instant, items: impl Iterator<Item = (W::Item, Route)>) {
-        for (item, route) in items {
-            if let Route::To(position) = route
-                && item.is_direct()
-            {
-                self.send_direct(now, position, item);
-                continue;
-            }
-            self.gossip.spread_on_route(now, &item, route, None);
-            if is_stored(&self.config, &item) {
-                self.unsaved_items.push(item);
-            }
-        }
-    }
-
-    /// Starts the workload, when the node has its place and its incarnation.
+    /// Starts the census and the workload, once the node knows its incarnation.
     fn begin(&mut self, now: Instant) {
-        self.place.epoch = self.config.epoch;
-        self.begin_cluster();
-        self.workload.set_limits(&self.limits);
-        self.workload.begin(self.place, now);
+        self.census = Census::new(self.place.index, self.voters().len());
+        self.stored_cluster = self.cluster();
+        let core = &mut self.core;
+        self.place.epoch = core.config.epoch;
+        // Without journals, nothing can outlive its cluster.
+        if let Some(member) = core.workload.member_mut()
+            && core.config.data_dir.is_some()
+        {
+            member.allow_founding();
+        }
+        core.workload.set_limits(&core.limits);
+        core.workload.begin(self.place, now);
     }
 
     /// Raises this node's epoch above `seen`, the epoch that node `src` has seen. Does nothing if
@@ -459,17 +550,19 @@ impl<W: Workload> Node<W> {
     /// a restart. The workload keeps the epoch with which it began: its memory is intact, so the
     /// numbers that it has derived from that epoch remain unique.
     fn raise_epoch_above(&mut self, now: Instant, src: &str, seen: u64) {
-        let Some(epoch) = link::epoch_above(self.config.epoch, seen) else {
+        let Some(epoch) = link::epoch_above(self.core.config.epoch, seen) else {
             return;
         };
         if !self.gossip.has_node(src) {
             return;
         }
-        self.config.epoch = epoch;
-        if self.config.data_dir.is_some() {
-            journal::write_epoch(&mut self.records, epoch);
+        self.core.config.epoch = epoch;
+        if self.core.config.data_dir.is_some() {
+            journal::write_epoch(&mut self.core.records, epoch);
         }
-        self.events.push(Event::Raised(src.to_owned(), seen, epoch));
+        self.core
+            .events
+            .push(Event::Raised(src.to_owned(), seen, epoch));
         self.gossip.restart(now, epoch, false);
     }
 
@@ -489,42 +582,42 @@ impl<W: Workload> Node<W> {
         let digest = segment.digest.then(read_digest).transpose()?;
         self.raise_epoch_above(now, message.src, segment.peer);
 
-        let events = &mut self.events;
+        let events = &mut self.core.events;
         let result = (self.gossip).handle_segment(now, message.src, &segment, events);
         let delivery = match result {
             Ok(Some(delivery)) => delivery,
             // The segment is stale.
             Ok(None) => return Ok(()),
             Err(reason) => {
-                self.report_ignored(message, &reason);
+                self.core.report_ignored(message, &reason);
                 return Ok(());
             }
         };
 
         // After a restart, this node has no record of earlier incarnations of its neighbours. They may
         // have restarted at the same time.
-        let new = delivery.first_contact.filter(|_| self.is_restored);
+        let new = delivery.first_contact.filter(|_| self.core.is_restored);
         if let Some(neighbour) = delivery.restarted.or(new) {
-            self.workload.handle_restart(now, neighbour);
+            self.core.workload.handle_restart(now, neighbour);
         }
-        let mut effects = Effects::new(now, &self.id, &mut self.replies);
+        let mut effects = Effects::new(now, &self.id, &mut self.core.replies);
         for item in &segment.items {
-            let is_new = self.workload.merge(item);
+            let is_new = self.core.workload.merge(item);
             if !is_new {
                 continue;
             }
-            if is_stored(&self.config, item) {
-                self.unsaved_items.push(item.clone());
+            if is_stored(&self.core.config, item) {
+                self.core.unsaved_items.push(item.clone());
             }
             self.gossip.spread(now, item, Some(delivery));
-            self.workload.heard(item, &mut effects);
+            self.core.workload.heard(item, &mut effects);
         }
         let created_items = effects.into_created();
 
         if let Some(digest) = digest
             && self.gossip.needs_digest(delivery.from)
         {
-            let missing = self.workload.missing(&digest);
+            let missing = self.core.workload.missing(&digest);
             self.gossip.queue_missing_items(now, delivery.from, missing);
         }
         self.spread(now, created_items);
@@ -548,9 +641,9 @@ impl<W: Workload> Node<W> {
                 object.count(name, *count);
             }
         };
-        let mut effects = Effects::<()>::new(now, &self.id, &mut self.replies);
+        let mut effects = Effects::<()>::new(now, &self.id, &mut self.core.replies);
         effects.reply(message, "stats_ok", |body| {
-            body.count("values", self.workload.len());
+            body.count("values", self.core.workload.len());
             body.list("links", &links, |(peer, counts), out| {
                 json::object(out, |link| {
                     link.text("peer", peer);
@@ -559,6 +652,23 @@ impl<W: Workload> Node<W> {
             });
             body.object("totals", |object| write_counts(object, &totals));
         });
+    }
+}
+
+impl<W: Workload> Core<W> {
+    /// Appends the replies that are ready. Returns whether there were any.
+    fn take_replies(&mut self, out: &mut Vec<u8>) -> bool {
+        if self.replies.is_empty() {
+            return false;
+        }
+        if out.is_empty() && self.replies.len() > out.capacity() {
+            // A huge reply is handed over, not copied.
+            std::mem::swap(out, &mut self.replies);
+        } else {
+            out.append(&mut self.replies);
+        }
+        self.replies.shrink_to(REPLY_CAPACITY);
+        true
     }
 
     /// Reports a line that is not a valid message.

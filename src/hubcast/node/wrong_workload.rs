@@ -4,7 +4,7 @@
 //! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
 //! apart.
 
-use super::Node;
+use super::Core;
 use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
@@ -18,7 +18,7 @@ use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
 
-impl<W: Workload> Node<W> {
+impl<W: Workload> Core<W> {
     /// Rejects a `read` of a key in a workload without keys, which would otherwise succeed.
     pub(super) fn reject_foreign_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
         let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();

@@ -58,10 +58,7 @@ fn line(src: &str, dest: &str, body: &str) -> String {
 /// Passes a message from `src` to the node. Returns the replies that the node sends before the end
 /// of the turn.
 fn receive(node: &mut Node<Broadcast>, now: Instant, src: &str, body: &str) -> Vec<Sent> {
-    let id = match node.node_ids {
-        Some(_) => node.id.clone(),
-        None => "n0".to_owned(),
-    };
+    let id = node.running().map_or("n0", |node| &node.id).to_owned();
     node.handle_line(now, line(src, &id, body).as_bytes());
     take_output(node)
 }
@@ -122,7 +119,7 @@ fn take_output(node: &mut Node<Broadcast>) -> Vec<Sent> {
     let sent = text.lines().map(|line| {
         let json = Json::parse(line.as_bytes()).expect(line);
         let message = Message::read(&json).expect(line);
-        if node.node_ids.is_some() {
+        if let Some(node) = node.running() {
             assert_eq!(message.src, node.id);
         }
         let body = message.body.0.to_string();
@@ -301,7 +298,8 @@ fn init_names_the_node_by_node_id_whatever_its_dest() {
     for _ in 0..2 {
         node.handle_line(ms(0), line("c0", "n1", init).as_bytes());
         let ok = message("c0", r#""type":"init_ok","in_reply_to":1"#);
-        assert_eq!((take_output(&mut node), &*node.id), (vec![ok], "n3"));
+        assert_eq!(take_output(&mut node), [ok]);
+        assert_eq!(node.running().map(|node| &*node.id), Some("n3"));
     }
 }
 
