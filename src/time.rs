@@ -9,7 +9,7 @@ use std::time::Duration;
 
 /// A point in time, in whole microseconds since the driver's zero.
 ///
-/// Times of different drivers cannot be compared. Arithmetic saturates instead of wrapping;
+/// Instants from different drivers cannot be compared. Arithmetic saturates instead of wrapping;
 /// `u64::MAX` µs is 584 000 years.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(u64);

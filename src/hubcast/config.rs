@@ -1,8 +1,8 @@
 //! The node's settings and command line.
 //!
 //! Users set a *latency target*: how soon a value must reach every node. It trades latency for
-//! messages: the longer a hub may wait for more items, the fewer messages it sends
-//! ([`timetable`](crate::gossip::timetable)).
+//! messages: the longer a hub may wait for more items, the fewer messages it sends ([flush
+//! schedule](crate::gossip::timetable)).
 
 use std::fmt;
 use std::path::PathBuf;
@@ -21,7 +21,7 @@ const SEE_HELP: &str = "see `hubcast help node`";
 
 /// The longest time that an option accepts: one hour, in milliseconds.
 ///
-/// Longer times have no use, and the sum of a few such times is far from an overflow.
+/// Longer times are useless, and adding a few of these cannot overflow.
 pub const MAX_MS: u64 = 3_600_000;
 
 /// The largest number of hubs that `--hubs` accepts.
@@ -29,9 +29,9 @@ pub const MAX_MS: u64 = 3_600_000;
 /// A cluster with fewer nodes than `--hubs` makes every node a hub, so this limit only catches typos.
 pub const MAX_HUBS: usize = 100_000;
 
-/// The settings of a node.
+/// A node's settings.
 ///
-/// All nodes of a cluster must have the same `workload`, `hubs` and `within`. The other settings
+/// All nodes in a cluster must have the same `workload`, `hubs` and `within`. The other settings
 /// may differ.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
@@ -42,18 +42,16 @@ pub struct Config {
     /// The default is 400 ms. With 25 nodes and 100 ms per message, the median latency is then
     /// well below the 400 ms that challenge 3d allows.
     pub within: Duration,
-    /// How a hub and its children spend the part of the latency target that the network leaves
-    /// over. Only tests change this setting.
+    /// How the slack in the latency target is spent. Only tests change this.
     pub pace: BatchMode,
-    /// The epoch: the number of this run of the node.
+    /// Identifies this run of the node.
     ///
-    /// It is not 0, it differs from the epochs of all earlier runs, and normally it is higher. A
-    /// driver that stores no epoch uses the wall clock in microseconds.
+    /// It is non-zero, differs from all earlier epochs, and is normally higher. A driver that
+    /// stores no epoch uses the wall clock in microseconds.
     pub epoch: u64,
-    /// The directory of the [journal](crate::journal); `None` if the node keeps no journal. Only the
-    /// driver uses the path.
+    /// The [journal](crate::journal)'s directory, if there is one. Only the driver uses the path.
     pub data_dir: Option<PathBuf>,
-    /// The number of hubs; `None` for that of [`default_hubs`](crate::tree::default_hubs).
+    /// The number of hubs; `None` means [`default_hubs`](crate::tree::default_hubs).
     pub hubs: Option<usize>,
     /// The least important level that the node logs.
     pub log: Level,
@@ -73,19 +71,19 @@ impl Default for Config {
     }
 }
 
-/// How a hub and its children spend the part of the latency target that the network leaves over; see
+/// How a hub and its children spend the slack between the network's latency and the target; see
 /// [`timetable`](crate::gossip::timetable).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BatchMode {
-    /// The one of the following two modes that costs fewer messages at present.
+    /// Whichever of the other two modes currently needs fewer messages.
     Cheaper,
     /// Children send their items at once, and only the hub waits.
     Lazy,
-    /// Children send their items in time for a *slot*: a departure that the hub has announced.
+    /// Children send their items in time for a *slot*: a flush time that the hub has announced.
     Timetable,
 }
 
-/// The action that a command line requests.
+/// What the command line asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Run the node.
@@ -154,12 +152,12 @@ pub fn parse_args(args: &[String]) -> Result<Command, UsageError> {
             "--workload" | "-w" => config.workload = parse_choice(option, value()?, &Name::ALL)?,
             "--data-dir" => match value()? {
                 // This would create a directory named `~`, which is dangerous to delete.
-                folder if folder == "~" || folder.starts_with("~/") => {
+                dir if dir == "~" || dir.starts_with("~/") => {
                     return Err(UsageError(format!(
-                        "the shell did not expand the ~ in {option} '{folder}'; use $HOME"
+                        "the shell did not expand the ~ in {option} '{dir}'; use $HOME"
                     )));
                 }
-                folder => config.data_dir = Some(PathBuf::from(folder)),
+                dir => config.data_dir = Some(PathBuf::from(dir)),
             },
             "--log" => config.log = parse_choice(option, value()?, &Level::ALL)?,
             _ => {
@@ -186,7 +184,7 @@ pub fn find_similar<'a>(
     mistyped: &str,
     names: impl IntoIterator<Item = &'a str>,
 ) -> Option<&'a str> {
-    let count_differences = |name: &str| {
+    let edit_distance = |name: &str| {
         // The edit distance from the prefix of `mistyped` read so far to each prefix of `name`.
         let mut counts: Vec<usize> = (0..=name.chars().count()).collect();
         for (row, typed) in mistyped.chars().enumerate() {
@@ -199,29 +197,31 @@ pub fn find_similar<'a>(
         }
         counts[counts.len() - 1]
     };
-    let names = names
+    let (differences, name) = names
         .into_iter()
-        .map(|name| (count_differences(name), name));
-    let (differences, name) = names.min_by_key(|(differences, _)| *differences)?;
+        .map(|name| (edit_distance(name), name))
+        .min_by_key(|(differences, _)| *differences)?;
     // In a short name, two differences are too many.
     (differences <= 2 && 2 * differences <= name.chars().count()).then_some(name)
 }
 
-/// Returns the choice that is called `value`.
 fn parse_choice<T: Copy>(
     option: &str,
     value: &str,
     choices: &[(&str, T)],
 ) -> Result<T, UsageError> {
-    let choice = choices.iter().find(|(name, _)| *name == value);
-    choice.map(|(_, choice)| *choice).ok_or_else(|| {
-        let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
-        let names = names.join(", ");
-        UsageError(format!("{option} takes one of {names}, not '{value}'"))
-    })
+    choices
+        .iter()
+        .find(|(name, _)| *name == value)
+        .map(|(_, choice)| *choice)
+        .ok_or_else(|| {
+            let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
+            let names = names.join(", ");
+            UsageError(format!("{option} takes one of {names}, not '{value}'"))
+        })
 }
 
-/// Parses the value of `option`, a whole number from `min` to `max`, both included.
+/// Parses the value of `option`, an integer in `min..=max`.
 ///
 /// # Errors
 ///
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn without_arguments_the_defaults_apply() {
+    fn no_arguments_give_the_defaults() {
         assert_eq!(parse_line(""), Ok(Command::Run(Config::default())));
     }
 

@@ -135,7 +135,6 @@ pub fn whole(option: &str, value: &str, min: u64, max: u64) -> Result<u64, Usage
     crate::config::parse_integer(option, value, min, max)
 }
 
-/// Former names of the methods.
 impl Lines {
     /// The former name of [`partial_line`](Lines::partial_line).
     #[deprecated(note = "use `partial_line`")]
@@ -144,7 +143,6 @@ impl Lines {
     }
 }
 
-/// Former names of the methods.
 impl<I: Item> Link<I> {
     /// The former name of [`ack_immediately`](Link::ack_immediately).
     #[deprecated(note = "use `ack_immediately`")]
@@ -219,7 +217,6 @@ impl<I: Item> Link<I> {
     }
 }
 
-/// Former names of the methods.
 impl<I> Segment<I> {
     /// The former name of [`items_end`](Segment::items_end).
     #[deprecated(note = "use `items_end`")]
@@ -228,7 +225,6 @@ impl<I> Segment<I> {
     }
 }
 
-/// Former names of the methods.
 impl RoundTrip {
     /// The former name of [`reordering_window`](RoundTrip::reordering_window).
     #[deprecated(note = "use `reordering_window`")]
@@ -243,7 +239,6 @@ impl RoundTrip {
     }
 }
 
-/// Former names of the methods.
 impl<I: Item> Gossip<I> {
     /// The former name of [`queue_missing_items`](Gossip::queue_missing_items).
     #[deprecated(note = "use `queue_missing_items`")]
@@ -270,7 +265,6 @@ impl<I: Item> Gossip<I> {
     }
 }
 
-/// Former names of the methods.
 impl ParentSchedule {
     /// The former form of [`announcement`](ParentSchedule::announcement).
     #[deprecated(note = "use `announcement`")]
@@ -297,7 +291,6 @@ impl ParentSchedule {
     }
 }
 
-/// Former names of the methods.
 impl ChildrenSchedule {
     /// The former form of [`announcement`](ChildrenSchedule::announcement).
     #[deprecated(note = "use `announcement`")]
@@ -348,7 +341,6 @@ impl ChildrenSchedule {
     }
 }
 
-/// Former names of the methods.
 impl<I> Effects<'_, I> {
     /// The former name of [`reply_to`](Effects::reply_to).
     #[deprecated(note = "use `reply_to`")]
@@ -363,7 +355,6 @@ impl<I> Effects<'_, I> {
     }
 }
 
-/// Former names of the functions.
 impl Verbatim {
     /// The former name of [`from_json`](Verbatim::from_json).
     #[deprecated(note = "use `from_json`")]

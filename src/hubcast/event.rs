@@ -17,19 +17,18 @@ pub use crate::message::clip;
 /// How much a node logs. Each level includes the levels above it in this list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Level {
-    /// Only the errors that end the node, stop it from serving, or cost it its journal.
+    /// Only errors that terminate the node, stop it from serving, or cost it its journal.
     Error,
-    /// Invalid input, and neighbours that do not answer.
+    /// Invalid input, and unresponsive neighbours.
     Warn,
-    /// The start of the node, and recoveries. This is the default.
+    /// Startup and recoveries. This is the default.
     Info,
-    /// Every departure, hole and retransmission.
+    /// Every flush, gap and retransmission.
     Debug,
 }
 
 impl Level {
-    /// All levels with their names on the command line and in the log, from the fewest lines to
-    /// the most.
+    /// All levels and their names, from quietest to most verbose.
     pub const ALL: [(&'static str, Level); 4] = [
         ("error", Level::Error),
         ("warn", Level::Warn),
@@ -38,7 +37,7 @@ impl Level {
     ];
 }
 
-/// The neighbours for which a batch departs.
+/// Which neighbours a batch is flushed to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Direction {
     /// The parent.
@@ -56,9 +55,9 @@ pub enum SyncCause {
     Restart,
     /// The neighbour has addressed an earlier incarnation of this node.
     EarlierIncarnation,
-    /// This node has begun a new incarnation with items that the neighbour may lack.
+    /// This node has started a new incarnation with items that the neighbour may lack.
     NewIncarnation,
-    /// This node has sent the neighbour nothing since its start, and has got nothing from it.
+    /// This node has exchanged nothing with the neighbour since it started.
     Greeting,
     /// This node lacks items that the neighbour may have.
     CatchUp,
@@ -66,9 +65,9 @@ pub enum SyncCause {
     CaughtUp,
     /// A backup link to the neighbour has opened.
     NewLink,
-    /// The neighbour answers again.
+    /// The neighbour is responding again.
     Recovery,
-    /// The neighbour has not answered the last digest.
+    /// The neighbour has not replied to the last digest.
     #[default]
     Repeated,
 }
@@ -94,9 +93,9 @@ impl Display for SyncCause {
 /// What a node awaits from a neighbour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaited {
-    /// The ack of the items or of the probe that the node has sent.
+    /// An ack for items or a probe.
     Ack,
-    /// The answer to the digest that the node has sent.
+    /// A reply to a digest.
     Digest,
 }
 
@@ -114,73 +113,67 @@ impl Display for Awaited {
 /// of a neighbour.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// The node has been initialised: its name, the number of nodes, its parent ("-" for the
-    /// root), the number of its children.
+    /// The node was initialised: its name, the node count, its parent ("-" for the root), its child
+    /// count.
     Init(String, usize, String, usize),
-    /// The node has read its journal: the number of items in it, the epoch of the new
-    /// incarnation.
+    /// The node read its journal: the item count, the new epoch.
     Restored(u64, u64),
-    /// The node has raised its epoch, because a neighbour had seen a later one: `peer`, the epoch
-    /// that `peer` had seen, the new epoch. The cause is a clock that was set back. All links
-    /// restart.
+    /// The node raised its epoch because the clock was set back: `peer`, the later epoch that
+    /// `peer` had seen, the new epoch. All links restart.
     Raised(String, u64, u64),
-    /// A crash has damaged the end of the journal, and the node has cut it off: the line and its
-    /// damage. The node had sent nothing that depended on this end.
+    /// The node discarded a torn write at the end of the journal: the line and its damage. Nothing
+    /// that it had sent depended on it.
     Torn(String),
-    /// The journal has become long and could not be compacted: the reason. The node goes on with
-    /// the long journal, and tries again when its length has doubled. The driver reports this
-    /// event, not the core.
+    /// Compaction failed: the reason. The node keeps the long journal, and retries once it has
+    /// doubled. Reported by the driver, not the core.
     NotRewritten(String),
-    /// A line is not a valid message: the reason, the beginning of the line. The node has ignored
-    /// the line.
+    /// A line was rejected as invalid: the reason, the start of the line.
     Refused(String, String),
-    /// The node has not executed a message: its type, its sender, the reason. The message has
-    /// changed nothing.
+    /// A message was ignored, and changed nothing: its type, its sender, the reason.
     Ignored(String, String, String),
-    /// Events were dropped because stderr had no room: their number. The
-    /// [log](crate::stdio::LogOutput) itself writes this line, not the core.
+    /// Events were dropped because stderr was full: the count. Written by the
+    /// [log](crate::stdio::LogOutput) itself, not the core.
     Dropped(u64),
-    /// A neighbour does not answer: `peer`, the number of items that it has not acknowledged.
+    /// A neighbour is unresponsive: `peer`, the number of unacknowledged items.
     Suspect(String, usize),
-    /// The suspect `peer` has answered, usually with an ack of new items. So it is no longer
-    /// suspect.
+    /// `peer` has responded, usually by acknowledging new items, and is no longer suspect.
     Healthy(String),
-    /// `peer` has answered while the hub does not answer: one of the two nodes is now the backup
-    /// hub of the other. Logged as `stand-in`.
+    /// `peer` responded while the hub is unresponsive, so one of the two nodes is now the other's
+    /// backup hub. Logged as `stand-in`.
     StandIn(String),
     /// `peer` has restarted, and may have lost the items that it had received.
     Restarted(String),
-    /// The network is too slow for the promise: the promise, the longest round trip to expect.
-    /// Unit: milliseconds. Batches depart at once, or after a short minimum period if the round
-    /// trips vary widely.
+    /// The network is too slow for the latency target: the target and the longest expected round
+    /// trip, in milliseconds. Batches are flushed immediately, or after a short minimum period if
+    /// round trips vary widely.
     PromiseBroken(u64, u64),
-    /// The network is fast enough for the promise again. The fields are those of
+    /// The network is fast enough for the latency target again. Same fields as
     /// [`PromiseBroken`](Event::PromiseBroken).
     PromiseKept(u64, u64),
-    /// A stale segment has arrived from an earlier incarnation of a neighbour: `peer`, the epoch
-    /// of the segment. The segment is late, or the neighbour's clock was set back. This node
-    /// answers with one ack. Logged as `from-the-past`.
+    /// A segment arrived from a neighbour's earlier incarnation: `peer`, the segment's epoch. It
+    /// was delayed, or the neighbour's clock was set back. This node replies with one ack. Logged
+    /// as `from-the-past`.
     FromThePast(String, u64),
     /// This node sends `peer` a digest of its items.
     Sync(String),
-    /// Items were lost on the way from a neighbour, and this node reports the holes: `peer`, the
-    /// first missing offset, the number of holes.
+    /// This node reports gaps in a neighbour's stream: `peer`, the first missing offset, the number
+    /// of gaps.
     Hole(String, u64, usize),
-    /// A batch departs: each link in this direction sends the items that wait for it.
+    /// A batch is flushed: each link in this direction sends its queued items.
     Departs(Direction),
-    /// This node retransmits items: `peer`, the offset of the first item, the number of items.
+    /// This node retransmits items: `peer`, the first offset, the item count.
     Resent(String, u64, usize),
     /// The reason for the [`Resent`](Event::Resent) that follows: `peer` and the cause.
     ResendCause(String, ResendCause),
     /// The reason for the [`Sync`](Event::Sync) that follows: `peer` and the cause.
     SyncCause(String, SyncCause),
     /// The reason for the [`Suspect`](Event::Suspect) that follows: `peer`, what this node awaits
-    /// from it, and for how long it has done so. Unit: milliseconds.
+    /// from it, and how many milliseconds it has waited.
     NoAnswer(String, Awaited, u64),
 }
 
 impl Event {
-    /// The event's level, the words for its name and its fields in the log, and the fields.
+    /// The level, the space-separated event and field names, and the field values.
     fn parts(&self) -> (Level, &'static str, Vec<&dyn Display>) {
         use Level::{Debug, Info, Warn};
         match self {
@@ -234,8 +227,8 @@ impl Event {
 
 /// The event as one line of logfmt, without a line break.
 ///
-/// A value with spaces, quotes or control characters is quoted and escaped as in JSON. So one
-/// event is always one line. A long value is [clipped](clip).
+/// A value with spaces, quotes or control characters is quoted and escaped as in JSON, so an event
+/// is always one line. A long value is [clipped](clip).
 impl Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (level, names, values) = self.parts();
@@ -254,13 +247,13 @@ impl Display for Event {
     }
 }
 
-/// The maximum number of events in the queue. When it is full, new events are dropped.
+/// Events beyond this many are dropped.
 ///
-/// Drivers take all events in each turn of their loop, and one message causes at most one event
-/// per link. So only a driver that never takes events reaches the limit.
+/// Drivers drain the queue every turn, and a message causes at most one event per link, so only a
+/// driver that never polls reaches the limit.
 const MAX_QUEUED: usize = 10_000;
 
-/// The queue of events that the driver has not taken yet.
+/// Events that the driver has not taken yet.
 #[derive(Clone, Debug)]
 pub struct Events {
     /// Events of less important levels are not queued.
@@ -277,7 +270,7 @@ impl Events {
         }
     }
 
-    /// Adds an event if its level is wanted and the queue has room.
+    /// Adds an event if its level is enabled and the queue has room.
     pub fn push(&mut self, event: Event) {
         let (level, ..) = event.parts();
         if level <= self.level && self.queue.len() < MAX_QUEUED {
@@ -301,19 +294,19 @@ mod tests {
         assert_eq!(line, "level=warn event=suspect peer=n3 unacked=12");
     }
 
-    fn refused(line: &str) -> String {
+    fn rejected(line: &str) -> String {
         Event::Refused("why".into(), line.into()).to_string()
     }
 
     #[test]
     fn a_value_that_would_break_the_line_is_quoted() {
         assert_eq!(
-            refused("a \"b\"\nlevel=info"),
+            rejected("a \"b\"\nlevel=info"),
             r#"level=warn event=refused reason=why line="a \"b\"\nlevel=info""#
         );
-        let long = refused(&"é".repeat(1000));
+        let long = rejected(&"é".repeat(1000));
         assert!(long.ends_with("éé...") && long.chars().count() < 250);
-        assert!(refused("").ends_with(r#" line="""#));
+        assert!(rejected("").ends_with(r#" line="""#));
     }
 
     #[test]

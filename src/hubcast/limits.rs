@@ -12,7 +12,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Defines the limits. Each has its documentation, its name and its default.
+/// Defines the limits.
 macro_rules! limits {
     ($($(#[$doc:meta])* $name:ident = $default:expr;)*) => {
         /// A size threshold. Bytes are counted as [`Item::weight`](crate::workload::Item::weight)
@@ -56,12 +56,13 @@ limits! {
     /// The items queued for a suspect neighbour: what one probe can carry. Beyond it, a digest
     /// replaces the queue.
     SuspectQueueItems = 1024;
-    /// The items, new and repeated, in a delta that repeats some. They fit into one packet of 1500
-    /// bytes, so they cost the network next to nothing.
+    /// The items, new and retransmitted, in a delta that retransmits some. They fit in one packet
+    /// of 1500 bytes, so they cost the network next to nothing.
     RedundantItems = 64;
-    /// The bytes in flight that are cheap enough to repeat without evidence of their loss.
+    /// The bytes in flight that are cheap enough to retransmit without evidence of a drop.
     RedundantBytes = 4 << 10;
-    /// The bytes that a probe repeats: a full segment of integers. With more in flight, it is empty.
+    /// The bytes that a probe retransmits: a full segment of integers. With more in flight, it is
+    /// empty.
     ProbeBytes = 8 << 10;
     /// The gaps that one segment reports, in under 3 kB. The next segment follows at once.
     ReportedGaps = 64;
@@ -81,9 +82,10 @@ limits! {
     /// The commands that a voter keeps until they are committed. Its own clients have room for
     /// [`WaitingRequests`](Limit::WaitingRequests) more.
     PendingCommands = 4096;
-    /// The bytes of pending commands from which a voter ignores those of other nodes, which retry.
+    /// Above this many bytes of pending commands, a voter ignores those from other nodes, which
+    /// retry.
     PendingBytes = 2 << 20;
-    /// The uncommitted entries from which a leader ignores new commands. The voters retry them.
+    /// At this many uncommitted entries, a leader ignores new commands. The voters retry them.
     UncommittedEntries = 16 << 10;
     /// The entries in flight that each message to a voter repeats, so that a dropped message costs
     /// nothing. Beyond it, new entries wait for the ack.
@@ -100,8 +102,8 @@ limits! {
     CompactionCommands = 1024;
     /// The bytes by which such a log may exceed the state before that many commands.
     CompactionBytes = 1 << 20;
-    /// The bytes from which a message or record is split into parts. At 100 kB/s, a part still
-    /// arrives before its receiver gives up on the sender.
+    /// The size in bytes at which a message or record is split into parts. At 100 kB/s, a part
+    /// still arrives before its receiver gives up on the sender.
     PartBytes = 64 << 10;
     /// The most bytes of a message's parts that are sent per round trip: 10 MB/s at 200 ms.
     TransferBytes = 2 << 20;
@@ -139,7 +141,7 @@ impl Limits {
         Limits(Some(limits.collect()))
     }
 
-    /// The value of a limit.
+    /// The value of `limit`.
     pub fn get(&self, limit: Limit) -> usize {
         match &self.0 {
             Some(limits) => limits[limit as usize].0,
@@ -149,8 +151,9 @@ impl Limits {
 
     /// How often a limit has been reached.
     pub fn times_reached(&self, limit: Limit) -> u64 {
-        let count = self.0.as_ref().map(|limits| &limits[limit as usize].1);
-        count.map_or(0, |count| count.load(Ordering::Relaxed))
+        self.0
+            .as_ref()
+            .map_or(0, |limits| limits[limit as usize].1.load(Ordering::Relaxed))
     }
 
     /// Whether `amount` is at or above a limit.
@@ -167,7 +170,7 @@ impl Limits {
         self.is_reached(limit, amount.saturating_sub(1))
     }
 
-    /// Reduces `amount` to a limit.
+    /// Clamps `amount` to a limit.
     pub(crate) fn cap(&self, limit: Limit, amount: usize) -> usize {
         if self.is_exceeded(limit, amount) {
             self.get(limit)

@@ -13,10 +13,10 @@ use std::fmt::{Debug, Display};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The number of rounds without faults that are shown after the path to a violation.
+/// The number of fault-free rounds shown after the path to a violation.
 const SHOWN_ROUNDS: usize = 12;
 
-/// What is wrong, in words.
+/// A description of what went wrong.
 pub type Violation = String;
 
 /// A system with its bounds.
@@ -24,7 +24,7 @@ pub trait Model: Debug + Sync {
     type State: Clone + Display + Send + Sync;
     type Step: Copy + Debug;
 
-    /// The maximum number of rounds from a state to the final one. More would be an endless loop.
+    /// A state that needs more rounds than this to converge counts as a livelock.
     const MAX_ROUNDS: usize;
 
     /// The [fingerprint] of a state.
@@ -45,18 +45,17 @@ pub trait Model: Debug + Sync {
         Ok(())
     }
 
-    /// The fingerprint of what decides the rounds after a state.
+    /// A fingerprint of only the state that affects later rounds.
     fn fingerprint_for_rounds(&self, state: &Self::State) -> u128 {
         self.fingerprint(state)
     }
 
-    /// The state after one round without faults. If the state is final, it is checked, and the
-    /// result is `None`.
+    /// The state after one fault-free round. A final state is checked, and gives `None`.
     fn after_round(&self, state: &Self::State) -> Result<Option<Self::State>, Violation>;
 }
 
-/// A fingerprint: 128 bits from two independent hashes. The probability that two of a million
-/// values have the same one is about 1 in 10^27.
+/// 128 bits from two independent hashes. The chance of a collision among a million values is about
+/// 1 in 10^27.
 pub fn fingerprint(value: &impl Hash) -> u128 {
     let hash = |salt: u64| {
         let mut hasher = DefaultHasher::new();
@@ -66,18 +65,17 @@ pub fn fingerprint(value: &impl Hash) -> u128 {
     hash(1) << 64 | hash(2)
 }
 
-/// The states that were visited.
 #[derive(Default)]
 struct Visited {
-    /// Each state, with the one from which it was reached first.
+    /// Each state, with the one that first reached it.
     predecessors: HashMap<u128, u128>,
     /// The states that are known to converge, so that each path is followed only once.
     converging: HashSet<u128>,
 }
 
-/// The results for some states of the same depth.
+/// One worker's results for a part of the frontier.
 struct Findings<S> {
-    /// New states, each with its fingerprint and that of the state before.
+    /// New states, each with its fingerprint and its predecessor's.
     next: Vec<(u128, u128, S)>,
     converging: HashSet<u128>,
     steps: u64,
@@ -85,26 +83,30 @@ struct Findings<S> {
     failure: Option<(u128, Violation)>,
 }
 
-/// Visits all states that can be reached from the initial one. Returns their number.
+/// Visits every reachable state, and returns how many there are.
 ///
 /// # Panics
 ///
 /// If a check fails.
 pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
     let mut visited = Visited::default();
-    let print = model.fingerprint(&initial);
-    visited.predecessors.insert(print, print);
+    let id = model.fingerprint(&initial);
+    visited.predecessors.insert(id, id);
     let workers = std::thread::available_parallelism().map_or(1, usize::from);
-    let mut frontier = vec![(print, initial.clone())];
+    let mut frontier = vec![(id, initial.clone())];
     let (mut steps, mut depth) = (0, 0);
     while !frontier.is_empty() {
-        // Each processor visits a part of the frontier.
+        // Each core visits part of the frontier.
         let parts = frontier.chunks(frontier.len().div_ceil(workers));
         let findings: Vec<_> = std::thread::scope(|scope| {
-            let threads = parts.map(|part| scope.spawn(|| visited.visit(model, part)));
-            let threads: Vec<_> = threads.collect();
-            let findings = threads.into_iter().map(|thread| thread.join());
-            findings.map(|part| part.expect("no panic")).collect()
+            let threads: Vec<_> = parts
+                .map(|part| scope.spawn(|| visited.visit(model, part)))
+                .collect();
+            threads
+                .into_iter()
+                .map(|thread| thread.join())
+                .map(|part| part.expect("no panic"))
+                .collect()
         });
         frontier.clear();
         for part in findings {
@@ -114,10 +116,10 @@ pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
             }
             steps += part.steps;
             visited.converging.extend(part.converging);
-            for (print, from, next) in part.next {
-                if let Entry::Vacant(entry) = visited.predecessors.entry(print) {
+            for (id, from, next) in part.next {
+                if let Entry::Vacant(entry) = visited.predecessors.entry(id) {
                     entry.insert(from);
-                    frontier.push((print, next));
+                    frontier.push((id, next));
                 }
             }
         }
@@ -129,7 +131,7 @@ pub fn check_all_states<M: Model>(model: &M, initial: M::State) -> usize {
 }
 
 impl Visited {
-    /// Checks some states, and takes all steps from them.
+    /// Checks `states` and expands them.
     fn visit<M: Model>(&self, model: &M, states: &[(u128, M::State)]) -> Findings<M::State> {
         let mut findings = Findings {
             next: Vec::new(),
@@ -137,9 +139,9 @@ impl Visited {
             steps: 0,
             failure: None,
         };
-        for (print, state) in states {
+        for (id, state) in states {
             let mut fail = |violation| {
-                findings.failure.get_or_insert((*print, violation));
+                findings.failure.get_or_insert((*id, violation));
             };
             catch(|| model.check(state)).unwrap_or_else(&mut fail);
             let converges = || self.check_convergence(model, state, &mut findings.converging);
@@ -153,7 +155,7 @@ impl Visited {
                         findings.steps += 1;
                         let to = model.fingerprint(&next);
                         if !self.predecessors.contains_key(&to) {
-                            findings.next.push((to, *print, next));
+                            findings.next.push((to, *id, next));
                         }
                     }
                 }
@@ -174,11 +176,11 @@ impl Visited {
         let mut last = None;
         loop {
             let state = last.as_ref().unwrap_or(state);
-            let print = model.fingerprint_for_rounds(state);
-            if self.converging.contains(&print) || converging.contains(&print) {
+            let id = model.fingerprint_for_rounds(state);
+            if self.converging.contains(&id) || converging.contains(&id) {
                 break;
             }
-            path.push(print);
+            path.push(id);
             last = model.after_round(state)?;
             if last.is_none() {
                 break;
@@ -192,9 +194,9 @@ impl Visited {
     }
 
     /// Describes the shortest path from the initial state to the one with this fingerprint, and the
-    /// next rounds without faults.
-    fn describe_path<M: Model>(&self, model: &M, initial: M::State, print: u128) -> String {
-        let mut path = vec![print];
+    /// fault-free rounds that follow.
+    fn describe_path<M: Model>(&self, model: &M, initial: M::State, id: u128) -> String {
+        let mut path = vec![id];
         while let Some(before) = self.predecessors.get(&path[path.len() - 1])
             && *before != path[path.len() - 1]
         {
@@ -202,11 +204,13 @@ impl Visited {
         }
         let mut state = initial;
         let mut text = format!("{state}\n");
-        for print in path.iter().rev().skip(1) {
-            let steps = model.steps(&state).into_iter();
-            let mut next = steps.filter_map(|step| Some((step, model.after(&state, step).ok()??)));
-            let next = next.find(|(_, next)| model.fingerprint(next) == *print);
-            let (step, next) = next.expect("each state was reached from the one before");
+        for id in path.iter().rev().skip(1) {
+            let (step, next) = model
+                .steps(&state)
+                .into_iter()
+                .filter_map(|step| Some((step, model.after(&state, step).ok()??)))
+                .find(|(_, next)| model.fingerprint(next) == *id)
+                .expect("each state was reached from the one before");
             text += &format!("{step:?}\n{next}\n");
             state = next;
         }
@@ -231,7 +235,7 @@ fn catch<T>(act: impl FnOnce() -> Result<T, Violation>) -> Result<T, Violation> 
 #[derive(Debug)]
 struct Numbers {
     forbidden: u8,
-    /// The first number without a next round.
+    /// Numbers from this one up are final.
     end: u8,
 }
 
@@ -276,6 +280,6 @@ fn a_panic_is_shown_with_the_shortest_path_to_it() {
 
 #[test]
 #[should_panic(expected = "no final state")]
-fn an_endless_loop_without_faults_is_a_violation() {
+fn livelock_is_a_violation() {
     check_numbers(0, u8::MAX);
 }

@@ -1,38 +1,29 @@
 //! Limits for hostile lines: the depth bounds the stack, and the number of values bounds the memory.
 
-/// The maximum depth of nested arrays and objects.
-///
-/// Unit: levels. Maelstrom's messages have at most 4 (`topology`). The limit protects the stack,
-/// of which each level takes less than 1 KiB.
+/// The maximum nesting depth. It protects the stack, where each level takes under 1 KiB.
+/// Maelstrom's messages need at most 4 (`topology`).
 pub const MAX_DEPTH: usize = 128;
 
-/// The maximum number of values (numbers, strings, arrays, ...) in one text.
+/// The maximum number of values (numbers, strings, arrays, ...) in one document.
 ///
-/// Unit: values. Each takes 32 bytes, and a small array or object about as much again. With the
-/// worst lines that were tried, a node used 104 MiB at its peak, and 200 MiB for an `echo`, which
-/// is copied once. A `read_ok` with so many integers has about the maximum length of a line.
+/// Each takes 32 bytes, and a small array or object about twice that. On the worst lines tried, a
+/// node peaked at 104 MiB, or 200 MiB for an `echo`, which is copied once. A `read_ok` with this
+/// many integers roughly fills a line.
 pub const MAX_VALUES: usize = 2 << 20;
 
-/// The number of values at the start of a text that get [`INITIAL_CAPACITY`] if they are objects
-/// or arrays.
-///
-/// Unit: values. A message has far fewer: two objects and an array or two. In a text with a
-/// million arrays the capacity would add up (see [`MAX_VALUES`]).
+/// Arrays and objects get [`INITIAL_CAPACITY`] only among this many leading values. A normal
+/// message has two objects and an array or two, but with a million arrays the spare capacity would
+/// add up.
 const VALUES_WITH_CAPACITY: usize = 64;
 
-/// The number of members or elements for which memory is allocated at once.
-///
-/// Unit: members. A delta has at most eleven. Repeated growth to that size would take as much
-/// time as parsing two members.
+/// A delta has at most eleven members. Growing to that size would cost as much as parsing two of
+/// them.
 const INITIAL_CAPACITY: usize = 12;
 
-/// The limits of one text, and the number of its values.
+/// The limits for one document, and its value count so far.
 pub struct Limits {
-    /// How many values have begun.
     values: usize,
-    /// How many may begin.
     max_values: usize,
-    /// How many arrays and objects may contain each other.
     max_depth: usize,
 }
 
@@ -47,7 +38,6 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// The limits for a text with more nested arrays and objects, or fewer.
     pub fn with_depth(max_depth: usize) -> Limits {
         Limits {
             max_depth,
@@ -55,41 +45,39 @@ impl Limits {
         }
     }
 
-    /// The limits for a text that this program has written, whatever the number of its values.
-    pub fn of_own_text() -> Limits {
+    /// No limit on values, for JSON that this program wrote.
+    pub fn trusted() -> Limits {
         Limits {
             max_values: usize::MAX,
             ..Limits::default()
         }
     }
 
-    /// Counts a value that begins. The error says what is allowed.
+    /// Counts a value. The error says what is allowed.
     pub fn count_value(&mut self) -> Result<(), &'static str> {
         self.values += 1;
-        match self.values > self.max_values {
-            true => Err("at most 2097152 values"),
-            false => Ok(()),
+        if self.values > self.max_values {
+            return Err("at most 2097152 values");
         }
+        Ok(())
     }
 
-    /// Checks that an array or object may begin inside `depth` others. The error says what is
+    /// Checks that an array or object may open inside `depth` others. The error says what is
     /// allowed.
     pub fn check_depth(&self, depth: usize) -> Result<(), &'static str> {
-        match depth == self.max_depth {
-            true if depth == MAX_DEPTH => Err("at most 128 nested arrays and objects"),
-            true => Err("fewer nested arrays and objects"),
-            false => Ok(()),
+        if depth != self.max_depth {
+            Ok(())
+        } else if depth == MAX_DEPTH {
+            Err("at most 128 nested arrays and objects")
+        } else {
+            Err("fewer nested arrays and objects")
         }
     }
 
-    /// Creates the list for the elements of an array or object.
-    ///
-    /// A line may contain a million small arrays. So only the first ones get much memory at once.
-    /// The others start with room for one element, and double it when it is full.
+    /// Allocates for an array or object. A line may hold a million small arrays, so only the first
+    /// few get spare capacity.
     pub fn create_list<T>(&self) -> Vec<T> {
-        Vec::with_capacity(match self.values <= VALUES_WITH_CAPACITY {
-            true => INITIAL_CAPACITY,
-            false => 1,
-        })
+        let is_early = self.values <= VALUES_WITH_CAPACITY;
+        Vec::with_capacity(if is_early { INITIAL_CAPACITY } else { 1 })
     }
 }

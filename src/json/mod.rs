@@ -35,28 +35,27 @@ pub enum Json<'a> {
     Bool(bool),
     /// A number without fraction and exponent that fits an `i64`. `-0` is 0.
     Int(i64),
-    /// The text of any other number, such as `1.0`, `1e2` or 9223372036854775808. So no number is
-    /// rounded, and an `echo` returns the same text. None of them can be a value, an offset or an
-    /// id.
+    /// Any other number, such as `1.0`, `1e2` or 9223372036854775808, kept as text so that nothing
+    /// is rounded and `echo` returns it unchanged. It cannot be a value, an offset or an ID.
     Number(Cow<'a, str>),
     /// A string, without its quotes and escapes. `\u0000` is a character like any other.
     String(Cow<'a, str>),
     /// `[...]`
     Array(Vec<Json<'a>>),
-    /// `{...}`: names and values in the order of the text. Of several members with the same name
-    /// the last one counts, as in most parsers.
+    /// `{...}`: members in source order. If a name is repeated, the last one wins, as in most
+    /// parsers.
     Object(Vec<(Cow<'a, str>, Json<'a>)>),
 }
 
 impl<'a> Json<'a> {
-    /// The value of the member called `name`, if this is an object that has one. The last of
-    /// several members with this name counts.
+    /// The last member called `name`, if this is an object that has one.
     pub fn get(&self, name: &str) -> Option<&Json<'a>> {
         match self {
-            Json::Object(members) => {
-                let member = members.iter().rev().find(|(key, _)| key == name);
-                member.map(|(_, value)| value)
-            }
+            Json::Object(members) => members
+                .iter()
+                .rev()
+                .find(|(key, _)| key == name)
+                .map(|(_, value)| value),
             _ => None,
         }
     }
@@ -90,7 +89,7 @@ impl<'a> Json<'a> {
         }
     }
 
-    /// The members in the order of the text, if this value is an object.
+    /// The members in source order, if this value is an object.
     pub fn as_object(&self) -> Option<&[(Cow<'a, str>, Json<'a>)]> {
         match self {
             Json::Object(members) => Some(members),
@@ -109,8 +108,9 @@ impl<'a> Json<'a> {
             Json::String(text) => Json::String(to_owned(text)),
             Json::Array(elements) => Json::Array(elements.iter().map(Json::to_static).collect()),
             Json::Object(members) => {
-                let members = members.iter();
-                let members = members.map(|(name, value)| (to_owned(name), value.to_static()));
+                let members = members
+                    .iter()
+                    .map(|(name, value)| (to_owned(name), value.to_static()));
                 Json::Object(members.collect())
             }
         }

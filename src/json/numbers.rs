@@ -45,7 +45,7 @@ impl<'a> Parser<'a> {
             let int = magnitude as i64;
             return Ok(Json::Int(if is_negative { -int } else { int }));
         }
-        // `parse` refuses a text with a fraction or an exponent, and an integer that does not fit.
+        // `parse` rejects fractions, exponents and integers that overflow.
         let text = &self.text[start..self.position];
         let int = text.parse().map(Json::Int);
         Ok(int.unwrap_or(Json::Number(Cow::Borrowed(text))))
@@ -54,9 +54,8 @@ impl<'a> Parser<'a> {
 
 /// Appends `int` in decimal.
 ///
-/// It writes up to eight digits at a time, because a reply to `read` may contain a million
-/// integers. A loop that writes single digits takes more than twice as long. The function is always
-/// inlined, because the calls would take 7 % of the time of such a reply.
+/// A `read` reply may hold a million integers, so this writes eight digits at a time, which is more
+/// than twice as fast as one by one. Without inlining, calls would take 7% of such a reply's time.
 #[inline(always)]
 pub fn encode_int(int: i64, out: &mut Vec<u8>) {
     if int < 0 {
@@ -79,22 +78,21 @@ pub fn encode_int(int: i64, out: &mut Vec<u8>) {
 /// The lowest number with more than eight digits.
 const EIGHT_DIGITS: u64 = 100_000_000;
 
-/// The texts from `0000` to `9999`, 40 kB. With a table from `00` to `99` formatting takes almost
-/// half as long again.
+/// `0000` to `9999`, in 40 kB. A two-digit table makes formatting almost 50% slower.
 static FOUR_DIGITS: [[u8; 4]; 10_000] = {
-    let mut texts = [[b'0'; 4]; 10_000];
+    let mut digits = [[b'0'; 4]; 10_000];
     let mut number = 0;
-    while number < texts.len() {
-        texts[number][0] += (number / 1000) as u8;
-        texts[number][1] += (number / 100 % 10) as u8;
-        texts[number][2] += (number / 10 % 10) as u8;
-        texts[number][3] += (number % 10) as u8;
+    while number < digits.len() {
+        digits[number][0] += (number / 1000) as u8;
+        digits[number][1] += (number / 100 % 10) as u8;
+        digits[number][2] += (number / 10 % 10) as u8;
+        digits[number][3] += (number % 10) as u8;
         number += 1;
     }
-    texts
+    digits
 };
 
-/// The text of `number`, which is below [`EIGHT_DIGITS`], with leading zeros.
+/// The digits of `number`, which is below [`EIGHT_DIGITS`], with leading zeros.
 fn eight_digits(number: u64) -> [u8; 8] {
     let [a, b, c, d] = FOUR_DIGITS[(number / 10_000) as usize];
     let [e, f, g, h] = FOUR_DIGITS[(number % 10_000) as usize];
@@ -103,20 +101,19 @@ fn eight_digits(number: u64) -> [u8; 8] {
 
 /// Appends `number`, which is below [`EIGHT_DIGITS`], without leading zeros.
 ///
-/// The text is one `u64` with the first digit in its lowest byte. So a shift removes the zeros, and
-/// the processor copies eight bytes at once, of which the last ones are cut off again.
+/// The digits form a `u64` with the first in its lowest byte, so a shift removes the zeros. All
+/// eight bytes are copied at once, and the excess is truncated.
 fn encode_first_digits(number: u64, out: &mut Vec<u8>) {
     let text = u64::from_le_bytes(eight_digits(number));
     let non_zero_digits = text ^ u64::from_le_bytes(*b"00000000");
-    // The last digit always counts, so that the text of 0 is not empty.
+    // The last digit always counts, so that 0 is written.
     let zeros = (non_zero_digits | 1 << 56).trailing_zeros() / 8;
     let end = out.len() + 8 - zeros as usize;
     out.extend_from_slice(&(text >> (8 * zeros)).to_le_bytes());
     out.truncate(end);
 }
 
-/// Appends all integers of `ranges` as one array. A range is its first and its last integer, both
-/// included.
+/// Appends all integers in the inclusive `ranges` as one array.
 pub fn encode_ranges(ranges: impl Iterator<Item = (i64, i64)>, out: &mut Vec<u8>) {
     list(
         out,
@@ -130,10 +127,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn integers_of_every_length_are_written_as_by_the_standard_library() {
-        let powers = (0..19).map(|power| 10i64.pow(power));
-        let near = powers.flat_map(|power| [power - 1, power, power + 1, power * 9 / 2]);
-        let ints: Vec<i64> = near
+    fn integers_of_every_length_match_to_string() {
+        let ints: Vec<i64> = (0..19)
+            .map(|power| 10i64.pow(power))
+            .flat_map(|power| [power - 1, power, power + 1, power * 9 / 2])
             .flat_map(|int| [int, -int])
             .chain([i64::MIN, i64::MIN + 1, i64::MAX])
             .collect();
@@ -145,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_are_written_as_the_array_of_their_integers() {
+    fn ranges_are_written_as_a_flat_array() {
         let lists: [&[(i64, i64)]; 6] = [
             &[],
             &[(0, 0)],
@@ -157,9 +154,12 @@ mod tests {
         for list in lists {
             let mut out = Vec::new();
             encode_ranges(list.iter().copied(), &mut out);
-            let ints = list.iter().flat_map(|&(first, last)| first..=last);
-            let texts: Vec<String> = ints.map(|int| int.to_string()).collect();
-            let expected = format!("[{}]", texts.join(","));
+            let digits: Vec<String> = list
+                .iter()
+                .flat_map(|&(first, last)| first..=last)
+                .map(|int| int.to_string())
+                .collect();
+            let expected = format!("[{}]", digits.join(","));
             assert!(String::from_utf8(out) == Ok(expected), "{list:?}");
         }
     }

@@ -1,7 +1,7 @@
-//! The parser: from a text to a [`Json`] value.
+//! Parsing text into a [`Json`] value.
 //!
-//! It is a recursive descent, with one function for each rule of the grammar. It examines each byte
-//! a constant number of times, so the time is linear in the length of the line.
+//! This is a recursive-descent parser, with one function per grammar rule. It looks at each byte a
+//! constant number of times, so it runs in linear time.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -10,7 +10,7 @@ use super::Json;
 use super::limits::Limits;
 
 impl<'a> Json<'a> {
-    /// Parses `text`, which must contain one JSON value and may have white space around it.
+    /// Parses `text`, which must contain one JSON value and may have whitespace around it.
     ///
     /// # Errors
     ///
@@ -33,9 +33,9 @@ impl<'a> Json<'a> {
         Json::parse_within(Limits::with_depth(max_depth), text)
     }
 
-    /// Parses a text that this program has written, whatever the number of its values.
+    /// Parses JSON that this program wrote, with no limit on values.
     pub(crate) fn parse_own(text: &'a [u8]) -> Result<Json<'a>, JsonError> {
-        Json::parse_within(Limits::of_own_text(), text)
+        Json::parse_within(Limits::trusted(), text)
     }
 
     fn parse_within(limits: Limits, text: &'a [u8]) -> Result<Json<'a>, JsonError> {
@@ -48,9 +48,9 @@ impl<'a> Json<'a> {
             position: 0,
             limits,
         };
-        parser.skip_white_space();
+        parser.skip_whitespace();
         let value = parser.parse_value(0)?;
-        parser.skip_white_space();
+        parser.skip_whitespace();
         if parser.position < text.len() {
             return Err(parser.error("the end of the line"));
         }
@@ -58,10 +58,10 @@ impl<'a> Json<'a> {
     }
 }
 
-/// The reason why a text is not valid JSON. The parser returns no partial value.
+/// Why the input is not valid JSON. The parser returns no partial value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JsonError {
-    /// The position of the first invalid byte, from 0 on.
+    /// The offset of the first invalid byte.
     pub at: usize,
     /// What the parser expected at that position.
     pub expected: &'static str,
@@ -108,7 +108,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn skip_white_space(&mut self) {
+    fn skip_whitespace(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.position += 1;
         }
@@ -116,8 +116,9 @@ impl<'a> Parser<'a> {
 
     /// Parses a value inside `depth` nested arrays and objects.
     fn parse_value(&mut self, depth: usize) -> Result<Json<'a>, JsonError> {
-        let counted = self.limits.count_value();
-        counted.map_err(|expected| self.error(expected))?;
+        self.limits
+            .count_value()
+            .map_err(|expected| self.error(expected))?;
         match self.peek() {
             Some(b'{') => {
                 let members = self.parse_list(depth, b'}', "',' or '}'", Parser::parse_member)?;
@@ -148,8 +149,8 @@ impl<'a> Parser<'a> {
         Ok(value)
     }
 
-    /// Parses an array or an object: `parse_one` parses an element or member, and `close` is the
-    /// last byte. `expected` is the error text for any other byte than `close` and a comma.
+    /// Parses an array or object up to `close`, calling `parse_one` for each element. `expected` is
+    /// the error if anything but `close` or a comma follows one.
     fn parse_list<T>(
         &mut self,
         depth: usize,
@@ -157,24 +158,25 @@ impl<'a> Parser<'a> {
         expected: &'static str,
         parse_one: impl Fn(&mut Parser<'a>, usize) -> Result<T, JsonError>,
     ) -> Result<Vec<T>, JsonError> {
-        let checked = self.limits.check_depth(depth);
-        checked.map_err(|expected| self.error(expected))?;
+        self.limits
+            .check_depth(depth)
+            .map_err(|expected| self.error(expected))?;
         self.position += 1;
-        self.skip_white_space();
+        self.skip_whitespace();
         if self.skip(close) {
             return Ok(Vec::new());
         }
         let mut list = self.limits.create_list();
         loop {
             list.push(parse_one(self, depth + 1)?);
-            self.skip_white_space();
+            self.skip_whitespace();
             if self.skip(close) {
                 return Ok(list);
             }
             if !self.skip(b',') {
                 return Err(self.error(expected));
             }
-            self.skip_white_space();
+            self.skip_whitespace();
         }
     }
 
@@ -183,11 +185,11 @@ impl<'a> Parser<'a> {
             return Err(self.error("a quoted key"));
         }
         let name = self.parse_string()?;
-        self.skip_white_space();
+        self.skip_whitespace();
         if !self.skip(b':') {
             return Err(self.error("':'"));
         }
-        self.skip_white_space();
+        self.skip_whitespace();
         Ok((name, self.parse_value(depth)?))
     }
 }

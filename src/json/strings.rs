@@ -1,7 +1,7 @@
-//! Strings, and the escapes in them.
+//! Strings and escapes.
 //!
-//! Half a surrogate pair (`"\ud800"`) is refused. No Unicode text contains one, and a replacement
-//! would change the client's data.
+//! A lone surrogate (`"\ud800"`) is rejected: it is not valid Unicode, and replacing it would
+//! change the client's data.
 
 use std::borrow::Cow;
 
@@ -23,12 +23,13 @@ impl<'a> Parser<'a> {
         Ok(Cow::Owned(text))
     }
 
-    /// Parses the text up to the next quote or backslash. Both are ASCII, so the text can be cut
-    /// there.
+    /// Parses the text up to the next quote or backslash. Both are ASCII, so this is a character
+    /// boundary.
     fn parse_plain_text(&mut self) -> Result<&'a str, JsonError> {
         let start = self.position;
-        let mut rest = self.text.as_bytes()[start..].iter();
-        let stop = rest.position(|&byte| byte == b'"' || byte == b'\\' || byte < 0x20);
+        let stop = self.text.as_bytes()[start..]
+            .iter()
+            .position(|&byte| byte == b'"' || byte == b'\\' || byte < 0x20);
         self.position = stop.map_or(self.text.len(), |stop| start + stop);
         match self.peek() {
             Some(b'"' | b'\\') => Ok(&self.text[start..self.position]),
@@ -37,14 +38,14 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Parses a backslash and the characters that belong to it.
     fn parse_escape(&mut self) -> Result<char, JsonError> {
         let at = self.position;
         self.position += 1;
         let character = match self.peek() {
             Some(b'u') => {
-                let character = self.parse_unicode_escape();
-                return character.map_err(|expected| JsonError { at, expected });
+                return self
+                    .parse_unicode_escape()
+                    .map_err(|expected| JsonError { at, expected });
             }
             Some(byte @ (b'"' | b'\\' | b'/')) => char::from(byte),
             Some(b'b') => '\u{8}',
@@ -65,12 +66,13 @@ impl<'a> Parser<'a> {
             self.position += 1;
             units.push(self.parse_hex4()?);
         }
-        let character = char::decode_utf16(units).next();
-        let character = character.and_then(Result::ok);
-        character.ok_or("a surrogate pair, not half of one")
+        char::decode_utf16(units)
+            .next()
+            .and_then(Result::ok)
+            .ok_or("a surrogate pair, not half of one")
     }
 
-    /// Parses `uXXXX` and returns the number that the four digits represent.
+    /// Parses `uXXXX`.
     fn parse_hex4(&mut self) -> Result<u16, &'static str> {
         let digits = self
             .text
@@ -87,7 +89,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// The length of `text` as a JSON string. Unit: bytes.
+/// The length of `text` as a JSON string, in bytes.
 pub fn string_length(text: &str) -> usize {
     let length = |byte| match byte {
         b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 2,
@@ -97,8 +99,7 @@ pub fn string_length(text: &str) -> usize {
     2 + text.bytes().map(length).sum::<usize>()
 }
 
-/// Appends `text` as a JSON string. Quotes, backslashes and control characters are escaped, all
-/// other characters are unchanged.
+/// Appends `text` as a JSON string. Only quotes, backslashes and control characters are escaped.
 pub fn encode_str(text: &str, out: &mut Vec<u8>) {
     out.push(b'"');
     let mut rest = text.as_bytes();

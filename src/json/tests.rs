@@ -10,8 +10,8 @@ fn value(text: &str) -> Json<'_> {
     parse(text).unwrap_or_else(|error| panic!("{text}: {error}"))
 }
 
-/// The position at which `text` is refused, and the expected text.
-fn refusal(text: &str) -> (usize, &'static str) {
+/// The error's position, and what the parser expected.
+fn rejection(text: &str) -> (usize, &'static str) {
     let error = parse(text).expect_err(text);
     (error.at, error.expected)
 }
@@ -36,7 +36,7 @@ fn every_kind_of_value_is_parsed() {
 }
 
 #[test]
-fn integers_are_exact_up_to_the_limits_of_i64_and_other_numbers_keep_their_text() {
+fn i64_is_exact_and_other_numbers_keep_their_text() {
     assert_eq!(value("9223372036854775807"), Json::Int(i64::MAX));
     assert_eq!(value("-9223372036854775808"), Json::Int(i64::MIN));
     assert_eq!(value("-0"), Json::Int(0));
@@ -56,18 +56,18 @@ fn integers_are_exact_up_to_the_limits_of_i64_and_other_numbers_keep_their_text(
 }
 
 #[test]
-fn numbers_outside_the_grammar_are_refused() {
+fn malformed_numbers_are_rejected() {
     for text in [
         "01", "-", "+1", ".5", "1.", "1e", "1e+", "0x10", "-01", "1_000", "NaN", "Infinity",
     ] {
         assert!(parse(text).is_err(), "{text}");
     }
-    assert_eq!(refusal("[01]"), (2, "no digit after a leading zero"));
-    assert_eq!(refusal("1."), (2, "a digit"));
+    assert_eq!(rejection("[01]"), (2, "no digit after a leading zero"));
+    assert_eq!(rejection("1."), (2, "a digit"));
 }
 
 #[test]
-fn escapes_become_the_characters_that_they_represent() {
+fn escapes_are_decoded() {
     assert_eq!(
         value(r#""\"\\\/\b\f\n\r\t""#).as_str(),
         Some("\"\\/\u{8}\u{c}\n\r\t")
@@ -80,7 +80,7 @@ fn escapes_become_the_characters_that_they_represent() {
 }
 
 #[test]
-fn invalid_strings_are_refused() {
+fn invalid_strings_are_rejected() {
     const LONE: &str = "a surrogate pair, not half of one";
     for text in [
         r#""\ud800""#,
@@ -88,7 +88,7 @@ fn invalid_strings_are_refused() {
         r#""\ud800\n""#,
         r#""\ud800\u0041""#,
     ] {
-        assert_eq!(refusal(text).1, LONE, "{text}");
+        assert_eq!(rejection(text).1, LONE, "{text}");
     }
     for text in [
         r#""\x""#,
@@ -105,7 +105,7 @@ fn invalid_strings_are_refused() {
 }
 
 #[test]
-fn text_that_is_not_utf8_is_refused_at_its_first_invalid_byte() {
+fn invalid_utf8_is_rejected_at_the_first_bad_byte() {
     let error = Json::parse(b"\"ab\xff\"").unwrap_err();
     assert_eq!((error.at, error.expected), (3, "UTF-8"));
     assert!(
@@ -115,15 +115,15 @@ fn text_that_is_not_utf8_is_refused_at_its_first_invalid_byte() {
 }
 
 #[test]
-fn an_error_contains_the_position_and_the_expected_text() {
-    assert_eq!(refusal(""), (0, "a value"));
-    assert_eq!(refusal("{1:2}"), (1, "a quoted key"));
-    assert_eq!(refusal(r#"{"a" 2}"#), (5, "':'"));
-    assert_eq!(refusal("[1 2]"), (3, "',' or ']'"));
-    assert_eq!(refusal("[1,]"), (3, "a value"));
-    assert_eq!(refusal(r#"{"a":1,}"#), (7, "a quoted key"));
-    assert_eq!(refusal("1 2"), (2, "the end of the line"));
-    assert_eq!(refusal("nul"), (0, "true, false or null"));
+fn errors_give_the_position_and_what_was_expected() {
+    assert_eq!(rejection(""), (0, "a value"));
+    assert_eq!(rejection("{1:2}"), (1, "a quoted key"));
+    assert_eq!(rejection(r#"{"a" 2}"#), (5, "':'"));
+    assert_eq!(rejection("[1 2]"), (3, "',' or ']'"));
+    assert_eq!(rejection("[1,]"), (3, "a value"));
+    assert_eq!(rejection(r#"{"a":1,}"#), (7, "a quoted key"));
+    assert_eq!(rejection("1 2"), (2, "the end of the line"));
+    assert_eq!(rejection("nul"), (0, "true, false or null"));
     assert_eq!(
         parse("]").unwrap_err().to_string(),
         "not JSON at byte 0: expected a value"
@@ -134,7 +134,7 @@ fn an_error_contains_the_position_and_the_expected_text() {
 fn arrays_may_be_nested_up_to_the_limit() {
     let nested = |depth| "[".repeat(depth) + &"]".repeat(depth);
     assert!(parse(&nested(MAX_DEPTH)).is_ok());
-    assert_eq!(refusal(&nested(MAX_DEPTH + 1)).0, MAX_DEPTH);
+    assert_eq!(rejection(&nested(MAX_DEPTH + 1)).0, MAX_DEPTH);
     assert!(
         parse(&"[".repeat(1_000_000)).is_err(),
         "the stack does not overflow"
@@ -144,14 +144,14 @@ fn arrays_may_be_nested_up_to_the_limit() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_text_may_have_values_up_to_the_limit() {
+fn value_count_is_limited() {
     let list = |count: usize| "[".to_owned() + &"0,".repeat(count - 2) + "0]";
     assert!(parse(&list(MAX_VALUES)).is_ok());
-    assert_eq!(refusal(&list(MAX_VALUES + 1)).1, "at most 2097152 values");
+    assert_eq!(rejection(&list(MAX_VALUES + 1)).1, "at most 2097152 values");
 }
 
 #[test]
-fn a_value_is_encoded_as_the_text_that_was_parsed() {
+fn parsed_values_round_trip() {
     for text in [
         "null",
         "[true,false,[],{}]",

@@ -1,5 +1,5 @@
-//! Writing JSON. These functions append to the output directly, without a [`Json`] value in
-//! between. All JSON that a node writes comes from them.
+//! Writing JSON. These functions append to the output directly, without building a [`Json`] value.
+//! All JSON that a node writes comes from them.
 
 use std::fmt;
 
@@ -26,7 +26,7 @@ pub fn object(out: &mut Vec<u8>, members: impl FnOnce(&mut Object<'_>)) {
     out.push(b'}');
 }
 
-/// An object that is being written, one member after the other. Each method appends one member.
+/// An object under construction. Each method appends one member.
 #[derive(Debug)]
 pub struct Object<'a> {
     out: &'a mut Vec<u8>,
@@ -55,22 +55,22 @@ impl Object<'_> {
         self.out
     }
 
-    /// Appends a member that is an integer.
+    /// Appends an integer.
     pub fn int(&mut self, name: &'static str, value: i64) {
         encode_int(value, self.field(name));
     }
 
-    /// Appends a member that is an unsigned integer. See [`encode_count`].
+    /// Appends an unsigned integer. See [`encode_count`].
     pub fn count(&mut self, name: &'static str, count: impl TryInto<u64>) {
         encode_count(count, self.field(name));
     }
 
-    /// Appends a member that is a string.
+    /// Appends a string.
     pub fn text(&mut self, name: &'static str, value: &str) {
         encode_str(value, self.field(name));
     }
 
-    /// Appends a member that is a string without characters to escape.
+    /// Appends a string that needs no escaping.
     pub fn word(&mut self, name: &'static str, value: &'static str) {
         let out = self.field(name);
         out.push(b'"');
@@ -78,17 +78,17 @@ impl Object<'_> {
         out.push(b'"');
     }
 
-    /// Appends a member with any value.
+    /// Appends any value.
     pub fn value(&mut self, name: &'static str, value: &Json<'_>) {
         value.encode(self.field(name));
     }
 
-    /// Appends a member that is an object.
+    /// Appends an object.
     pub fn object(&mut self, name: &'static str, members: impl FnOnce(&mut Object<'_>)) {
         object(self.field(name), members);
     }
 
-    /// Appends a member that is an array.
+    /// Appends an array.
     pub fn list<T>(
         &mut self,
         name: &'static str,
@@ -117,7 +117,7 @@ pub fn list<T>(
 }
 
 impl Json<'_> {
-    /// Appends the value as JSON text without white space.
+    /// Appends the value as compact JSON.
     pub fn encode(&self, out: &mut Vec<u8>) {
         match self {
             Json::Null => out.extend_from_slice(b"null"),
@@ -136,7 +136,7 @@ impl Json<'_> {
     }
 }
 
-/// Writes the value as JSON text without white space.
+/// Writes the value as compact JSON.
 impl fmt::Display for Json<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut out = Vec::new();

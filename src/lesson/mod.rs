@@ -5,12 +5,12 @@
 //! link definitions take precedence; `tests/lesson/links.rs` generates it. `cargo doc` does not copy
 //! images, so it shows their alt text instead.
 //!
-// Only `cargo doc` reads the pages, so nothing is compiled again after an edit of one.
+// Only `cargo doc` reads the pages, so editing one triggers no rebuild.
 #![cfg_attr(not(doc), allow(missing_docs))]
 #![cfg_attr(doc, doc = include_str!("../docs/rustdoc-links.txt"))]
 #![cfg_attr(doc, doc = include_str!("README.md"))]
 
-/// Makes a module of each page.
+/// Declares a module for each page.
 macro_rules! pages {
     ($($file:literal => $module:ident)*) => {$(
         #[cfg_attr(doc, doc = include_str!("../docs/rustdoc-links.txt"))]
@@ -49,7 +49,7 @@ pages! {
     "../docs/mechanisms.md" => mechanisms
 }
 
-/// Makes a module of each earlier name of a page.
+/// Declares a deprecated module for each former page name.
 macro_rules! earlier_names {
     ($($page:ident: $($module:ident)*;)*) => {$($(
         #[doc = concat!("Read [`", stringify!($page), "`].")]

@@ -24,21 +24,20 @@ use std::fmt;
 
 use crate::json::{self, Json};
 
-/// A message that was received. It borrows from the parsed line.
+/// A received message. It borrows from the parsed line.
 #[derive(Clone, Copy, Debug)]
 pub struct Message<'a> {
     /// The sender's name: `n3` for a node, `c7` for a client.
     pub src: &'a str,
     /// The receiver's name.
     pub dest: &'a str,
-    /// The number of the request, exactly as received; `None` if the sender wants no reply. A node
-    /// refuses any value but an integer, and the error repeats that value: the client can match
-    /// only what it has sent.
+    /// The request's number, exactly as received; `None` if the sender wants no reply. A node
+    /// rejects non-integers, but echoes them in the error so that the client can match it.
     pub msg_id: Option<&'a Json<'a>>,
     /// Whether the body has `in_reply_to`, and so is a reply, whatever its type. A node ignores it,
-    /// because answers to replies could go on without end.
+    /// because replying to replies could loop forever.
     pub is_reply: bool,
-    /// The fields of the body.
+    /// The body's fields.
     pub body: Fields<'a>,
 }
 
@@ -63,7 +62,7 @@ impl<'a> Message<'a> {
         })
     }
 
-    /// The `type` of the body.
+    /// The body's `type`.
     ///
     /// # Errors
     ///
@@ -85,12 +84,11 @@ pub fn write(out: &mut Vec<u8>, src: &str, dest: &str, fields: impl FnOnce(&mut 
 
 /// The fields of a JSON object.
 ///
-/// The errors of all readers have the same form: "x is missing; it must be ..." or "x must be
-/// ...".
+/// All errors have the same form: "x is missing; it must be ..." or "x must be ...".
 #[derive(Clone, Copy, Debug)]
 pub struct Fields<'a>(pub &'a Json<'a>);
 
-/// The valid values of an integer field, for error texts.
+/// The valid values of an integer field, for error messages.
 const INTEGER: &str = "an integer from -9223372036854775808 to 9223372036854775807, with no \
                        fraction or exponent";
 
@@ -118,12 +116,12 @@ impl<'a> Fields<'a> {
         self.read(name, "a string", Json::as_str)
     }
 
-    /// A required integer that fits an `i64`.
+    /// A required integer that fits in an `i64`.
     pub fn int(self, name: &str) -> Result<i64, String> {
         self.read(name, INTEGER, Json::as_int)
     }
 
-    /// A required integer of at least 0. It fits an `i64`, so the sum of two cannot overflow a
+    /// A required non-negative integer. It fits in an `i64`, so the sum of two cannot overflow a
     /// `u64`.
     pub fn count(self, name: &str) -> Result<u64, String> {
         self.read(name, "a non-negative integer", Json::as_count)
@@ -145,9 +143,11 @@ impl<'a> Fields<'a> {
         read_element: impl Fn(&'a Json<'a>) -> Option<T>,
     ) -> Result<Vec<T>, String> {
         let array = format_args!("an array in which each element is {expected}");
-        let elements = self.read(name, array, Json::as_array)?;
-        let list = elements.iter().map(read_element).collect::<Option<_>>();
-        list.ok_or_else(|| format!("an element of {name} must be {expected}"))
+        self.read(name, array, Json::as_array)?
+            .iter()
+            .map(read_element)
+            .collect::<Option<_>>()
+            .ok_or_else(|| format!("an element of {name} must be {expected}"))
     }
 
     /// An optional field; `None` if it is absent or null, which client libraries write for "none".

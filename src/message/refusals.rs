@@ -1,9 +1,9 @@
-//! What a node says about requests and lines that it refuses.
+//! How a node reports rejected requests and lines.
 
 use crate::json::JsonError;
 
-/// The error codes of Maelstrom that the node uses. All of them except [`Timeout`] are *definite*:
-/// the operation has not happened, and never will.
+/// The Maelstrom error codes that the node uses. All of them except [`Timeout`] are *definite*: the
+/// operation has not happened, and never will.
 ///
 /// [`Timeout`]: ErrorCode::Timeout
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,11 +18,11 @@ pub enum ErrorCode {
     MalformedRequest = 12,
     /// The key does not exist.
     KeyDoesNotExist = 20,
-    /// The key has another value than the one that the request names.
+    /// The key's value is not the expected one.
     PreconditionFailed = 22,
 }
 
-/// The reason why a request was refused. A refused request has changed no state.
+/// Why a request was rejected. A rejected request changes no state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     /// The code of the error reply.
@@ -31,7 +31,7 @@ pub struct Refusal {
     pub text: String,
 }
 
-/// A field reader returns its error as text. Such an error means that the request is malformed.
+/// An error from a field reader means that the request is malformed.
 impl From<String> for Refusal {
     fn from(text: String) -> Refusal {
         let code = ErrorCode::MalformedRequest;
@@ -39,9 +39,8 @@ impl From<String> for Refusal {
     }
 }
 
-/// The maximum length of a received text that the log or a refusal repeats.
-///
-/// Unit: characters. A message may have 16 MiB, and people have to read the log.
+/// How many characters of input a log line or error quotes. A message can be 16 MiB, and people
+/// have to read the log.
 const MAX_QUOTED: usize = 200;
 
 /// Returns `text`, or its first 200 characters and `...` if it is longer.
@@ -52,11 +51,10 @@ pub fn clip(text: &str) -> String {
     }
 }
 
-/// The byte-order mark of UTF-8, with which some programs begin their output.
+/// The UTF-8 byte-order mark, which some programs prepend to their output.
 pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// The likely reason why a line is not JSON, if its form shows one: the program or the editor
-/// that wrote the line has another idea of text than the protocol.
+/// Guesses why a line is not JSON, from common encoding and formatting problems.
 pub fn likely_cause(line: &[u8], error: &JsonError) -> Option<&'static str> {
     let rest = line.get(error.at..).unwrap_or_default();
     let text = line.trim_ascii();
@@ -72,9 +70,9 @@ pub fn likely_cause(line: &[u8], error: &JsonError) -> Option<&'static str> {
     if rest.starts_with("\u{201c}".as_bytes()) || rest.starts_with("\u{201d}".as_bytes()) {
         return Some("it uses curly quotes; JSON requires straight quotes");
     }
-    let is_part = match text.first() {
+    let is_fragment = match text.first() {
         Some(b'{' | b'[') => error.at >= line.trim_ascii_end().len(),
         first => matches!(first, Some(b'}' | b']' | b'"')),
     };
-    is_part.then_some("a message must be one line")
+    is_fragment.then_some("a message must be one line")
 }

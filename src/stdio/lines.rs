@@ -1,17 +1,17 @@
-//! Lines from a stream of bytes.
+//! Splitting a byte stream into lines.
 
 use std::io::{self, Read};
 
-/// The maximum length of a line. Longer lines are dropped.
+/// The maximum line length in bytes. Longer lines are dropped.
 ///
-/// Unit: bytes. A `delta` has at most 22 kB, and a client's request some hundred bytes. 16 MiB
-/// leave room for the `topology` of a huge cluster.
+/// A `delta` is at most 22 kB, and a client's request a few hundred bytes. 16 MiB leaves room for a
+/// huge cluster's `topology`.
 pub const MAX_LINE: usize = 16 << 20;
 
-/// The maximum length of one read. Unit: bytes. A Linux pipe holds 64 KiB.
+/// The most bytes per read. A Linux pipe holds 64 KiB.
 const READ_SIZE: usize = 64 << 10;
 
-/// A line of the input.
+/// A line of input.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Line<'a> {
     /// A line, without its line break.
@@ -24,12 +24,12 @@ pub enum Line<'a> {
 #[derive(Debug, Default)]
 pub struct Lines {
     buffer: Vec<u8>,
-    /// The end of the lines that were returned already: an index in `buffer`.
+    /// How much of `buffer` has been returned as lines.
     taken: usize,
-    /// The index up to which `buffer` has no further line break. So a long line that arrives in
-    /// many pieces is searched once, not once per piece.
+    /// How much of `buffer` has been searched for a newline, so that a long line arriving in pieces
+    /// is scanned only once.
     searched: usize,
-    /// Whether the next bytes belong to a line that is too long, and are dropped.
+    /// Whether the rest of an overlong line is being discarded.
     is_dropping: bool,
 }
 
@@ -39,7 +39,7 @@ impl Lines {
     ///
     /// # Errors
     ///
-    /// The errors of `source`. No input is lost then.
+    /// Errors from `source`. No input is lost.
     pub fn read_from(&mut self, source: &mut impl Read) -> io::Result<usize> {
         self.buffer.drain(..self.taken);
         self.searched -= self.taken;
@@ -76,7 +76,7 @@ impl Lines {
         Some(Line::Complete(line.strip_suffix(b"\r").unwrap_or(line)))
     }
 
-    /// The beginning of a line whose end has not arrived yet.
+    /// The start of a line whose end has not arrived yet.
     pub fn partial_line(&self) -> &[u8] {
         &self.buffer[self.taken..]
     }

@@ -1,4 +1,4 @@
-//! The log on standard error.
+//! Logging to stderr.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -9,31 +9,27 @@ use std::time::{Duration, Instant};
 use super::poll::{POLLOUT, wait_until_ready};
 use super::{is_temporary, unbuffered};
 
-/// The maximum size of the log records that wait for room in stderr. Further records are dropped.
-///
-/// Unit: bytes. This is as much as a Linux pipe holds, and as much memory as one read takes. The
-/// warnings about one turn of invalid lines fit in.
+/// How many bytes of records may wait for stderr before new ones are dropped. This matches a Linux
+/// pipe and the read buffer, and holds the warnings for one turn of invalid lines.
 const MAX_LOG: usize = 64 << 10;
 
-/// The maximum length of one write to stderr after poll(2) has reported room.
-///
-/// Unit: bytes. POSIX guarantees that a pipe with any room has room for PIPE_BUF bytes, so a write
-/// of this length does not block. 512 is the smallest PIPE_BUF, that of macOS; Linux has 4096.
+/// The most bytes to write after poll(2) reports room. POSIX guarantees that a writable pipe
+/// accepts PIPE_BUF bytes without blocking: 512 on macOS, the smallest, and 4096 on Linux.
 const LOG_WRITE: usize = 512;
 
 /// Standard error, for a log that never waits for its reader.
 ///
-/// An unread log must not delay replies. So it writes after them, and only as much as fits into the
-/// pipe. It counts the records that it drops.
+/// An unread log must not delay replies, so it is written after them, and only as far as the pipe
+/// has room. Dropped records are counted.
 ///
 /// The descriptor stays blocking, because the parent process shares it and may rely on that.
 /// Instead, poll(2) checks for room before each small write.
 #[derive(Debug)]
 pub struct LogOutput {
     pub(super) file: File,
-    /// The records that wait for room. The beginning of the first one may be written already.
+    /// Queued records. The first may be partly written.
     queue: VecDeque<u8>,
-    /// The number of dropped records that the log does not mention yet.
+    /// Dropped records not yet reported.
     dropped: u64,
 }
 
@@ -51,7 +47,7 @@ impl LogOutput {
         })
     }
 
-    /// Whether no record waits for room.
+    /// Whether everything has been written.
     pub fn is_empty(&self) -> bool {
         self.queue.is_empty() && self.dropped == 0
     }
@@ -71,8 +67,8 @@ impl LogOutput {
         }
     }
 
-    /// Writes the records for which stderr has room, and waits for more room for at most
-    /// `timeout` in total. If stderr cannot be written at all, the records are dropped.
+    /// Writes as much as stderr accepts, waiting at most `timeout` in total. If stderr is
+    /// unwritable, the records are dropped.
     pub fn flush(&mut self, timeout: Duration) {
         let started = Instant::now();
         while !self.is_empty() {

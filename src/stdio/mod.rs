@@ -40,7 +40,7 @@ use poll::{POLLIN, POLLOUT, wait_until_ready};
 #[derive(Debug)]
 pub struct Input {
     file: File,
-    /// The input that has been read and not taken yet.
+    /// Input that has been read but not yet consumed.
     pub lines: Lines,
 }
 
@@ -62,7 +62,7 @@ impl Input {
     ///
     /// # Errors
     ///
-    /// The errors of poll(2) and read(2), except interruptions.
+    /// Errors from poll(2) and read(2), except interruptions.
     pub fn wait_and_read(
         &mut self,
         timeout: Option<Duration>,
@@ -96,7 +96,7 @@ impl Input {
 pub enum Arrival {
     /// Bytes have arrived, and are in [`Input::lines`].
     Bytes,
-    /// Nothing has arrived before the timeout.
+    /// Nothing arrived before the timeout.
     Nothing,
     /// The input has ended.
     End,
@@ -108,8 +108,8 @@ pub(crate) fn unbuffered(stream: impl AsFd) -> io::Result<File> {
     Ok(File::from(stream.as_fd().try_clone_to_owned()?))
 }
 
-/// Whether a failed read or write has transferred nothing and can be repeated: a signal has
-/// interrupted it, or another process has made the descriptor non-blocking.
+/// Whether a failed read or write transferred nothing and can be retried: a signal interrupted it,
+/// or another process made the descriptor non-blocking.
 pub(crate) fn is_temporary(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::Interrupted | ErrorKind::WouldBlock)
 }

@@ -1,4 +1,4 @@
-//! The system call poll(2): it waits until a stream is ready, or until a timeout ends.
+//! poll(2), which waits until a stream is ready or a timeout expires.
 #![allow(unsafe_code)]
 
 use std::ffi::{c_int, c_short};
@@ -6,8 +6,7 @@ use std::io::{self, ErrorKind};
 use std::os::fd::{AsRawFd, BorrowedFd};
 use std::time::Duration;
 
-/// A stream, the events for which the caller waits, and those that have occurred. It has the layout
-/// of POSIX `<poll.h>`, as the numbers below.
+/// `struct pollfd` from POSIX `<poll.h>`.
 #[repr(C)]
 struct PollFd {
     fd: c_int,
@@ -24,15 +23,15 @@ unsafe extern "C" {
     fn poll(fds: *mut PollFd, count: NumberOfFds, timeout: c_int) -> c_int;
 }
 
-/// The event that there is input. The numbers are the same on Linux, macOS and the BSDs.
+/// Input is available. These values are the same on Linux, macOS and the BSDs.
 pub const POLLIN: c_short = 1;
-/// The event that there is room for output.
+/// There is room for output.
 pub const POLLOUT: c_short = 4;
 
 /// Waits until one of `fds` is ready for its events, for at most `timeout`. `None` means no
 /// limit.
 ///
-/// Returns for each of them whether it is ready. After a timeout or a signal, all are false.
+/// Returns which ones are ready. After a timeout or a signal, all are false.
 pub fn wait_until_ready<const N: usize>(
     fds: [(BorrowedFd<'_>, c_short); N],
     timeout: Option<Duration>,

@@ -26,18 +26,16 @@ use hubcast::stdio::MAX_LINE;
 /// The files of one node's journal.
 #[derive(Debug)]
 pub struct Files {
-    folder: PathBuf,
-    /// The path of the journal.
+    dir: PathBuf,
+    /// The journal's path.
     path: PathBuf,
-    /// The path of the replacement, until it is renamed.
     replacement_path: PathBuf,
-    /// The journal. Writes go to its end, whatever the reader's position is.
+    /// Writes append, wherever the reader is.
     file: BufReader<File>,
-    /// The replacement, while a compaction writes it.
+    /// Open during compaction.
     replacement: Option<File>,
-    /// The path of the lock.
     lock_path: PathBuf,
-    /// The open file keeps the lock.
+    /// The lock is held while this file is open.
     lock: File,
 }
 
@@ -50,21 +48,21 @@ fn describe(verb: &'static str, path: &Path) -> impl Fn(io::Error) -> io::Error 
 }
 
 impl Files {
-    /// Opens and locks the journal of node `node` in `folder`. Creates both if they are missing. Also
-    /// returns a warning for each function that the file system lacks.
+    /// Opens and locks `node`'s journal in `dir`, creating both if needed. Also returns a warning
+    /// for each feature that the file system lacks.
     ///
     /// # Errors
     ///
-    /// The errors of the file system, with the path. Opening also fails if another process has
-    /// locked the journal, or if the node's name is not valid as a file name.
-    pub fn open(folder: &Path, node: &str) -> io::Result<(Files, Vec<String>)> {
+    /// File system errors, with the path. Also fails if another process holds the lock, or if
+    /// `node` is not a valid file name.
+    pub fn open(dir: &Path, node: &str) -> io::Result<(Files, Vec<String>)> {
         if node.starts_with('.') || node.contains(['/', '\0']) {
             return Err(io::Error::other(format!(
                 "to keep a journal, the node ID must be a valid file name, not {node}"
             )));
         }
-        create_folder(folder)?;
-        let path_of = |extension: &str| folder.join(format!("{node}.{extension}"));
+        create_dirs(dir)?;
+        let path_of = |extension: &str| dir.join(format!("{node}.{extension}"));
         let lock_path = path_of("lock");
         let (lock, lock_error) = lock(&lock_path)?;
         let warn = |lacks: &str, error: io::Error, so: &str| {
@@ -75,7 +73,7 @@ impl Files {
             let so = "nothing stops a second process from opening this journal and corrupting it";
             warn("does not support locks", error, so)
         }));
-        warnings.extend(sync_folder(folder)?.map(|error| {
+        warnings.extend(sync_dir(dir)?.map(|error| {
             let so = "if the machine crashes, a new journal may vanish or an old one reappear. If \
                       only the node crashes, nothing is lost";
             warn("cannot sync directories", error, so)
@@ -87,7 +85,7 @@ impl Files {
             .create(true)
             .open(&path);
         let files = Files {
-            folder: folder.to_owned(),
+            dir: dir.to_owned(),
             replacement_path: path_of("journal.new"),
             file: BufReader::new(opened.map_err(describe("open", &path))?),
             replacement: None,
@@ -98,12 +96,12 @@ impl Files {
         Ok((files, warnings))
     }
 
-    /// The path of the journal.
+    /// The journal's path.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// The file to which writes go, and its path: the replacement if there is one.
+    /// The file being written, and its path: the replacement if there is one.
     fn written_file(&self) -> (&File, &Path) {
         match &self.replacement {
             Some(replacement) => (replacement, &self.replacement_path),
@@ -118,7 +116,7 @@ impl Files {
     }
 }
 
-/// Checks that `path` still leads to `file`, which was opened there.
+/// Checks that `path` still refers to `file`.
 fn check_path(path: &Path, file: &File) -> io::Result<()> {
     let cause = match fs::metadata(path) {
         Ok(found) => {
@@ -131,45 +129,42 @@ fn check_path(path: &Path, file: &File) -> io::Result<()> {
         Err(error) if error.kind() == ErrorKind::NotFound => "removed",
         Err(error) => return Err(describe("check", path)(error)),
     };
-    let folder = path
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty());
-    let missing_folder = folder.filter(|folder| !folder.exists());
+    let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty());
+    let missing_dir = dir.filter(|dir| !dir.exists());
     Err(io::Error::other(format!(
         "{} was {cause} while the node was running. Exiting, because anything stored from now on \
          would be lost on restart",
-        missing_folder.unwrap_or(path).display()
+        missing_dir.unwrap_or(path).display()
     )))
 }
 
-/// Creates a folder and the missing folders above it. No crash can remove them afterwards.
-fn create_folder(folder: &Path) -> io::Result<()> {
-    let parent = match folder.parent() {
+/// Durably creates a directory and its missing ancestors.
+fn create_dirs(dir: &Path) -> io::Result<()> {
+    let parent = match dir.parent() {
         Some(parent) if parent.as_os_str().is_empty() => Path::new("."),
         Some(parent) => parent,
         None => return Ok(()),
     };
-    if folder.is_dir() {
+    if dir.is_dir() {
         return Ok(());
     }
-    create_folder(parent)?;
-    match fs::create_dir(folder) {
+    create_dirs(parent)?;
+    match fs::create_dir(dir) {
         // Another node may have created it meanwhile.
-        Err(_) if folder.is_dir() => {}
-        result => result.map_err(describe("create the directory", folder))?,
+        Err(_) if dir.is_dir() => {}
+        result => result.map_err(describe("create the directory", dir))?,
     }
-    // The name of a folder is stored in the one above it.
-    sync_folder(parent).map(|_| ())
+    // A directory's name is stored in its parent.
+    sync_dir(parent).map(|_| ())
 }
 
-/// Returns when the names of the files and folders in `folder` are stored, or returns the error of a
-/// file system that cannot do that.
-fn sync_folder(folder: &Path) -> io::Result<Option<io::Error>> {
-    let opened = File::open(folder).map_err(describe("open", folder))?;
+/// Syncs `dir`. Returns `Ok(Some(error))` if the file system does not support that.
+fn sync_dir(dir: &Path) -> io::Result<Option<io::Error>> {
+    let opened = File::open(dir).map_err(describe("open", dir))?;
     match sync_with_fallback(&opened, File::sync_all) {
         Ok(()) => Ok(None),
         Err(error) if is_unsupported(&error) => Ok(Some(error)),
-        Err(error) => Err(describe("sync", folder)(error)),
+        Err(error) => Err(describe("sync", dir)(error)),
     }
 }
 
@@ -190,7 +185,7 @@ fn sync_with_fallback(file: &File, sync: fn(&File) -> io::Result<()>) -> io::Res
     }
 }
 
-/// Whether the error of a lock or a sync means that the file system lacks this function.
+/// Whether a lock or sync failed because the file system does not support it.
 fn is_unsupported(error: &io::Error) -> bool {
     /// "Bad file descriptor": some file systems sync only what is open for writing.
     const EBADF: i32 = 9;
@@ -204,7 +199,7 @@ fn is_unsupported(error: &io::Error) -> bool {
     ) || matches!(error.raw_os_error(), Some(EBADF | ENOTSUP | ENOLCK))
 }
 
-/// Creates and locks the file at `path`. Also returns the error of a file system without locks.
+/// Creates and locks the file at `path`. Also returns the error if locks are unsupported.
 fn lock(path: &Path) -> io::Result<(File, Option<io::Error>)> {
     let file = File::create(path).map_err(describe("open", path))?;
     match file.try_lock() {
@@ -220,10 +215,12 @@ fn lock(path: &Path) -> io::Result<(File, Option<io::Error>)> {
 
 impl Disk for Files {
     fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
-        // The limit matters only for a foreign file without line breaks, which must not fill the
-        // memory.
-        let mut limited = self.file.by_ref().take(MAX_LINE as u64);
-        let length = limited.read_until(b'\n', line);
+        // The limit keeps a foreign file with no newlines from exhausting memory.
+        let length = self
+            .file
+            .by_ref()
+            .take(MAX_LINE as u64)
+            .read_until(b'\n', line);
         Ok(length.map_err(describe("read", &self.path))? > 0)
     }
 
@@ -251,8 +248,8 @@ impl Disk for Files {
     }
 
     fn rename(&mut self) -> io::Result<()> {
-        // This closes the old journal first, because some network shares replace no open file. If the
-        // next step fails, the node ends.
+        // Close the old journal first: some network shares cannot replace an open file. If the
+        // rename fails, the node exits.
         if let Some(replacement) = self.replacement.take() {
             self.file = BufReader::new(replacement);
         }
@@ -284,7 +281,7 @@ impl Disk for Files {
 
     fn sync_folder(&mut self) -> io::Result<()> {
         // `open` has warned if the file system cannot do this.
-        sync_folder(&self.folder)?;
+        sync_dir(&self.dir)?;
         self.check_paths()
     }
 }
@@ -309,11 +306,11 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_cannot_be_synced_is_no_error() {
-        // Linux syncs no folder of this file system, as on some network shares.
-        let error = sync_folder(Path::new("/proc")).expect("no error");
+    fn unsupported_directory_sync_is_not_an_error() {
+        // As on some network shares, directories in /proc cannot be synced.
+        let error = sync_dir(Path::new("/proc")).expect("no error");
         assert!(error.is_some_and(|error| error.kind() == ErrorKind::InvalidInput));
-        assert!(sync_folder(Path::new("/none")).is_err());
+        assert!(sync_dir(Path::new("/none")).is_err());
         let other = io::Error::from_raw_os_error(5);
         assert!(!is_unsupported(&other), "an error of the disk itself");
     }

@@ -24,17 +24,14 @@ use hubcast::stdio::{
 };
 use hubcast::time::Instant;
 
-/// The size of the output at which it is written before the end of the turn, and the size of the
-/// records at which they are stored without any output.
+/// Buffered output or records are written early once they reach this many bytes.
 ///
-/// Unit: bytes. Normally there is one write per turn. But many large replies in one turn, or a
-/// hub's batches for hundreds of leaves, must not fill the memory.
+/// Normally there is one write per turn, but many large replies, or a hub's batches for hundreds of
+/// leaves, must not exhaust memory.
 const FLUSH_AT: usize = 1 << 20;
 
-/// How long a node waits at its end until the rest of its log is read.
-///
-/// Unit: time. A running reader needs only a moment, and a stopped one must not keep the process
-/// alive. The testbed gives a node two seconds to end.
+/// How long an exiting node waits for its log to drain. A live reader needs only a moment, and a
+/// stalled one must not keep the process alive. The testbed allows two seconds to exit.
 const FINAL_LOG_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// What a damaged journal means, and what to do.
@@ -125,16 +122,14 @@ fn print(text: &str) -> io::Result<()> {
 
 /// The epoch of a node that has stored none: the wall clock in microseconds.
 ///
-/// Each run gets a higher epoch than the one before, unless the clock was set back in between.
-/// Then the node raises its epoch as soon as it receives the old one from a neighbour
-/// ([`hubcast::link::epoch_above`]).
+/// Each run gets a higher epoch unless the clock was set back. In that case the node raises its
+/// epoch as soon as a neighbour mentions the old one ([`hubcast::link::epoch_above`]).
 fn clock_epoch() -> u64 {
     let since_1970 = std::time::UNIX_EPOCH.elapsed().unwrap_or_default();
     u64::try_from(since_1970.as_micros()).map_or(1, |micros| micros.max(1))
 }
 
-/// Writes the last line to stderr. Errors are ignored, because there is no other place to report
-/// them.
+/// Writes a final line to stderr, ignoring errors: there is nowhere to report them.
 fn log_final_line(text: &str) {
     if let Ok(mut log) = LogOutput::stderr() {
         log.push(text);
@@ -164,24 +159,22 @@ fn run(config: Config) -> io::Result<()> {
     result
 }
 
-/// A node with its output, its journal and its log.
 struct Process {
     node: Box<dyn AnyNode>,
     stdout: Output,
-    /// Messages of the node that are not written to stdout yet.
+    /// Messages not yet written to stdout.
     output: Vec<u8>,
-    /// The folder of the journal; `None` if the node keeps no journal.
     data_dir: Option<PathBuf>,
-    /// The journal. It is opened after `init`, because its file has the node's name.
+    /// Opened after `init`, because the file is named after the node.
     journal: Option<Journal>,
-    /// The records that the journal stores next, from one or more turns.
+    /// Unstored records from one or more turns.
     records: Vec<u8>,
     log: LogOutput,
     log_level: Level,
 }
 
 impl Process {
-    /// The poll loop. Returns at the end of the input.
+    /// The poll loop. Returns at end of input.
     fn serve(&mut self, input: &mut Input) -> io::Result<()> {
         let started = std::time::Instant::now();
         let clock = || Instant::ZERO + started.elapsed();
@@ -211,7 +204,7 @@ impl Process {
         self.write_output()
     }
 
-    /// Completes a journal from another cluster, keeps it under another name, and begins a new one.
+    /// Flushes a journal from another cluster, keeps it under a new name, and starts a new one.
     fn set_journal_aside(&mut self, now: Instant) -> io::Result<()> {
         self.store_records()?;
         if let Some(journal) = &mut self.journal {
@@ -222,7 +215,6 @@ impl Process {
 
     fn handle_line(&mut self, now: Instant, line: Line<'_>) -> io::Result<()> {
         match line {
-            // Blank lines are ignored.
             Line::Complete([]) => {}
             Line::Complete(line) => {
                 self.node.handle_line(now, line);
@@ -236,12 +228,12 @@ impl Process {
         Ok(())
     }
 
-    /// Opens the journal if the node needs it now, which is the case once, after `init`.
+    /// Opens the journal when the node asks for it: once, after `init`.
     fn open_journal(&mut self, now: Instant) -> io::Result<()> {
-        let (Some(id), Some(folder)) = (self.node.wants_journal(), &self.data_dir) else {
+        let (Some(id), Some(dir)) = (self.node.wants_journal(), &self.data_dir) else {
             return Ok(());
         };
-        let (files, warnings) = Files::open(folder, id)?;
+        let (files, warnings) = Files::open(dir, id)?;
         for warning in warnings {
             if self.log_level >= Level::Warn {
                 let reason = Json::String(warning.into());
@@ -250,27 +242,26 @@ impl Process {
             }
         }
         let path = files.path().to_owned();
-        let opened = self
+        let journal = self
             .node
-            .open_journal(now, Box::new(files), MIN_COMPACTION_LENGTH);
-        let journal = opened.map_err(|error| {
-            let is_about_content = error
-                .get_ref()
-                .is_some_and(|cause| cause.is::<CorruptRecord>());
-            match error.kind() {
-                _ if !is_about_content => error,
-                ErrorKind::InvalidData => {
-                    io::Error::other(format!("{}, {error}. {DAMAGED}", path.display()))
+            .open_journal(now, Box::new(files), MIN_COMPACTION_LENGTH)
+            .map_err(|error| {
+                let is_about_content = error
+                    .get_ref()
+                    .is_some_and(|cause| cause.is::<CorruptRecord>());
+                match error.kind() {
+                    _ if !is_about_content => error,
+                    ErrorKind::InvalidData => {
+                        io::Error::other(format!("{}, {error}. {DAMAGED}", path.display()))
+                    }
+                    _ => io::Error::other(format!("{}, {error}", path.display())),
                 }
-                _ => io::Error::other(format!("{}, {error}", path.display())),
-            }
-        })?;
+            })?;
         self.journal = Some(journal);
         Ok(())
     }
 
-    /// Takes the node's messages and events. Messages of more than [`FLUSH_AT`] bytes are written
-    /// at once.
+    /// Drains the node's messages and events, writing early at [`FLUSH_AT`] bytes.
     fn take_output(&mut self) -> io::Result<()> {
         while self.node.poll_transmit(&mut self.output) {
             if self.output.len() >= FLUSH_AT {
@@ -286,10 +277,10 @@ impl Process {
         Ok(())
     }
 
-    /// Writes the output to stdout, after the journal has stored the records on which it depends.
+    /// Stores the records that the output depends on, then writes it to stdout.
     ///
-    /// Without output, the records wait, so that many turns share a sync. If the node is killed
-    /// before, it is as if the messages of these turns had never reached it.
+    /// With no output, records are deferred so that many turns share a sync. If the node is killed
+    /// first, it is as if their messages had never arrived.
     fn write_output(&mut self) -> io::Result<()> {
         let _ = self.node.poll_persist(&mut self.records);
         if self.output.is_empty() && self.records.len() < FLUSH_AT {
@@ -298,12 +289,11 @@ impl Process {
         self.store_records()?;
         self.stdout.write_all(&self.output)?;
         self.output.clear();
-        // The memory of a huge reply is released.
+        // Free the memory left by a huge reply.
         self.output.shrink_to(FLUSH_AT);
         Ok(())
     }
 
-    /// Stores the records that wait.
     fn store_records(&mut self) -> io::Result<()> {
         if let Some(journal) = &mut self.journal
             && !self.records.is_empty()

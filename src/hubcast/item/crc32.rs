@@ -1,8 +1,8 @@
-//! The checksum of the journal's records.
+//! The checksum for journal records.
 
 /// Returns the CRC-32 of IEEE 802.3, which gzip and PNG also use.
 ///
-/// It detects every burst error of up to 32 bits. Of the longer ones it misses one in 4 billion.
+/// It detects every burst error of up to 32 bits, and misses one in 4 billion longer ones.
 pub fn crc32(bytes: &[u8]) -> u32 {
     const TABLE: [u32; 256] = {
         let mut table = [0; 256];

@@ -6,17 +6,16 @@ use crate::json::{self, Json};
 use crate::message::{self, Message};
 use crate::time::Instant;
 
-/// The position of a node in the cluster, and its incarnation.
+/// A node's position in the cluster, and its incarnation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NodeInfo {
-    /// The index of the node in the list of all nodes, from 0 on. All nodes have the same list.
+    /// The node's zero-based index in the node list, which all nodes share.
     pub index: usize,
     /// The number of nodes.
     pub nodes: usize,
     /// Whether the node is the root of the tree.
     pub is_root: bool,
-    /// The epoch with which this incarnation has started. No other incarnation of the node has
-    /// the same one.
+    /// The epoch that this incarnation started with, unique among the node's incarnations.
     ///
     /// An epoch is larger than all earlier ones, unless the clock was set back.
     pub epoch: u64,
@@ -27,13 +26,11 @@ pub struct NodeInfo {
 pub struct Effects<'a, I> {
     /// The current time.
     pub now: Instant,
-    /// The name of this node.
+    /// This node's name.
     pub(crate) node: &'a str,
-    /// The output for clients.
     pub(crate) replies: &'a mut Vec<u8>,
-    /// The new items.
     pub(crate) items: Vec<I>,
-    /// Whether those that normally spread only [down](Route::Down) must go up the tree too.
+    /// Whether items that normally spread only [down](Route::Down) must go up the tree too.
     pub(crate) may_parent_lack_items: bool,
 }
 
@@ -61,7 +58,7 @@ impl<'a, I> Effects<'a, I> {
         }
     }
 
-    /// Replies to the request `in_reply_to` of `client`, which may be an earlier one.
+    /// Replies to `client`'s request `in_reply_to`, which may have arrived earlier.
     pub fn reply_to(
         &mut self,
         client: &str,
@@ -76,8 +73,7 @@ impl<'a, I> Effects<'a, I> {
         });
     }
 
-    /// Replies to the request `in_reply_to` of `client` with a `body` that has everything except
-    /// this number.
+    /// As `reply_to`, with a prepared `body` that lacks only `in_reply_to`.
     pub(crate) fn reply_body(&mut self, client: &str, in_reply_to: &Json<'_>, body: &Verbatim) {
         let body = Json::parse(body.text().as_bytes()).unwrap_or(Json::Null);
         message::write(self.replies, self.node, client, |out| {
@@ -90,7 +86,7 @@ impl<'a, I> Effects<'a, I> {
         });
     }
 
-    /// Returns the new items, each with the route that it takes.
+    /// Returns the new items, each with its route.
     pub(crate) fn into_created(self) -> impl Iterator<Item = (I, Route)> + use<I>
     where
         I: Item,

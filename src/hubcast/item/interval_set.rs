@@ -1,8 +1,7 @@
-//! A set of integers that is stored as ranges.
+//! A set of integers stored as ranges.
 //!
-//! Most broadcast values are consecutive: 0, 1, 2, ... The set stores each range as its first and
-//! its last value. So a million consecutive values take a few bytes. As single values they would
-//! take tens of megabytes.
+//! Most broadcast values are consecutive: 0, 1, 2, ... Storing only each range's endpoints fits a
+//! million of them in a few bytes instead of tens of megabytes.
 //!
 //! ```
 //! use hubcast::interval_set::IntervalSet;
@@ -19,23 +18,19 @@ use std::collections::BTreeMap;
 
 use crate::json;
 
-/// The maximum number of ranges in a block.
-///
-/// Unit: ranges. Each takes 16 bytes, so an insertion moves at most 2 KiB. With smaller blocks a
-/// read would wait for the memory more often.
+/// The maximum number of ranges in a block. Each takes 16 bytes, so an insertion moves at most 2
+/// KiB. Smaller blocks would cause more cache misses on reads.
 const MAX_BLOCK: usize = 128;
 
 /// A set of `i64`, stored as ranges with gaps between them.
 #[derive(Clone, Debug, Default)]
 pub struct IntervalSet {
-    /// The ranges in ascending order, in blocks. A range is its first and its last value. Between
-    /// two ranges at least one value is absent.
+    /// Inclusive ranges in ascending order, grouped into blocks. No two ranges touch.
     ///
-    /// The ranges of a block start at or above its key, and below the next key. No block is empty.
+    /// A block's ranges start at or above its key, and below the next key. No block is empty.
     ///
-    /// A `BTreeMap` of single ranges would be shorter code, but it spreads them over the memory, a
-    /// few at each place. Then a read of 300 000 ranges would take 70 % more processor time, most of
-    /// it to wait for the memory.
+    /// A `BTreeMap` of single ranges would be simpler, but scatters them in memory. Reading 300,000
+    /// ranges would take 70% more CPU time, mostly in cache misses.
     blocks: BTreeMap<i64, Vec<(i64, i64)>>,
     /// The number of values.
     len: u64,
@@ -56,14 +51,13 @@ impl IntervalSet {
     ///
     /// The time depends on the number of ranges that are merged, not on the number of values.
     pub fn insert_range(&mut self, first: i64, mut last: i64) -> bool {
-        // Merges the new range with the present ones that it overlaps or touches, from the highest
-        // to the lowest.
+        // Absorb the ranges that the new one overlaps or touches, highest first.
         while let Some(range) = self.last_range_up_to(last.saturating_add(1))
             && range.1 >= first.saturating_sub(1)
         {
             let (start, end) = *range;
             if start <= first {
-                // The present range starts first, so it only has to grow.
+                // The existing range starts first, so it only has to grow.
                 range.1 = last.max(end);
                 let added = range.1.abs_diff(end);
                 self.len = self.len.saturating_add(added);
@@ -81,12 +75,14 @@ impl IntervalSet {
 
     /// The last range that starts at or below `value`.
     fn last_range_up_to(&mut self, value: i64) -> Option<&mut (i64, i64)> {
-        // If all ranges of a block start above `value`, the result is in the block before.
-        let mut blocks = self.blocks.range_mut(..=value).rev();
-        blocks.find_map(|(_, block)| {
-            let count = ranges_up_to(block, value).len();
-            block[..count].last_mut()
-        })
+        // If all ranges of a block start above `value`, the result is in the previous block.
+        self.blocks
+            .range_mut(..=value)
+            .rev()
+            .find_map(|(_, block)| {
+                let count = ranges_up_to(block, value).len();
+                block[..count].last_mut()
+            })
     }
 
     /// Adds a range that touches no other one.
@@ -99,7 +95,7 @@ impl IntervalSet {
         if block.len() < MAX_BLOCK {
             block.insert(index, (first, last));
         } else if index == MAX_BLOCK {
-            // The present block stays full. So ascending values take the least memory.
+            // Leave this block full, so that ascending values use the least memory.
             self.blocks.insert(first, vec![(first, last)]);
         } else {
             let upper_half = block.split_off(MAX_BLOCK / 2);
@@ -120,9 +116,11 @@ impl IntervalSet {
 
     /// Whether `value` is in the set.
     pub fn contains(&self, value: i64) -> bool {
-        let mut blocks = self.blocks.range(..=value).rev();
-        let below = blocks.find_map(|(_, block)| ranges_up_to(block, value).last());
-        below.is_some_and(|&(_, last)| value <= last)
+        self.blocks
+            .range(..=value)
+            .rev()
+            .find_map(|(_, block)| ranges_up_to(block, value).last())
+            .is_some_and(|&(_, last)| value <= last)
     }
 
     /// The number of values.
@@ -135,7 +133,7 @@ impl IntervalSet {
         self.blocks.is_empty()
     }
 
-    /// The ranges in ascending order: the first and the last value of each, both included.
+    /// The inclusive ranges, in ascending order.
     pub fn ranges(&self) -> impl Iterator<Item = (i64, i64)> + '_ {
         self.blocks.values().flatten().copied()
     }
@@ -156,8 +154,10 @@ impl IntervalSet {
         let mut values = Vec::new();
         'own_ranges: for (mut first, last) in self.ranges() {
             let next = ranges.partition_point(|&(_, end)| end < first);
-            let overlapping = ranges[next..].iter();
-            for &(start, end) in overlapping.take_while(|(start, _)| *start <= last) {
+            for &(start, end) in ranges[next..]
+                .iter()
+                .take_while(|(start, _)| *start <= last)
+            {
                 values.extend(first..start);
                 if end >= last {
                     continue 'own_ranges;
@@ -180,7 +180,7 @@ fn ranges_up_to(block: &[(i64, i64)], value: i64) -> &[(i64, i64)] {
     &block[..block.partition_point(|&(first, _)| first <= value)]
 }
 
-/// Two sets are equal if they have the same values, in whatever blocks.
+/// Equality ignores block boundaries.
 impl PartialEq for IntervalSet {
     fn eq(&self, other: &IntervalSet) -> bool {
         self.ranges().eq(other.ranges())
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn consecutive_values_form_one_range_in_any_order_of_insertion() {
+    fn consecutive_values_merge_in_any_insertion_order() {
         for order in [[1, 2, 3, 4], [4, 3, 2, 1], [1, 3, 2, 4], [4, 1, 3, 2]] {
             assert_eq!(set(&order).ranges().collect::<Vec<_>>(), [(1, 4)]);
         }
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clone_does_not_change_with_the_original() {
+    fn clone_is_independent() {
         let mut set = set(&[1, 2, 9]);
         let before = set.clone();
         assert!(set.insert(3));
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_merge_when_the_values_between_them_are_inserted() {
+    fn filling_gaps_merges_ranges() {
         let even = (0..5000).map(|value| 2 * value);
         let odd = (0..5000).map(|value| 2 * value + 1);
         for descending in [false, true] {
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_present_value_is_not_new() {
+    fn duplicate_insert_returns_false() {
         let mut set = set(&[5, 6, 7]);
         assert!(!set.insert(5) && !set.insert(6) && !set.insert(7));
         assert_eq!(set.len(), 3);
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn values_outside_ranges_are_the_same_as_with_a_filter() {
+    fn without_matches_a_filter() {
         for seed in 0..200 {
             let mut random = Random(seed);
             let held: IntervalSet = (0..60).map(|_| random.below(100) as i64).collect();
@@ -332,10 +332,10 @@ mod tests {
     }
 
     #[test]
-    fn after_every_insertion_the_set_equals_a_btree_set() {
+    fn behaves_like_a_btree_set() {
         for seed in 0..50 {
             let mut random = Random(seed);
-            // Values below a low bound often merge ranges. Values below a high one stay apart.
+            // A low bound makes ranges merge often; a high one keeps them apart.
             let bound = [8, 64, 10_000, u64::MAX][(seed % 4) as usize];
             let mut set = IntervalSet::new();
             let mut expected = BTreeSet::new();

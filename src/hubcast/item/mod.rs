@@ -25,7 +25,7 @@ pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {
     /// Reads an item. Returns `None` if `json` is not one.
     fn read(json: &Json<'_>) -> Option<Self>;
 
-    /// The nodes to which the item travels.
+    /// Where the item is sent.
     fn route(&self) -> Route {
         Route::All
     }
@@ -35,22 +35,21 @@ pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {
         false
     }
 
-    /// Whether each node on the way checks that the next one answers. A sender asks for that if it
-    /// has waited in vain for an answer, or has never had one.
+    /// Whether each hop checks that the next one responds. A sender asks for this after a timeout,
+    /// or if it has never had a reply.
     fn checks_route(&self) -> bool {
         false
     }
 
-    /// The variable part of the item's length as JSON. Unit: bytes.
+    /// The variable part of the item's JSON length, in bytes.
     ///
-    /// The sum of the weights in one message or record is limited. Items with a small, fixed
-    /// length have weight 0.
+    /// The total weight of a message or record is limited. Small fixed-size items weigh 0.
     fn weight(&self) -> usize {
         0
     }
 }
 
-/// The nodes to which an item travels.
+/// Where an item is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Route {
     /// To all other nodes, with the next batch.
@@ -83,7 +82,7 @@ pub trait Digest: Sized {
     fn read(json: &Json<'_>) -> Option<Self>;
 }
 
-/// The hash of some bytes for a digest: FNV-1a with 128 bits (draft-eastlake-fnv).
+/// 128-bit FNV-1a (draft-eastlake-fnv), for digests.
 pub(crate) fn fnv(bytes: impl Iterator<Item = u8>) -> u128 {
     let basis = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d;
     bytes.fold(basis, |hash: u128, byte| {
@@ -91,7 +90,7 @@ pub(crate) fn fnv(bytes: impl Iterator<Item = u8>) -> u128 {
     })
 }
 
-/// The digest of a workload without a short summary. The neighbour sends all of its items.
+/// For workloads with no short summary: the neighbour sends all its items.
 impl Digest for () {
     const WHAT: &'static str = "null";
 
@@ -104,8 +103,7 @@ impl Digest for () {
     }
 }
 
-/// The digest of a set of integers: the first and the last integer of each range, in ascending
-/// order and without overlap.
+/// A digest of a set of integers: disjoint inclusive ranges, in ascending order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ranges(pub Vec<(i64, i64)>);
 
@@ -132,8 +130,8 @@ impl Digest for Ranges {
             let [Json::Int(first), Json::Int(last)] = range.as_array()? else {
                 return None;
             };
-            let is_apart = ranges.last().is_none_or(|previous| previous.1 < *first);
-            if first > last || !is_apart {
+            let is_disjoint = ranges.last().is_none_or(|previous| previous.1 < *first);
+            if first > last || !is_disjoint {
                 return None;
             }
             ranges.push((*first, *last));
@@ -188,7 +186,10 @@ pub(crate) fn write_numbers(numbers: &[u64], out: &mut Vec<u8>) {
 
 /// Reads an array of exactly `N` numbers. Returns `None` if `json` is not one.
 pub(crate) fn read_numbers<const N: usize>(json: &Json<'_>) -> Option<[u64; N]> {
-    let numbers = json.as_array()?.iter().map(Json::as_count);
-    let numbers: Vec<u64> = numbers.collect::<Option<_>>()?;
+    let numbers: Vec<u64> = json
+        .as_array()?
+        .iter()
+        .map(Json::as_count)
+        .collect::<Option<_>>()?;
     numbers.try_into().ok()
 }

@@ -1,4 +1,4 @@
-//! The names of the workloads.
+//! Workload names.
 
 /// The workloads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +51,7 @@ impl Name {
     }
 }
 
-// `Name::ALL` is in the order of the variants. A program that gets this wrong does not compile.
+// `Name::ALL` is in the order of the variants.
 const _: () = {
     let mut index = 0;
     while index < Name::ALL.len() {

@@ -5,21 +5,17 @@ use std::sync::Arc;
 use crate::json::{self, Json};
 use crate::message::Refusal;
 
-/// The maximum depth of nested arrays and objects.
-///
-/// Unit: levels. An item, a delta and a record of the journal contain the text, and add levels
-/// of their own. So the limit is lower than that of the parser, [`json::MAX_DEPTH`].
+/// The maximum nesting depth. It is below [`json::MAX_DEPTH`], because items, deltas and journal
+/// records add levels of their own.
 const MAX_DEPTH: usize = 100;
 
-/// The maximum length.
-///
-/// Unit: bytes. A line may have 16 MiB, and a delta contains several items.
+/// The maximum length in bytes. A delta holds several items, and must fit in a 16 MiB line.
 pub(crate) const MAX_LENGTH: usize = 1 << 20;
 
-/// A JSON text without white space.
+/// Serialised JSON without whitespace.
 ///
-/// Two values are equal if their texts are: `1` differs from `1.0`, and the order of members
-/// counts. Clones share the text, because each link keeps one.
+/// Values are compared as text: `1` differs from `1.0`, and member order matters. Clones share the
+/// string, because every link keeps one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Verbatim(Arc<str>);
 
@@ -63,7 +59,7 @@ impl Verbatim {
         &self.0
     }
 
-    /// The length of the text. Unit: bytes.
+    /// The length in bytes.
     pub fn weight(&self) -> usize {
         self.0.len()
     }
@@ -79,7 +75,7 @@ fn depth(json: &Json<'_>) -> usize {
     1 + inner.unwrap_or(0)
 }
 
-/// Appends an array whose elements are JSON texts.
+/// Appends an array of serialised JSON values.
 pub fn list<const N: usize>(texts: [&str; N], out: &mut Vec<u8>) {
     json::list(out, texts, |text, out| {
         out.extend_from_slice(text.as_bytes());
@@ -111,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn json_above_a_limit_is_refused_with_that_limit() {
+    fn rejection_names_the_exceeded_limit() {
         let deep = |levels: usize| "[".repeat(levels) + &"]".repeat(levels);
         assert!(from_client(&deep(MAX_DEPTH)).is_ok());
         assert!(from_client(&format!("\"{}\"", "[".repeat(500))).is_ok());

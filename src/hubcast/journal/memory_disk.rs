@@ -1,4 +1,4 @@
-//! A disk in memory for tests. The integration tests include this file too.
+//! An in-memory disk for tests. The integration tests include this file too.
 
 use std::cell::RefCell;
 use std::io;
@@ -34,8 +34,10 @@ impl MemoryDisk {
 impl Disk for MemoryDisk {
     fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool> {
         let rest = &self.file.borrow()[self.position..];
-        let line_break = rest.iter().position(|&byte| byte == b'\n');
-        let length = line_break.map_or(rest.len(), |position| position + 1);
+        let length = rest
+            .iter()
+            .position(|&byte| byte == b'\n')
+            .map_or(rest.len(), |position| position + 1);
         let length = length.min(self.max_read.unwrap_or(length));
         line.extend_from_slice(&rest[..length]);
         self.position += length;

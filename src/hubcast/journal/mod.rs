@@ -151,22 +151,19 @@ use records::sync_marker;
 pub(crate) use records::write_cluster;
 pub use records::{Header, snapshot, write_epoch, write_items};
 
-/// The length below which a journal is not compacted.
-///
-/// Unit: bytes. Reading a journal of this length takes a millisecond, so compaction would gain
-/// nothing.
+/// Journals shorter than this many bytes are not compacted: they take only a millisecond to read.
 pub const MIN_COMPACTION_LENGTH: u64 = 64 << 10;
 
 /// The length at which a journal is compacted, as a multiple of its last snapshot's length.
 ///
-/// With a factor of 4 the node writes one snapshot after it has appended three times as much. So
-/// compaction adds at most a third to the written bytes, however large the state is.
+/// At 4, the node appends three times a snapshot's size between snapshots, so compaction adds at
+/// most a third to the bytes written, however large the state.
 const COMPACTION_FACTOR: u64 = 4;
 
-/// The storage of a journal.
+/// A journal's storage.
 ///
-/// Written bytes are not stored yet: after a crash only the bytes that were synced before it are
-/// certain. Any part of the others may be left, with zeros in place of the rest.
+/// Only synced bytes are sure to survive a crash. Any subset of the others may remain, with zeros
+/// in place of the rest.
 pub trait Disk: fmt::Debug {
     /// Reads the next line and appends it to `line`, with its line break if there is one. Returns
     /// false at the end of the file.
@@ -174,7 +171,7 @@ pub trait Disk: fmt::Debug {
     /// A long line may be returned in parts. The journal is read before anything is written.
     fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<bool>;
 
-    /// Cuts the file to `length` bytes.
+    /// Truncates the file to `length` bytes.
     #[deprecated(note = "a journal replaces a damaged file, and cuts off nothing")]
     fn truncate(&mut self, _length: u64) -> io::Result<()> {
         Err(io::ErrorKind::Unsupported.into())
@@ -183,22 +180,21 @@ pub trait Disk: fmt::Debug {
     /// Writes `bytes` at the end of the current file.
     fn append(&mut self, bytes: &[u8]) -> io::Result<()>;
 
-    /// Returns when all bytes written to the current file are stored.
+    /// Makes everything written to the current file durable.
     fn sync(&mut self) -> io::Result<()>;
 
-    /// Creates an empty second file, which becomes the current one for
-    /// [`append`](Disk::append) and [`sync`](Disk::sync). It replaces a second file that an earlier
-    /// process has left.
+    /// Creates an empty second file, which becomes the current one for [`append`](Disk::append) and
+    /// [`sync`](Disk::sync). It replaces a second file left by an earlier process.
     fn create(&mut self) -> io::Result<()>;
 
     /// Removes the second file, if there is one. The first file becomes the current one again.
     fn discard(&mut self);
 
-    /// Gives the second file the name of the first one, which it replaces. This is one atomic
-    /// step: after a crash the name leads to one of the two files.
+    /// Atomically renames the second file over the first: after a crash, the name refers to one or
+    /// the other.
     fn rename(&mut self) -> io::Result<()>;
 
-    /// Returns when the names of the files are stored.
+    /// Syncs the directory, making the file names durable.
     fn sync_folder(&mut self) -> io::Result<()>;
 
     /// Stores a copy of the first file under a new name that contains `label`, and returns that
@@ -212,14 +208,14 @@ pub trait Disk: fmt::Debug {
 #[derive(Debug)]
 pub struct Journal<D: ?Sized = dyn Disk> {
     disk: Box<D>,
-    /// The length of the file. Unit: bytes.
+    /// The file's length in bytes.
     length: u64,
-    /// The length beyond which the journal is compacted. Unit: bytes.
+    /// The length that triggers compaction.
     max_length: u64,
-    /// The lowest value of `max_length`. Unit: bytes.
+    /// The lower bound on `max_length`.
     min_compaction_length: u64,
-    /// Whether the file must be replaced before anything is appended. Either an earlier process has
-    /// written it, so its records may not be on the disk, or it has been set aside.
+    /// Whether the file must be replaced before anything is appended. Either an earlier process
+    /// wrote it, so its records may not be durable, or it has been set aside.
     is_uncertain: bool,
 }
 
@@ -227,8 +223,7 @@ pub struct Journal<D: ?Sized = dyn Disk> {
 pub type Opened<D, W> = (Journal<D>, RecoveredState<W>);
 
 impl<D: Disk + ?Sized> Journal<D> {
-    /// Reads the journal of `node` from `disk`, whatever its workload is called. Otherwise the same
-    /// as [`open_with`](Journal::open_with).
+    /// As [`open_with`](Journal::open_with), but accepts any workload name.
     ///
     /// # Errors
     ///
@@ -245,17 +240,16 @@ impl<D: Disk + ?Sized> Journal<D> {
         Journal::open_with(disk, header, min_compaction_length)
     }
 
-    /// Reads the journal of the node in `header` from `disk`, except for an end that a crash has
-    /// damaged. The file changes only when the node [stores](Journal::store) its first records.
+    /// Reads the journal that `header` describes, discarding any torn tail. The file is unchanged
+    /// until the first [`store`](Journal::store).
     ///
     /// The journal is never compacted while it is shorter than `min_compaction_length`. This is
     /// [`MIN_COMPACTION_LENGTH`], or less in tests that need frequent compaction.
     ///
     /// # Errors
     ///
-    /// Returns the errors of the disk. If the journal has damage that no crash can have caused,
-    /// the error is a [`CorruptRecord`] of kind `InvalidData`. If it is intact, but of another
-    /// node, workload or version, the error is a [`CorruptRecord`] of kind `InvalidInput`.
+    /// Disk errors, or a [`CorruptRecord`]: `InvalidData` for damage that a crash cannot explain,
+    /// `InvalidInput` for an intact journal from another node, workload or version.
     pub fn open_with<W: Workload>(
         mut disk: Box<D>,
         header: Header<'_>,
@@ -277,7 +271,7 @@ impl<D: Disk + ?Sized> Journal<D> {
         let state = reader.finish();
         let is_empty = state.length == 0 && state.torn.is_none();
         if is_empty {
-            // The file may be new, and its name not stored yet.
+            // The file may be new, and its name not yet durable.
             disk.sync_folder()?;
         }
         let journal = Journal {
@@ -290,17 +284,16 @@ impl<D: Disk + ?Sized> Journal<D> {
         Ok((journal, state))
     }
 
-    /// Stores `records`: they are on the disk when this function returns. `snapshot` returns the
-    /// records of a snapshot of the same state, which includes `records`. They replace the journal
-    /// if it becomes too long, and in the first call after a restart.
+    /// Stores `records` durably. `snapshot` returns the whole state, including `records`; it
+    /// replaces the journal when that grows too long, and on the first call after a restart.
     ///
-    /// Returns the error of a compaction that failed. The journal is complete nevertheless, and
-    /// the next attempt follows when it has doubled in length.
+    /// Returns `Ok(Some(error))` if compaction failed. The journal is still complete, and
+    /// compaction is retried once it has doubled.
     ///
     /// # Errors
     ///
-    /// Returns the errors of the disk. The content of the disk is unknown then, so the node must
-    /// not send anything that depends on it.
+    /// Disk errors. The disk's contents are then unknown, so the node must not send anything that
+    /// depends on them.
     pub fn store<I: Iterator<Item = Vec<u8>>>(
         &mut self,
         records: &[u8],
@@ -328,13 +321,13 @@ impl<D: Disk + ?Sized> Journal<D> {
         Ok(compaction_error)
     }
 
-    /// Replaces the journal by the records of a `snapshot`, however short it is. This is possible at
-    /// any moment, because the snapshot has the whole state. Returns the error if it fails. Then the
-    /// journal stays as it was.
+    /// Replaces the journal with `snapshot`, regardless of length. This is safe at any time,
+    /// because a snapshot holds the whole state. Returns `Ok(Some(error))` if it failed and left
+    /// the journal unchanged.
     ///
     /// # Errors
     ///
-    /// Returns the errors of the disk after which its content is unknown.
+    /// Disk errors that leave its contents unknown.
     pub fn compact(
         &mut self,
         snapshot: impl Iterator<Item = Vec<u8>>,
@@ -349,11 +342,11 @@ impl<D: Disk + ?Sized> Journal<D> {
     }
 
     /// Keeps the journal under a new name that contains `label`, and returns that name. The next
-    /// call of [`store`](Journal::store) begins a new journal from its snapshot.
+    /// call of [`store`](Journal::store) starts a new journal from its snapshot.
     ///
     /// # Errors
     ///
-    /// Returns the errors of the disk. The journal is unchanged then.
+    /// Disk errors, which leave the journal unchanged.
     pub fn set_aside(&mut self, label: &str) -> io::Result<String> {
         let name = self.disk.keep_copy(label)?;
         self.is_uncertain = true;
@@ -368,17 +361,16 @@ impl<D: Disk + ?Sized> Journal<D> {
             self.disk.append(&record)?;
             length += record.len() as u64;
         }
-        // The marker precedes the sync, but it is true before the file gets the journal's name.
+        // The marker precedes the sync, but holds by the time of the rename.
         let marker = sync_marker(length);
         self.disk.append(&marker)?;
         self.disk.sync()?;
         Ok(length + marker.len() as u64)
     }
 
-    /// Replaces the journal by the second file, which has this length.
     fn use_second_file(&mut self, length: u64) -> io::Result<()> {
-        // If one of these two steps fails, a crash may leave either file, and so lose what is
-        // appended to the other one.
+        // If either step fails, a crash may leave either file, losing anything appended to the
+        // other.
         self.disk.rename()?;
         self.disk.sync_folder()?;
         self.length = length;
@@ -390,9 +382,9 @@ impl<D: Disk + ?Sized> Journal<D> {
 
 /// Explains why a node does not start if it cannot replace its journal.
 ///
-/// During a run the node continues without a compaction, because each sync of the old file has
-/// succeeded. At a start it does not know that. A full disk is even a usual reason for a sync that
-/// fails. So the old file may lack records that the node would soon acknowledge.
+/// A running node can skip compaction, because it knows that every sync succeeded. A starting node
+/// does not, and a full disk is a common cause of failed syncs. The old file may lack records that
+/// the node would soon acknowledge.
 fn explain_failed_start(error: &io::Error) -> io::Error {
     let text = format!(
         "{error}. The node must copy its journal to a new file before it can start. The old file \
@@ -401,7 +393,7 @@ fn explain_failed_start(error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), text)
 }
 
-/// The length beyond which a journal is compacted, if its last snapshot had length `snapshot`.
+/// The length that triggers compaction after a snapshot of `snapshot` bytes.
 fn max_length(snapshot: u64, min_compaction_length: u64) -> u64 {
     min_compaction_length.max(snapshot.saturating_mul(COMPACTION_FACTOR))
 }

@@ -1,7 +1,7 @@
-//! Reading a journal back, and telling the traces of a crash from other damage.
+//! Reading a journal back, and telling torn writes from corruption.
 //!
-//! A crash can damage only records that no sync had covered. The reader drops such records, and
-//! refuses a journal with any other damage. The [journal](super) explains the reasons.
+//! A crash can damage only unsynced records. The reader discards those, and rejects a journal with
+//! any other damage. The [journal](super) explains why.
 
 use std::fmt;
 use std::io::{self, ErrorKind};
@@ -20,23 +20,22 @@ use crate::workload::Workload;
 /// The state that a journal restores.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveredState<W> {
-    /// The workload with all items of the journal.
+    /// The workload, with every journalled item merged.
     pub workload: W,
     /// The node's last incarnation, or 0 if the node has never started.
     pub epoch: u64,
-    /// The length of the intact part. Unit: bytes. A new journal has length 0.
+    /// The length of the intact part in bytes; 0 for a new journal.
     pub length: u64,
-    /// The length of the snapshot at the beginning of the journal. Unit: bytes.
+    /// The length of the leading snapshot in bytes.
     pub short: u64,
-    /// The first damaged record, if a crash has damaged the end of the journal. No sync had
-    /// covered that part.
+    /// The first damaged record, if a crash tore the journal's unsynced tail.
     pub torn: Option<CorruptRecord>,
 }
 
-/// A line of a journal that is not a valid record.
+/// A journal line that is not a valid record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CorruptRecord {
-    /// The number of the line, from 1 on.
+    /// The line number, starting at 1.
     pub line: u64,
     /// What is wrong with the line.
     pub reason: String,
@@ -50,15 +49,14 @@ impl fmt::Display for CorruptRecord {
 
 impl std::error::Error for CorruptRecord {}
 
-/// The maximum length of a line after the header.
-///
-/// Unit: bytes. Format 3 wrote several snapshots into one line, whatever their length. A file that
-/// is no journal is recognised by its first line, so it does not fill the memory.
+/// The maximum length of a line after the header, in bytes. Format 3 put several snapshots on one
+/// line, however long. A file that is not a journal is rejected at its first line, so it cannot
+/// exhaust memory.
 const MAX_OLD_LINE: usize = 1 << 30;
 
 /// Reads a journal line by line.
 pub(super) struct Reader<'a, W: Workload> {
-    /// The header of the node that reads the journal.
+    /// The expected header.
     header: Header<'a>,
     state: RecoveredState<W>,
     /// The items of a turn whose last record has not been read yet.
@@ -66,7 +64,7 @@ pub(super) struct Reader<'a, W: Workload> {
     section: Section,
     /// The number of the last line that was read as a record.
     line: u64,
-    /// The position after the last line that was read. Unit: bytes.
+    /// The byte offset after the last line read.
     end: u64,
     /// The last bytes that were read after a damaged line, at most [`MAX_MARKER_LENGTH`].
     tail: Vec<u8>,
@@ -75,21 +73,21 @@ pub(super) struct Reader<'a, W: Workload> {
 /// The part of a journal that is being read. It decides which damage a crash can have caused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Section {
-    /// Records of turns, which sync markers follow. A crash can damage all records after the
+    /// Turn records, each turn followed by a sync marker. A crash can damage anything after the
     /// last marker.
     Turns,
-    /// A snapshot up to its sync marker. It is synced as a whole before it gets the journal's
-    /// name, so a crash damages none of it.
+    /// A snapshot up to its sync marker. It is synced as a whole before the rename, so a crash
+    /// cannot damage it.
     Snapshot,
-    /// Format 1 up to the first sync marker. A crash is taken to damage only the last line.
+    /// Format 1 up to the first sync marker. A crash is assumed to damage only the last line.
     WithoutMarkers,
 }
 
 /// Why a line is not a valid record.
 enum LineError {
-    /// A crash can have caused the damage, unless a sync had covered the line.
+    /// Possibly a torn write, unless the line was synced.
     Torn(&'static str),
-    /// No crash can have caused it.
+    /// Damage that a crash cannot explain.
     Corrupt(String),
     /// The line is intact, but this node cannot use it.
     Foreign(String),
@@ -102,7 +100,6 @@ impl From<String> for LineError {
 }
 
 impl<'a, W: Workload> Reader<'a, W> {
-    /// Creates a reader for the journal of the node in `header`.
     pub(super) fn new(header: Header<'a>) -> Reader<'a, W> {
         Reader {
             header,
@@ -115,7 +112,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         }
     }
 
-    /// Whether `line` is the beginning of a line that may be a record.
+    /// Whether `line` is incomplete, and may still turn out to be a record.
     pub(super) fn needs_rest(&self, line: &[u8]) -> bool {
         let is_intact = self.line > 0 && self.state.torn.is_none();
         is_intact && !line.ends_with(b"\n") && line.len() < MAX_OLD_LINE
@@ -125,8 +122,8 @@ impl<'a, W: Workload> Reader<'a, W> {
     ///
     /// # Errors
     ///
-    /// A [`CorruptRecord`]. Its kind is `InvalidData` if the journal has damage that no crash can
-    /// have caused, and `InvalidInput` if it is another node's journal.
+    /// A [`CorruptRecord`]: `InvalidData` for damage that a crash cannot explain, `InvalidInput`
+    /// for another node's journal.
     pub(super) fn read_line(&mut self, line: &[u8]) -> io::Result<()> {
         self.end += line.len() as u64;
         if let Some(damage) = &self.state.torn {
@@ -147,10 +144,10 @@ impl<'a, W: Workload> Reader<'a, W> {
                     self.state.torn = Some(self.corrupt_record(reason.into()));
                 }
                 Err(LineError::Corrupt(reason)) => {
-                    return Err(self.refusal(ErrorKind::InvalidData, reason));
+                    return Err(self.rejection(ErrorKind::InvalidData, reason));
                 }
                 Err(LineError::Foreign(reason)) => {
-                    return Err(self.refusal(ErrorKind::InvalidInput, reason));
+                    return Err(self.rejection(ErrorKind::InvalidInput, reason));
                 }
             }
         }
@@ -161,7 +158,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         self.check_for_marker()
     }
 
-    /// Fails if a sync marker follows the damage, because the damaged record was synced then.
+    /// Fails if a sync marker follows the damage, which proves that it had been synced.
     fn check_for_marker(&self) -> io::Result<()> {
         if let Some(damage) = &self.state.torn
             && let Some(position) = find_marker_at_end(&self.tail, self.end)
@@ -170,13 +167,12 @@ impl<'a, W: Workload> Reader<'a, W> {
                 "{}, but the sync marker at byte {position} shows that it was synced",
                 damage.reason
             );
-            return Err(self.refusal(ErrorKind::InvalidData, reason));
+            return Err(self.rejection(ErrorKind::InvalidData, reason));
         }
         Ok(())
     }
 
-    /// The error with which the node refuses the journal because of the last line.
-    fn refusal(&self, kind: ErrorKind, reason: String) -> io::Error {
+    fn rejection(&self, kind: ErrorKind, reason: String) -> io::Error {
         io::Error::new(kind, self.corrupt_record(reason))
     }
 
@@ -194,7 +190,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         let Some(text) = text.filter(|text| *start == *checksum(text).as_bytes()) else {
             return Err(self.explain_damage(line));
         };
-        // The checksum shows that a node has written the line.
+        // The checksum shows that a node wrote the line.
         let json = Json::parse_own(text).map_err(|error| LineError::Corrupt(error.to_string()))?;
         if self.line == 1 {
             self.read_header(&json).map_err(LineError::Foreign)
@@ -203,11 +199,10 @@ impl<'a, W: Workload> Reader<'a, W> {
         }
     }
 
-    /// Explains what is wrong with a line without a valid checksum, and whether a crash can
-    /// have caused it.
+    /// Classifies a line with an invalid checksum.
     fn explain_damage(&self, line: &[u8]) -> LineError {
         let is_complete = line.ends_with(b"\n");
-        // A file system shows zeros in place of the bytes that a crash kept from the disk.
+        // Bytes that did not reach the disk before a crash read as zeros.
         let has_zeros = line.contains(&0);
         let reason = if !is_complete {
             "it does not end in a newline"
@@ -233,16 +228,15 @@ impl<'a, W: Workload> Reader<'a, W> {
         }
     }
 
-    /// Whether `line` is a part of this node's header, with or without zeros. A crash leaves
-    /// such a line when it interrupts the first write. The workload does not matter, because a
-    /// journal without a complete write has no items.
+    /// Whether `line` is a fragment of this node's header, as left by a crash during the first
+    /// write. The workload does not matter, because such a journal has no items.
     ///
-    /// Any other line may belong to a file that is not a journal, and must not be cut off.
+    /// Any other line may belong to a file that is not a journal, and must not be discarded.
     fn is_torn_header(&self, line: &[u8]) -> bool {
-        let workloads = Name::ALL.iter().map(|(_, workload)| Some(*workload));
-        let versions =
-            workloads.flat_map(|name| [(VERSION, name), (VERSION_WITHOUT_CLUSTER, name)]);
-        versions
+        Name::ALL
+            .iter()
+            .map(|(_, workload)| Some(*workload))
+            .flat_map(|name| [(VERSION, name), (VERSION_WITHOUT_CLUSTER, name)])
             .chain([(VERSION_WITHOUT_WORKLOAD, None)])
             .any(|(version, workload)| {
                 let mut header = Vec::new();
@@ -253,12 +247,13 @@ impl<'a, W: Workload> Reader<'a, W> {
                     ..self.header
                 };
                 own.write_version(version, &mut header);
-                let mut pairs = line.iter().zip(&header);
-                pairs.all(|(&byte, &expected)| byte == 0 || byte == expected)
+                line.iter()
+                    .zip(&header)
+                    .all(|(&byte, &expected)| byte == 0 || byte == expected)
             })
     }
 
-    /// Reads the header, and checks that this is the journal of this node.
+    /// Reads the header, and checks that this is this node's journal.
     fn read_header(&mut self, json: &Json<'_>) -> Result<(), String> {
         const NO_HEADER: &str = "a journal must begin with its version, node and workload";
         let (Json::Object(fields), Some(Json::Int(version))) = (json, json.get("journal")) else {
@@ -275,8 +270,11 @@ impl<'a, W: Workload> Reader<'a, W> {
                 ));
             }
         };
-        let mut names = fields.iter().map(|(name, _)| &**name);
-        if let Some(name) = names.find(|name| !Header::FIELDS.contains(name)) {
+        if let Some(name) = fields
+            .iter()
+            .map(|(name, _)| &**name)
+            .find(|name| !Header::FIELDS.contains(name))
+        {
             let name = crate::message::clip(name);
             return Err(format!(
                 "its header has the field \"{name}\", which this version of hubcast does not \
@@ -313,7 +311,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         }
     }
 
-    /// Adds the content of a record other than the header to the recovered state.
+    /// Applies any record but the header to the recovered state.
     fn apply_record(&mut self, json: &Json<'_>) -> Result<(), LineError> {
         let Json::Object(members) = json else {
             return Err("a record must be an object".to_owned().into());
@@ -362,7 +360,7 @@ impl<'a, W: Workload> Reader<'a, W> {
                 for json in pieces {
                     state.workload.restore(&read_item(json)?);
                 }
-                // A snapshot is always at the beginning of the journal.
+                // A snapshot is always at the start of the journal.
                 state.short = self.end;
                 if self.section != Section::WithoutMarkers {
                     self.section = Section::Snapshot;
@@ -395,18 +393,18 @@ impl<'a, W: Workload> Reader<'a, W> {
 /// Returns the position of the sync marker at the end of `tail`, if there is one. `end` is the
 /// position after `tail` in the file.
 ///
-/// No other record contains such a text: JSON escapes the quotes in a string, and the node
-/// writes no spaces outside of strings.
+/// No other record can look like one: JSON escapes quotes in strings, and the node writes no spaces
+/// outside them.
 pub(super) fn find_marker_at_end(tail: &[u8], end: u64) -> Option<u64> {
-    let mut windows = tail.windows(MARKER_START.len());
-    let start = windows
+    let start = tail
+        .windows(MARKER_START.len())
         .rposition(|window| window == MARKER_START)?
         .checked_sub(CHECKSUM_LENGTH - 1)?;
     let position = end - (tail.len() - start) as u64;
     (tail[start..] == sync_marker(position)).then_some(position)
 }
 
-/// Checks that a log can go on with the present voters. The log names them by their indices.
+/// Checks that a log can continue with the current voters, which it identifies by index.
 fn check_voters(former: &[Json<'_>], present: &[String]) -> Result<(), String> {
     let former: Vec<&str> = former
         .iter()

@@ -1,4 +1,4 @@
-//! The records of a journal, and how they are written. The [journal](super) shows an example.
+//! Writing journal records. The [journal](super) shows an example.
 
 use std::borrow::Borrow;
 
@@ -8,7 +8,7 @@ use crate::item::{Item, Name};
 use crate::json::{self, Json, Object};
 use crate::workload::Workload;
 
-/// The version of the format. The header of a journal contains it.
+/// The current format version, as written in the header.
 pub(super) const VERSION: i64 = 6;
 
 /// The last version without a cluster ID. The node still reads it.
@@ -23,22 +23,20 @@ pub(super) const EARLIER_VERSION: i64 = 2;
 /// The earliest version, which had no sync markers. The node still reads it.
 pub(super) const VERSION_WITHOUT_MARKERS: i64 = 1;
 
-/// The length at which a list of items gets no more of them.
+/// A list of items is closed once it reaches this many bytes.
 ///
-/// Unit: bytes. An item has at most one value of a client, of 1 MiB, or a part of about
-/// 512 KiB. So a record stays far below the limits of [`json`], whatever the clients send.
+/// An item holds at most one 1 MiB client value, or a part of about 512 KiB, so a record stays far
+/// below the limits of [`json`].
 const MAX_LIST: usize = 64 << 10;
 
-/// The length of a checksum and the space after it. Unit: bytes.
+/// The length of a checksum and the space after it.
 pub(super) const CHECKSUM_LENGTH: usize = 9;
 
-/// The text between the checksum of a sync marker and its number.
+/// The text between a sync marker's checksum and its number.
 pub(super) const MARKER_START: &[u8] = b" {\"synced\":";
 
-/// The maximum length of a sync marker. Unit: bytes.
-///
-/// A marker consists of the checksum without its space, [`MARKER_START`], up to 19 digits, a
-/// brace and a line break.
+/// The longest sync marker: the checksum without its space, [`MARKER_START`], up to 19 digits, a
+/// brace and a newline.
 pub(super) const MAX_MARKER_LENGTH: usize = CHECKSUM_LENGTH - 1 + MARKER_START.len() + 19 + 2;
 
 /// Returns the start of the line that contains `text`: eight hexadecimal digits and a space.
@@ -56,21 +54,21 @@ pub(super) fn write_record(out: &mut Vec<u8>, body: impl FnOnce(&mut Object<'_>)
     out.push(b'\n');
 }
 
-/// The first record of a journal, which says whose journal it is.
+/// A journal's first record, which identifies its owner.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Header<'a> {
-    /// The name of the node.
+    /// The node's name.
     pub node: &'a str,
-    /// The workload of the node. Without it, the header is that of format 4.
+    /// The node's workload. `None` gives a format 4 header.
     pub workload: Option<Name>,
-    /// The names of the nodes that keep the replicated log, in the order of the list of nodes. Empty
-    /// if the workload has none, and in older journals.
+    /// The nodes that keep the replicated log, in node-list order. Empty if the workload has none,
+    /// and in older journals.
     pub voters: &'a [String],
 }
 
 impl Header<'_> {
-    /// The fields of a header. The reader refuses a header with any other field, because a node
-    /// that ignores a field would also remove it when it replaces the journal.
+    /// The reader rejects any other field, which it would otherwise drop when it rewrites the
+    /// journal.
     pub(super) const FIELDS: [&'static str; 4] = ["journal", "node", "workload", "voters"];
 
     /// Appends the header to `out`.
@@ -98,12 +96,12 @@ impl Header<'_> {
     }
 }
 
-/// Appends the record of a start of the node, as incarnation `epoch`.
+/// Records that the node has started as incarnation `epoch`.
 pub fn write_epoch(out: &mut Vec<u8>, epoch: u64) {
     write_record(out, |body| body.count("epoch", epoch));
 }
 
-/// Appends the record of the cluster's ID, if the workload knows one.
+/// Records the cluster's ID, if the workload knows one.
 pub(crate) fn write_cluster(out: &mut Vec<u8>, workload: &impl Workload) {
     if let Some(id) = workload.member().and_then(Member::cluster) {
         write_record(out, |body| body.text("cluster", &id.to_string()));
@@ -117,15 +115,14 @@ pub(super) fn sync_marker(position: u64) -> Vec<u8> {
     out
 }
 
-/// Appends the new items of a turn, in as many records as they need.
+/// Appends a turn's new items, in as many records as they need.
 pub fn write_items<I: Item>(out: &mut Vec<u8>, items: &[I]) {
     for record in item_records::<I, _>("items", items.iter()) {
         out.extend_from_slice(&record);
     }
 }
 
-/// Returns records that together contain all `items`, each under the name `name`. All except the
-/// last one say that there are more.
+/// Splits `items` into records with the field `name`. All but the last are marked as continued.
 fn item_records<I: Item, B: Borrow<I>>(
     name: &'static str,
     items: impl Iterator<Item = B>,

@@ -9,7 +9,6 @@ use crate::item::Name;
 use crate::json;
 use crate::workload::broadcast::Broadcast;
 
-/// The header of the journal of `node`, whose workload is broadcast.
 fn header(node: &str) -> Header<'_> {
     Header {
         node,
@@ -22,7 +21,7 @@ fn open(disk: MemoryDisk, node: &str, min: u64) -> io::Result<Opened<MemoryDisk,
     Journal::open_with(Box::new(disk), header(node), min)
 }
 
-/// The journal of `node` after a start as incarnation 17 and a turn for each list of items.
+/// `node`'s journal after starting as incarnation 17 and storing `turns`.
 fn journal(node: &str, turns: &[&[i64]]) -> Vec<u8> {
     let disk = MemoryDisk::default();
     let (mut journal, _) = open(disk, node, MIN_COMPACTION_LENGTH).expect("a new journal");
@@ -42,7 +41,7 @@ fn items_record(items: &[i64]) -> Vec<u8> {
     out
 }
 
-/// Stores records in a journal whose snapshot is empty. Returns the error of a compaction.
+/// Stores records in a journal whose snapshot is empty. Returns any compaction error.
 fn store(journal: &mut Journal<MemoryDisk>, records: &[u8]) -> io::Result<Option<String>> {
     let empty = Broadcast::default();
     let error = journal.store(records, || snapshot(header("n3"), 17, &empty))?;
@@ -53,8 +52,8 @@ fn read(bytes: &[u8]) -> Result<RecoveredState<Broadcast>, CorruptRecord> {
     read_in_parts(bytes, None)
 }
 
-/// Reads the journal of n3, at most `max_read` bytes at a time. Checks that reading does not change
-/// the file.
+/// Reads n3's journal, at most `max_read` bytes at a time. Checks that reading does not change the
+/// file.
 fn read_in_parts(
     bytes: &[u8],
     max_read: Option<usize>,
@@ -72,10 +71,9 @@ fn read_in_parts(
     }
 }
 
-/// The position at which the last line begins.
+/// The offset of the last line.
 fn last_line(bytes: &[u8]) -> usize {
-    let mut from_end = bytes.iter().rev().skip(1);
-    let length = from_end.position(|&byte| byte == b'\n');
+    let length = bytes.iter().rev().skip(1).position(|&byte| byte == b'\n');
     bytes.len() - 1 - length.expect("a line before it")
 }
 
@@ -83,8 +81,8 @@ fn values(state: &RecoveredState<Broadcast>) -> Vec<i64> {
     state.workload.values().iter().collect()
 }
 
-fn refusal(bytes: &[u8]) -> String {
-    read(bytes).expect_err("refused").to_string()
+fn rejection(bytes: &[u8]) -> String {
+    read(bytes).expect_err("rejected").to_string()
 }
 
 #[test]
@@ -103,15 +101,16 @@ fn written_records_restore_the_state() {
 }
 
 #[test]
-fn the_examples_of_the_documentation_are_what_the_node_writes() {
+fn doc_examples_match_what_the_node_writes() {
     let bytes = journal("n3", &[&[3, 5, 8], &[4]]);
     let compacted = compacted_journal(&[3, 4, 5, 8]);
     let written = [bytes, compacted].concat();
-    let source = include_str!("mod.rs").lines();
-    let lines = source.filter_map(|line| line.strip_prefix("//! "));
-    let records = lines.filter(|line| line.contains(" {\""));
-    let records = records.map(|line| line.split("  ").next().unwrap_or_default());
-    let documented: Vec<&str> = records.collect();
+    let documented: Vec<&str> = include_str!("mod.rs")
+        .lines()
+        .filter_map(|line| line.strip_prefix("//! "))
+        .filter(|line| line.contains(" {\""))
+        .map(|line| line.split("  ").next().unwrap_or_default())
+        .collect();
     let written = String::from_utf8_lossy(&written);
     assert_eq!(documented, written.lines().collect::<Vec<_>>());
 }
@@ -122,23 +121,25 @@ fn an_empty_file_is_a_new_journal() {
     assert_eq!((state.epoch, state.length, state.torn), (0, 0, None));
 }
 
-/// The files that a crash may leave of `bytes` after the first `synced` of them were synced: any
-/// length, and zeros anywhere after the synced part.
+/// The files that a crash could leave once `synced` bytes are synced: the rest may be truncated or
+/// zeroed anywhere.
 fn torn(bytes: &[u8], synced: usize) -> impl Iterator<Item = Vec<u8>> {
     let positions = move |from: usize, to: usize| (from..=to).step_by(3);
-    let cases = positions(synced, bytes.len()).flat_map(move |length| {
-        positions(synced, length)
-            .flat_map(move |start| positions(start, length).map(move |end| (length, start, end)))
-    });
-    cases.map(|(length, start, end)| {
-        let mut file = bytes[..length].to_vec();
-        file[start..end].fill(0);
-        file
-    })
+    positions(synced, bytes.len())
+        .flat_map(move |length| {
+            positions(synced, length).flat_map(move |start| {
+                positions(start, length).map(move |end| (length, start, end))
+            })
+        })
+        .map(|(length, start, end)| {
+            let mut file = bytes[..length].to_vec();
+            file[start..end].fill(0);
+            file
+        })
 }
 
 #[test]
-fn records_that_were_not_synced_are_dropped_from_the_first_damaged_one_on() {
+fn unsynced_tail_is_dropped_from_the_first_damaged_record() {
     let synced = journal("n3", &[&[3]]);
     let turn = [items_record(&[4, 5]), items_record(&[6])].concat();
     let whole = [&synced[..], &turn].concat();
@@ -175,7 +176,7 @@ fn a_torn_first_write_is_dropped() {
 }
 
 #[test]
-fn a_flipped_bit_is_refused_in_synced_records_and_harmless_in_the_last_marker() {
+fn bit_flips_are_rejected_except_in_the_last_marker() {
     let whole = journal("n3", &[&[3], &[4, 5]]);
     for bit in 0..whole.len() * 8 {
         let mut bytes = whole.clone();
@@ -189,21 +190,21 @@ fn a_flipped_bit_is_refused_in_synced_records_and_harmless_in_the_last_marker() 
 }
 
 #[test]
-fn zeros_in_synced_records_are_refused() {
+fn zeros_in_synced_records_are_rejected() {
     let whole = journal("n3", &[&[3], &[4, 5], &[6]]);
     let synced = last_line(&whole);
     for start in 0..synced {
         for end in start + 1..=synced {
             let mut bytes = whole.clone();
             bytes[start..end].fill(0);
-            let text = refusal(&bytes);
+            let text = rejection(&bytes);
             assert!(text.ends_with(" shows that it was synced"), "{text}");
         }
     }
     let mut bytes = whole.clone();
     bytes[113..118].fill(0);
     assert_eq!(
-        refusal(&bytes),
+        rejection(&bytes),
         "line 4: it contains NUL bytes, but the sync marker at byte 126 shows that it was synced"
     );
 }
@@ -217,20 +218,20 @@ fn a_marker_is_found_after_damage_that_is_read_in_parts() {
     // A disk returns the header as a whole.
     let header = bytes.iter().position(|&byte| byte == b'\n');
     for max_read in header.expect("a line") + 1..3 * MAX_MARKER_LENGTH {
-        let refused = read_in_parts(&bytes, Some(max_read)).expect_err("refused");
-        assert_eq!(refused.line, 4, "{refused}");
+        let rejected = read_in_parts(&bytes, Some(max_read)).expect_err("rejected");
+        assert_eq!(rejected.line, 4, "{rejected}");
     }
 }
 
 #[test]
-fn a_marker_counts_only_at_the_position_that_it_names() {
+fn marker_is_valid_only_at_its_own_offset() {
     let marker = sync_marker(57);
     let find_after = |bytes: &[u8], end| find_marker_at_end(&[bytes, &marker].concat(), end);
     let end = 57 + marker.len() as u64;
     assert_eq!(find_after(b"\0\0", end), Some(57));
     assert_eq!(find_after(b"3,4]}", end), Some(57));
     assert_eq!(find_after(b"", end + 1), None);
-    // The items of a client can look like a marker, as text or as JSON.
+    // A client's items can look like a marker, as text or as JSON.
     let mut record = Vec::new();
     write_record(&mut record, |body| {
         let value = String::from_utf8_lossy(&marker);
@@ -254,7 +255,7 @@ fn without_markers(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn in_a_journal_without_markers_only_the_last_line_may_be_torn() {
+fn without_markers_only_the_last_line_may_be_torn() {
     let old = without_markers(&journal("n3", &[&[3], &[4, 5]]));
     let state = read(&old).expect("a journal");
     assert_eq!((state.epoch, values(&state)), (17, vec![3, 4, 5]));
@@ -268,14 +269,17 @@ fn in_a_journal_without_markers_only_the_last_line_may_be_torn() {
     assert_eq!(values(&read(&zeros).expect("torn")), [3]);
     let mut flipped_bit = old.clone();
     flipped_bit[last + 20] ^= 1;
-    assert_eq!(refusal(&flipped_bit), "line 4: its checksum does not match");
+    assert_eq!(
+        rejection(&flipped_bit),
+        "line 4: its checksum does not match"
+    );
     let mut earlier_zeros = old.clone();
     earlier_zeros[last - 5..last - 3].fill(0);
-    assert_eq!(refusal(&earlier_zeros), "line 3: it contains NUL bytes");
+    assert_eq!(rejection(&earlier_zeros), "line 3: it contains NUL bytes");
 }
 
 #[test]
-fn after_its_first_marker_a_journal_of_format_1_is_read_like_any_other() {
+fn format_1_is_read_normally_after_its_first_marker() {
     let mut torn = without_markers(&journal("n3", &[&[3], &[4, 5]]));
     torn.extend(items_record(&[6]));
     torn.extend(sync_marker(torn.len() as u64));
@@ -286,33 +290,31 @@ fn after_its_first_marker_a_journal_of_format_1_is_read_like_any_other() {
 }
 
 #[test]
-fn damage_that_no_crash_can_cause_is_refused_with_the_reason() {
+fn corruption_is_rejected_with_a_reason() {
     let whole = journal("n3", &[&[3], &[4, 5]]);
     let mut lines: Vec<&[u8]> = whole.split_inclusive(|&byte| byte == b'\n').collect();
     lines.remove(3);
     assert_eq!(
-        refusal(&lines.concat()),
+        rejection(&lines.concat()),
         "line 4: the sync marker at byte 103 claims to be at byte 126"
     );
     let no_journal = "line 1: this is not the journal of n3, or it is damaged";
-    assert_eq!(refusal(b"my shopping list\n"), no_journal);
-    assert_eq!(refusal(b"my shopping list"), no_journal);
+    assert_eq!(rejection(b"my shopping list\n"), no_journal);
+    assert_eq!(rejection(b"my shopping list"), no_journal);
 }
 
 /// Returns why n3, whose workload is broadcast, cannot use an intact journal.
 fn foreign(bytes: &[u8]) -> String {
     let disk = MemoryDisk::with(bytes);
-    let error = open(disk, "n3", 0).expect_err("refused");
+    let error = open(disk, "n3", 0).expect_err("rejected");
     assert_eq!(error.kind(), io::ErrorKind::InvalidInput, "{error}");
     error.to_string()
 }
 
-/// Writes a header with these voters, and lets a node with other ones open the journal.
+/// Writes a header with these voters, then opens it with different ones.
 fn change_voters(former: &[&str], present: &[&str]) -> io::Result<()> {
-    let [former, present] = [former, present].map(|names| -> Vec<String> {
-        let names = names.iter().map(ToString::to_string);
-        names.collect()
-    });
+    let [former, present] = [former, present]
+        .map(|names| -> Vec<String> { names.iter().map(ToString::to_string).collect() });
     let with = |voters| Header {
         voters,
         ..header("n0")
@@ -323,17 +325,17 @@ fn change_voters(former: &[&str], present: &[&str]) -> io::Result<()> {
 }
 
 #[test]
-fn a_list_of_nodes_may_change_at_its_end_only() {
+fn node_list_may_change_only_at_the_end() {
     change_voters(&["n0", "n1", "n2"], &["n0", "n1", "n2", "n3"]).expect("a longer list");
     change_voters(&["n0", "n1", "n2"], &["n0", "n1"]).expect("a shorter list");
-    let error = change_voters(&["n0", "n1", "n2"], &["n0", "n2", "n1"]).expect_err("refused");
+    let error = change_voters(&["n0", "n1", "n2"], &["n0", "n2", "n1"]).expect_err("rejected");
     assert_eq!(
         error.to_string(),
         "line 1: its log was replicated on n0, n1, n2, but would now be replicated on n0, n2, n1. \
          List the nodes in their original order: nodes can only be added or removed at the end"
     );
     let five = ["n0", "n1", "n2", "n3", "n4"];
-    let error = change_voters(&five, &five[..2]).expect_err("refused");
+    let error = change_voters(&five, &five[..2]).expect_err("rejected");
     assert_eq!(
         error.to_string(),
         "line 1: its log was replicated on n0, n1, n2, n3, n4, but would now be replicated on n0, \
@@ -343,7 +345,7 @@ fn a_list_of_nodes_may_change_at_its_end_only() {
 }
 
 #[test]
-fn the_journal_of_another_node_workload_or_version_is_refused_and_not_called_damaged() {
+fn foreign_journal_is_rejected_but_not_reported_as_corrupt() {
     assert_eq!(
         foreign(&journal("n4", &[])),
         "line 1: this journal belongs to n4, but this node is n3"
@@ -386,7 +388,7 @@ fn the_journal_of_another_node_workload_or_version_is_refused_and_not_called_dam
 }
 
 #[test]
-fn a_journal_that_does_not_name_its_workload_gets_the_name_when_a_restart_replaces_it() {
+fn restart_adds_the_workload_to_an_old_header() {
     let workload = None;
     let mut old = Vec::new();
     Header {
@@ -422,7 +424,7 @@ fn a_snapshot_restores_the_same_state() {
     assert!(longest < Some(100_000), "several records: {longest:?}");
 }
 
-/// The journal of n3 after a compaction, with these items.
+/// n3's compacted journal, holding `items`.
 fn compacted_journal(items: &[i64]) -> Vec<u8> {
     let disk = MemoryDisk {
         room: usize::MAX,
@@ -441,18 +443,21 @@ fn compacted_journal(items: &[i64]) -> Vec<u8> {
 }
 
 #[test]
-fn any_damage_to_a_snapshot_is_refused() {
+fn any_damage_to_a_snapshot_is_rejected() {
     let whole = compacted_journal(&[3, 5, 8]);
     assert_eq!(values(&read(&whole).expect("a journal")), [3, 5, 8]);
-    let lines = whole.split_inclusive(|&byte| byte == b'\n');
-    let start = lines.take(2).flatten().count();
+    let start = whole
+        .split_inclusive(|&byte| byte == b'\n')
+        .take(2)
+        .flatten()
+        .count();
     for length in start + 1..whole.len() {
         let zeros = [&whole[..length], &vec![0; whole.len() - length]].concat();
-        let refused = refusal(&zeros);
-        assert!(refused.ends_with("synced as a whole"), "{refused}");
+        let rejected = rejection(&zeros);
+        assert!(rejected.ends_with("synced as a whole"), "{rejected}");
     }
     assert_eq!(
-        refusal(&whole[..whole.len() - 1]),
+        rejection(&whole[..whole.len() - 1]),
         "line 5: it does not end in a newline, but a snapshot is synced as a whole"
     );
 }
@@ -465,13 +470,13 @@ fn a_torn_record_after_a_snapshot_is_dropped() {
 }
 
 #[test]
-fn a_compaction_without_room_is_tried_again_when_the_journal_has_doubled() {
+fn failed_compaction_is_retried_once_the_journal_doubles() {
     let disk = MemoryDisk {
         room: 50,
         ..MemoryDisk::default()
     };
     let (mut journal, _) = open(disk, "n3", 200).expect("a new journal");
-    // For each compaction the length of the journal before it, and its error.
+    // The journal's length before each compaction, and the error.
     let mut attempts = Vec::new();
     for item in 0..30 {
         if attempts.len() == 2 {
@@ -487,15 +492,14 @@ fn a_compaction_without_room_is_tried_again_when_the_journal_has_doubled() {
     let (lengths, errors): (Vec<u64>, Vec<_>) = attempts.into_iter().unzip();
     let no_room = Some("no room".to_owned());
     assert_eq!(errors[..3], [no_room.clone(), no_room, None]);
-    let length_of_turn = 60;
+    let turn_length = 60;
     for pair in lengths[..3].windows(2) {
         let difference = pair[1].abs_diff(pair[0] * 2);
-        assert!(difference < 2 * length_of_turn, "{lengths:?}");
+        assert!(difference < 2 * turn_length, "{lengths:?}");
     }
 }
 
-/// Opens a journal with the value 3 whose disk has this room for a second file, and stores the
-/// value 5.
+/// Opens a journal holding 3, with `room` bytes free for a second file, and stores 5.
 fn restart(room: usize) -> (Journal<MemoryDisk>, io::Result<Option<io::Error>>) {
     let disk = MemoryDisk {
         second_file: Some(b"a part of an interrupted compaction".to_vec()),
@@ -526,7 +530,7 @@ fn a_restart_replaces_the_journal_once() {
 }
 
 #[test]
-fn a_restart_without_room_for_a_new_journal_fails_and_keeps_the_old_one() {
+fn restart_on_a_full_disk_fails_and_keeps_the_journal() {
     let (restarted, result) = restart(50);
     assert_eq!(
         result.expect_err("no room").to_string(),
@@ -538,14 +542,15 @@ fn a_restart_without_room_for_a_new_journal_fails_and_keeps_the_old_one() {
 }
 
 #[test]
-fn long_turn_is_restored_as_a_whole_or_not_at_all() {
+fn long_turn_is_restored_atomically() {
     let synced = journal("n3", &[&[3]]);
     let many: Vec<i64> = (0..40_000).map(|value| 10 * value).collect();
     let turn = items_record(&many);
     let whole = [&synced[..], &turn].concat();
     assert_eq!(values(&read(&whole).expect("a journal")).len(), 40_001);
-    let ends = (1..turn.len()).filter(|&end| turn[end - 1] == b'\n');
-    let ends: Vec<usize> = ends.collect();
+    let ends: Vec<usize> = (1..turn.len())
+        .filter(|&end| turn[end - 1] == b'\n')
+        .collect();
     assert!(ends.len() > 2, "several records");
     for length in ends.into_iter().chain([1, 70_000]) {
         let state = read(&whole[..synced.len() + length]).expect("torn");
@@ -558,7 +563,7 @@ fn long_turn_is_restored_as_a_whole_or_not_at_all() {
 /// Format 3 wrote such lines. The disk returns them in parts.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn line_of_an_old_journal_may_be_longer_than_a_message_and_have_more_values() {
+fn old_journal_lines_may_exceed_the_message_limits() {
     let mut old = Vec::new();
     write_record(&mut old, |body| {
         body.int("journal", EARLIER_VERSION);

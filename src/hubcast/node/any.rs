@@ -1,8 +1,8 @@
 //! The interface between a node and its driver, for all workloads.
 //!
-//! The ten workloads make ten types of nodes. A driver (the poll loop or the testbed) uses all
-//! of them as an [`AnyNode`]. So the code of a node is compiled once, in the library, and not once
-//! for each driver.
+//! Each of the ten workloads has its own node type. Drivers (the poll loop and the testbed) use
+//! them all as an [`AnyNode`], so the node is compiled once, in the library, instead of once per
+//! driver.
 
 use std::any::Any;
 use std::io;
@@ -29,9 +29,9 @@ use crate::workload::unique_ids::UniqueIds;
 ///
 /// # The contract
 ///
-/// - `now` never goes back from one call to the next.
+/// - `now` never decreases.
 /// - The driver works in *turns*. In each turn it calls [`handle_line`](AnyNode::handle_line) for
-///   every line that has arrived, maybe for none, and then [`end_turn`](AnyNode::end_turn). Then it
+///   every line that has arrived, possibly none, and then [`end_turn`](AnyNode::end_turn). Then it
 ///   calls [`poll_transmit`](AnyNode::poll_transmit) until there is no more output, and sends the
 ///   output. Large replies are built only as the driver takes them, so taking output can create
 ///   records and move the timer.
@@ -55,10 +55,9 @@ use crate::workload::unique_ids::UniqueIds;
 ///   [`poll_cluster_error`](AnyNode::poll_cluster_error) at any time. The node keeps at most 10 000
 ///   events, and the latest error.
 pub trait AnyNode: std::fmt::Debug {
-    /// Handles a line, which has no line break.
+    /// Handles one line, without its newline.
     ///
-    /// An invalid line causes an event, and an error reply if the envelope is valid. It changes
-    /// nothing else.
+    /// An invalid line only causes an event, plus an error reply if the envelope is valid.
     fn handle_line(&mut self, now: Instant, line: &[u8]);
 
     /// The node's name, if the driver has to open the journal now.
@@ -67,7 +66,7 @@ pub trait AnyNode: std::fmt::Debug {
     /// Opens the journal on `disk`, and restores the node's state from it. The node continues in a
     /// new incarnation.
     ///
-    /// During the run, the journal is not compacted before it has `min_length` bytes.
+    /// While the node runs, the journal is not compacted until it reaches `min_length` bytes.
     ///
     /// # Errors
     ///
@@ -79,8 +78,8 @@ pub trait AnyNode: std::fmt::Debug {
         min_length: u64,
     ) -> io::Result<Journal>;
 
-    /// Whether the journal belongs to another [cluster](crate::cluster) than a majority of the
-    /// voters does.
+    /// Whether the journal's [cluster](crate::cluster) differs from that of a majority of the
+    /// voters.
     fn has_stale_journal(&self) -> bool {
         false
     }
@@ -89,7 +88,7 @@ pub trait AnyNode: std::fmt::Debug {
     ///
     /// # Errors
     ///
-    /// The errors of [`Journal::set_aside`]. The driver must stop the node then.
+    /// The errors of [`Journal::set_aside`]. The driver must then stop the node.
     fn set_journal_aside(&mut self, _now: Instant, _journal: &mut Journal) -> io::Result<()> {
         Ok(())
     }
@@ -99,8 +98,8 @@ pub trait AnyNode: std::fmt::Debug {
 
     /// Appends the new journal records to `out`. Returns whether there are any.
     ///
-    /// The journal must store them before the driver sends any output that it has taken until now.
-    /// One sync stores all items of a turn (*group commit*).
+    /// The journal must store them before the driver sends any output taken so far. One sync covers
+    /// all of a turn's items (*group commit*).
     #[must_use]
     fn poll_persist(&mut self, out: &mut Vec<u8>) -> bool;
 
@@ -127,8 +126,7 @@ pub trait AnyNode: std::fmt::Debug {
         None
     }
 
-    /// The neighbours, in the order of the tree, and the stream offsets of their links. There are
-    /// none before `init`.
+    /// The neighbours in tree order, with their links' stream offsets. Empty before `init`.
     fn links(&self) -> Vec<(&str, LinkState)>;
 
     /// The number of items that the node holds.

@@ -1,4 +1,4 @@
-//! Keeping to one [cluster](crate::cluster): checking each peer's ID, and acting on the census.
+//! Staying in one [cluster](crate::cluster): checking each peer's ID, and acting on the census.
 //!
 //! ```text
 //! {"type":"census","cluster":"5be0c19a77d3","lists":[3],"vote":true,"asks":1250000}
@@ -45,7 +45,7 @@ impl<W: Workload> Running<W> {
         Ok(self.census.verdict() == Verdict::Serve)
     }
 
-    /// Returns the index and the cluster of a message's sender, if it is a node and names one.
+    /// Returns the sender's index and cluster, if it is a node and names one.
     fn read_cluster(
         &mut self,
         message: &Message<'_>,

@@ -39,12 +39,10 @@ pub use crate::hubcast::deprecated::node;
 pub use any::{AnyNode, create_node, create_node_with_limits};
 use cluster::write_cluster;
 
-/// The maximum length of a refused line in its event. Unit: bytes. The log shows even less.
-const MAX_REFUSED_LINE: usize = 1000;
+/// How many bytes of a rejected line its event keeps. The log shows even fewer.
+const MAX_REJECTED_LINE: usize = 1000;
 
-/// The capacity that the buffer for replies keeps after each turn.
-///
-/// Unit: bytes. All small replies of one turn fit in.
+/// The bytes of capacity that the reply buffer keeps: enough for one turn's small replies.
 const REPLY_CAPACITY: usize = 64 << 10;
 
 /// The requests whose only effect is their reply. Without a `msg_id`, they do nothing.
@@ -127,12 +125,12 @@ impl<W: Workload> AnyNode for Node<W> {
                 let cause = cause.map_or(String::new(), |cause| format!("; {cause}"));
                 return self
                     .core_mut()
-                    .report_refused(line, format!("{error}{cause}"));
+                    .report_rejected(line, format!("{error}{cause}"));
             }
         };
         let message = match Message::read(&json) {
             Ok(message) => message,
-            Err(reason) => return self.core_mut().report_refused(line, reason),
+            Err(reason) => return self.core_mut().report_rejected(line, reason),
         };
         if let Err(mut refusal) = self.handle_message(now, &message) {
             let (name, core) = match &mut self.0 {
@@ -402,8 +400,7 @@ impl<W: Workload> Running<W> {
         Ok(())
     }
 
-    /// Sends the items that this node's workload has created to the neighbours, and to the
-    /// journal.
+    /// Sends the workload's new items to the neighbours and the journal.
     fn spread(&mut self, now: Instant, items: impl Iterator<Item = (W::Item, Route)>) {
         for (item, route) in items {
             if let Route::To(position) = route
@@ -540,15 +537,14 @@ impl<W: Workload> Running<W> {
         core.workload.begin(self.place, now);
     }
 
-    /// Raises this node's epoch above `seen`, the epoch that node `src` has seen. Does nothing if
-    /// the epoch is not below `seen`.
+    /// Raises this node's epoch above `seen`, the one that `src` has seen, if it is lower.
     ///
-    /// The epoch is below `seen` if the clock was set back between two runs. The neighbour would
-    /// then reject all segments of this node as stale.
+    /// That happens if the clock was set back between runs. The neighbour would otherwise reject
+    /// all our segments as stale.
     ///
     /// The node keeps its items. Its links restart, and it catches up with its neighbours as after
-    /// a restart. The workload keeps the epoch with which it began: its memory is intact, so the
-    /// numbers that it has derived from that epoch remain unique.
+    /// a restart. The workload keeps its original epoch: its memory is intact, so the numbers that
+    /// it has derived from that epoch remain unique.
     fn raise_epoch_above(&mut self, now: Instant, src: &str, seen: u64) {
         let Some(epoch) = link::epoch_above(self.core.config.epoch, seen) else {
             return;
@@ -566,7 +562,7 @@ impl<W: Workload> Running<W> {
         self.gossip.restart(now, epoch, false);
     }
 
-    /// Handles a segment from a neighbour: merges its items, and sends the new ones on.
+    /// Handles a segment from a neighbour: merges its items, and forwards the new ones.
     ///
     /// # Errors
     ///
@@ -624,10 +620,11 @@ impl<W: Workload> Running<W> {
         Ok(())
     }
 
-    /// Replies with the number of items, the counters of each link and their totals.
+    /// Replies with the number of items, each link's counters, and their totals.
     fn reply_stats(&mut self, now: Instant, message: &Message<'_>) {
-        let links = self.gossip.links();
-        let links: Vec<_> = links
+        let links: Vec<_> = self
+            .gossip
+            .links()
             .map(|(peer, link)| (peer, link.stats().counts(link.unacked() as u64)))
             .collect();
         let mut totals = LinkStats::default().counts(0);
@@ -671,14 +668,12 @@ impl<W: Workload> Core<W> {
         true
     }
 
-    /// Reports a line that is not a valid message.
-    fn report_refused(&mut self, line: &[u8], reason: String) {
-        let start = &line[..line.len().min(MAX_REFUSED_LINE)];
+    fn report_rejected(&mut self, line: &[u8], reason: String) {
+        let start = &line[..line.len().min(MAX_REJECTED_LINE)];
         let line = String::from_utf8_lossy(start).into_owned();
         self.events.push(Event::Refused(reason, line));
     }
 
-    /// Reports a message that the node does not execute.
     fn report_ignored(&mut self, message: &Message<'_>, reason: &str) {
         self.events.push(Event::Ignored(
             event::clip(message.kind().unwrap_or("-")),
@@ -688,7 +683,7 @@ impl<W: Workload> Core<W> {
     }
 }
 
-/// Whether the journal keeps an item. Items to one node only are messages, not state.
+/// Whether the journal keeps an item. Items for a single node are messages, not state.
 fn is_stored(config: &Config, item: &impl Item) -> bool {
     config.data_dir.is_some() && !matches!(item.route(), Route::To(_))
 }

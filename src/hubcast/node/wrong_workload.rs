@@ -31,7 +31,7 @@ impl<W: Workload> Core<W> {
         Ok(())
     }
 
-    /// Names the `--workload` that a rejected request needs, if it is not this node's.
+    /// Names the `--workload` that a rejected request needs, unless the node already runs it.
     pub(super) fn add_workload_hint(&self, message: &Message<'_>, refusal: &mut Refusal) {
         let names = match self.intended_workloads(message).as_slice() {
             [] => return,
@@ -51,8 +51,11 @@ impl<W: Workload> Core<W> {
         if accepts(own) || request_types(own) != W::REQUESTS {
             return Vec::new();
         }
-        let intended = Name::ALL.into_iter().filter(|(_, name)| accepts(*name));
-        intended.map(|(text, _)| text).collect()
+        Name::ALL
+            .into_iter()
+            .filter(|(_, name)| accepts(*name))
+            .map(|(text, _)| text)
+            .collect()
     }
 }
 
@@ -75,8 +78,9 @@ fn request_types(workload: Name) -> &'static [&'static str] {
 fn fits(workload: Name, kind: &str, body: Fields<'_>) -> bool {
     let has = |field| body.get(field).is_some();
     let has_operation = |wanted: &str| {
-        let operations = body.get("txn").and_then(Json::as_array).unwrap_or_default();
-        operations
+        body.get("txn")
+            .and_then(Json::as_array)
+            .unwrap_or_default()
             .iter()
             .filter_map(|operation| operation.as_array()?.first()?.as_str())
             .any(|name| name == wanted)

@@ -1,4 +1,4 @@
-//! The messages on standard output.
+//! Writing messages to stdout.
 #![allow(unsafe_code)]
 
 use std::ffi::c_int;
@@ -14,10 +14,10 @@ unsafe extern "C" {
     fn fcntl(fd: c_int, command: c_int, ...) -> c_int;
 }
 
-/// Standard output, without a buffer.
+/// Unbuffered standard output.
 ///
-/// Writing blocks. When the reader is slow, the pipe fills up and the node waits. It reads no input
-/// meanwhile, so its memory does not grow (*backpressure*), and no message is torn or lost.
+/// Writes block. If the reader is slow, the pipe fills and the node stops reading input
+/// (*backpressure*), so its memory does not grow and no message is torn or dropped.
 #[derive(Debug)]
 pub struct Output {
     file: File,
@@ -61,13 +61,12 @@ impl Output {
 
 /// Whether the process was started without a stdout (`hubcast >&-`).
 ///
-/// Before `main`, std opens /dev/null in place of a closed descriptor. Otherwise the next opened
-/// file would get the number of stdout, and the output. From then on, a closed stdout looks like
-/// an intended /dev/null, and the output would be lost without an error. So the system's loader
-/// calls [`check_stdout`] before std starts.
+/// Before `main`, std reopens a closed stdout as /dev/null, so that the next file opened does not
+/// take its descriptor. It then looks like a deliberate redirect, and output would vanish silently.
+/// The loader therefore calls [`check_stdout`] before std starts.
 ///
-/// The flags of the descriptor do not help. std opens /dev/null for reading and writing, and so
-/// does a parent process that intends it, for example with Python's `subprocess.DEVNULL`.
+/// The descriptor's flags do not help: std opens /dev/null read-write, and so does Python's
+/// `subprocess.DEVNULL`.
 static STDOUT_WAS_CLOSED: AtomicBool = AtomicBool::new(false);
 
 // SAFETY: both sections hold pointers to functions, and the loader calls each function once

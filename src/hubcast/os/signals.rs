@@ -1,4 +1,4 @@
-//! Signals for the first process of a container.
+//! Signal handling for PID 1 in a container.
 #![allow(unsafe_code)]
 
 use std::ffi::c_int;
@@ -13,11 +13,11 @@ extern "C" fn exit(number: c_int) {
     unsafe { _exit(128 + number) }
 }
 
-/// Lets SIGHUP, SIGINT (Ctrl-C), SIGQUIT and SIGTERM end this process if it is process 1. The exit
-/// status is that of a shell for such an end, 128 and the signal's number.
+/// Makes SIGHUP, SIGINT (Ctrl-C), SIGQUIT and SIGTERM terminate this process if it is PID 1. As in
+/// a shell, the exit status is 128 plus the signal number.
 ///
-/// The kernel keeps all signals without a handler from process 1, so `docker stop` would wait for ten
-/// seconds and then kill it. Any other process ends without a handler.
+/// PID 1 only receives signals that it handles, so `docker stop` would wait ten seconds and then
+/// kill it. Other processes need no handler.
 pub fn end_on_signals_as_process_1() {
     if std::process::id() != 1 {
         return;

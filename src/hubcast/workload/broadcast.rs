@@ -1,23 +1,23 @@
-//! A set of integers that only grows: challenges 3a to 3e (`broadcast`), and Maelstrom's `g-set`.
+//! A grow-only set of integers: challenges 3a to 3e (`broadcast`), and Maelstrom's `g-set`.
 //!
 //! | `broadcast` request | reply |
 //! |---|---|
 //! | `broadcast`, `message`: an integer | `broadcast_ok`: the node has the integer and will not lose it |
-//! | `read` | `read_ok`, `messages`: all integers of the node in any order, each once |
+//! | `read` | `read_ok`, `messages`: all the node's integers in any order, each once |
 //! | `topology` | `topology_ok`; hubcast ignores the suggested neighbours |
 //!
-//! A `g-set` (*G* means grow-only) is the same set with other names in its messages:
+//! A `g-set` (*G* means grow-only) is the same set with different message names:
 //!
 //! | `g-set` request | reply |
 //! |---|---|
 //! | `add`, `element`: an integer | `add_ok` |
 //! | `read` | `read_ok`, `value`: all elements in any order, each once |
 //!
-//! Merging is the union of sets, the simplest join. No value can be removed: the next union with
-//! a node that still has the value would restore it.
+//! Merging is set union, the simplest join. Values cannot be removed: the next merge with a node
+//! that still has one would restore it.
 //!
-//! A `message` that is not an integer is refused. Maelstrom sends none, and only integers can be
-//! stored as ranges: a million of them in a few bytes.
+//! A non-integer `message` is rejected. Maelstrom sends none, and only integers can be stored as
+//! ranges: a million of them in a few bytes.
 
 use crate::item::interval_set::IntervalSet;
 use crate::item::{Effects, Ranges, Run};
@@ -26,8 +26,8 @@ use crate::message::{Message, Refusal};
 use crate::workload::listing::Listing;
 use crate::workload::{self, Workload};
 
-/// The set of all values that the node has received. With `G_SET` it answers the requests of
-/// `g-set`, otherwise those of `broadcast`.
+/// The set of all values that the node has received. It serves `g-set` if `G_SET` is true, and
+/// `broadcast` otherwise.
 #[derive(Clone, Debug, Default)]
 pub struct Set<const G_SET: bool> {
     values: IntervalSet,
@@ -35,21 +35,20 @@ pub struct Set<const G_SET: bool> {
     limits: Limits,
 }
 
-/// The workload `broadcast`.
+/// The `broadcast` workload.
 pub type Broadcast = Set<false>;
 
-/// The workload `g-set`.
+/// The `g-set` workload.
 pub type GSet = Set<true>;
 
-/// The names in the messages, as far as they differ between the two workloads.
+/// The wire names that differ between the two workloads.
 struct Names {
     /// The request that adds a value.
     add: &'static str,
-    /// The field of that request with the value.
+    /// The request field that holds the value.
     value: &'static str,
-    /// The type of the reply.
     add_ok: &'static str,
-    /// The field of `read_ok` with all values.
+    /// The `read_ok` field that holds all values.
     all_values: &'static str,
 }
 
@@ -102,12 +101,12 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
                 effects.reply(request, Self::NAMES.add_ok, |_| ());
             }
             "read" => {
-                let (start, mut is_whole) = (effects.replies.len(), true);
+                let (start, mut is_complete) = (effects.replies.len(), true);
                 effects.reply(request, "read_ok", |body| {
                     let out = body.field(Self::NAMES.all_values);
-                    is_whole = self.listing.write(&self.values, out);
+                    is_complete = self.listing.write(&self.values, out);
                 });
-                if !is_whole {
+                if !is_complete {
                     let end = effects.replies.len() - "}}\n".len();
                     effects.replies.truncate(end);
                     self.listing.send_parts(effects.replies.split_off(start));
@@ -135,9 +134,9 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
         self.limits = limits.clone();
     }
 
-    /// Dense values have few ranges, so the limit is rarely reached. For values that are far apart,
-    /// a complete digest would be as long as the values themselves. (A Merkle tree or a Bloom filter
-    /// would be shorter, but would take more code than it saves here.)
+    /// Dense values have few ranges, so the limit is rarely reached. For sparse values, a complete
+    /// digest would be as long as the values themselves. (A Merkle tree or a Bloom filter would be
+    /// shorter, but would take more code than it saves here.)
     fn digest(&self) -> Ranges {
         let count = self
             .limits

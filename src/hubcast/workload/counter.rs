@@ -5,16 +5,16 @@
 //! | `add`, `delta`: an integer, for `g-counter` at least 0 | `add_ok` |
 //! | `read` | `read_ok`, `value`: the sum of all additions that have reached the node |
 //!
-//! Addition is not a join: a `delta` that arrives twice would be added twice. So a node does not
-//! spread its additions. It spreads its *own sum* of them, which only grows. Of two sums of one
-//! node the greater one is the later one, so merging takes the maximum, which is a join. The
-//! value of the counter is the total of all nodes' sums (Shapiro and others, 2011, section 3.1.1).
+//! Addition is not a join: a `delta` that arrives twice would be added twice. So a node spreads its
+//! *own sum* instead, which only grows. The greater of two sums from one node is the later one, so
+//! merging takes the maximum, which is a join. The counter's value is the total of all nodes' sums
+//! (Shapiro et al., 2011, section 3.1.1).
 //!
-//! A `pn-counter` has a second sum for each node, of all subtractions. (*P* and *N* mean positive
-//! and negative.)
+//! A `pn-counter` keeps a second sum per node for subtractions. (*P* and *N* mean positive and
+//! negative.)
 //!
-//! A node that has lost its state must not start again at 0. The other nodes would ignore its new
-//! sums until they exceed the old ones. So each *incarnation* of a node has its own sums.
+//! A node that has lost its state cannot start again at 0, because the others would ignore its sums
+//! until they exceeded the old ones. Each *incarnation* therefore has its own sums.
 
 use std::collections::BTreeMap;
 
@@ -24,18 +24,15 @@ use crate::message::{Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 
-/// The maximum of each sum of one incarnation.
-///
-/// It is a thousandth of the maximum of `i64`, so that the value still fits an `i64` after a
+/// The cap on each of an incarnation's sums, so that the value still fits in an `i64` after a
 /// thousand incarnations.
 const MAX_SUM: u64 = i64::MAX as u64 / 1000;
 
 /// A replicated counter. It accepts negative additions only if `DOWN` is true.
 #[derive(Clone, Debug, Default)]
 pub struct Counter<const DOWN: bool> {
-    /// The incarnation of this node.
     own: Incarnation,
-    /// The highest totals of each incarnation that have reached this node.
+    /// The highest totals seen from each incarnation.
     totals: BTreeMap<Incarnation, Totals>,
 }
 
@@ -45,23 +42,22 @@ pub type GCounter = Counter<false>;
 /// A counter that grows and shrinks.
 pub type PnCounter = Counter<true>;
 
-/// One incarnation of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Incarnation {
-    /// The index of the node.
+    /// The node's index.
     node: u64,
     epoch: u64,
 }
 
-/// The sums of all additions and all subtractions of one incarnation.
+/// One incarnation's total additions and subtractions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Totals {
     added: u64,
     subtracted: u64,
 }
 
-/// The item of a counter: `[3,17,40,2]` means that incarnation 17 of node 3 has added 40 and
-/// subtracted 2.
+/// A counter's item: `[3,17,40,2]` means that incarnation 17 of node 3 has added 40 and subtracted
+/// 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sums {
     owner: Incarnation,
@@ -90,13 +86,13 @@ impl Item for Sums {
 impl<const DOWN: bool> Counter<DOWN> {
     /// The sum of all additions that have reached this node, minus the subtractions.
     pub fn value(&self) -> i128 {
-        let totals = self.totals.values();
-        totals
+        self.totals
+            .values()
             .map(|totals| i128::from(totals.added) - i128::from(totals.subtracted))
             .sum()
     }
 
-    /// Returns the sums of this node after the addition of `delta`. The state is unchanged.
+    /// Returns this node's sums after adding `delta`, without changing the state.
     fn add(&self, delta: i64) -> Result<Sums, Refusal> {
         if delta < 0 && !DOWN {
             let text = "delta must not be negative: this counter is grow-only";
@@ -156,15 +152,15 @@ impl<const DOWN: bool> Workload for Counter<DOWN> {
     }
 
     fn merge(&mut self, item: &Sums) -> bool {
-        let present = self.totals.get(&item.owner).copied().unwrap_or_default();
+        let current = self.totals.get(&item.owner).copied().unwrap_or_default();
         let joined = Totals {
-            added: item.totals.added.max(present.added),
-            subtracted: item.totals.subtracted.max(present.subtracted),
+            added: item.totals.added.max(current.added),
+            subtracted: item.totals.subtracted.max(current.subtracted),
         };
-        if joined != present {
+        if joined != current {
             self.totals.insert(item.owner, joined);
         }
-        joined != present
+        joined != current
     }
 
     fn digest(&self) {}
@@ -174,8 +170,9 @@ impl<const DOWN: bool> Workload for Counter<DOWN> {
     }
 
     fn pieces(&self) -> impl Iterator<Item = Sums> {
-        let totals = self.totals.iter();
-        totals.map(|(&owner, &totals)| Sums { owner, totals })
+        self.totals
+            .iter()
+            .map(|(&owner, &totals)| Sums { owner, totals })
     }
 
     fn restore(&mut self, piece: &Sums) {

@@ -5,11 +5,11 @@ use crate::json::Json;
 use crate::message::{Message, Refusal};
 use crate::workload::{self, Workload};
 
-/// A workload without requests of its own, because every node answers `echo`.
+/// A workload with no requests of its own: every node handles `echo`.
 #[derive(Clone, Debug, Default)]
 pub struct Echo;
 
-/// The item type of a workload without items. It has no values.
+/// The uninhabited item type of a workload with no items.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Nothing {}
 
@@ -64,8 +64,8 @@ impl Workload for Echo {
     }
 }
 
-/// Replies to an `echo` request with the JSON in its field `echo`. The node calls this function
-/// for every workload.
+/// Replies to an `echo` request with its `echo` field. The node calls this function for every
+/// workload.
 ///
 /// # Errors
 ///

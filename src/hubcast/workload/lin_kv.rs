@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `read`, `key` | `read_ok`, `value`; error 20 if the key does not exist |
 //! | `write`, `key`, `value` | `write_ok` |
-//! | `cas`, `key`, `from`, `to` | `cas_ok` if the value was `from` and is `to` now; error 20 if the key does not exist, 22 if it has another value |
+//! | `cas`, `key`, `from`, `to` | `cas_ok` if the value was `from` and is `to` now; error 20 if the key does not exist, 22 if its value differs |
 //!
 //! With `"create_if_not_exists": true` a `cas` also creates a key, as in Maelstrom's own service.
 //!
@@ -12,7 +12,7 @@
 //! differs from `1.0`, and the order of an object's members matters.
 //!
 //! All requests are executed in [one order](crate::workload#one-order), so a read sees every write
-//! that was answered before it.
+//! that completed before it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,9 +31,9 @@ pub type LinKv = OrderedService<Registers>;
 /// The values of all keys.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Registers {
-    /// The value of each key. A clone shares the map until one of the two changes.
+    /// Copy-on-write: clones share the map.
     values: Arc<BTreeMap<Verbatim, Verbatim>>,
-    /// The size of the keys and values. Unit: bytes.
+    /// The total size of the keys and values.
     bytes: usize,
 }
 
@@ -44,7 +44,7 @@ pub enum Command {
     Read(Verbatim),
     /// Sets the value of a key.
     Write(Verbatim, Verbatim),
-    /// Compare and set: replaces a value by another one.
+    /// Compare-and-set.
     Cas {
         /// The key.
         key: Verbatim,
@@ -161,8 +161,10 @@ impl Service for Registers {
     }
 
     fn into_parts(self) -> Vec<Registers> {
-        let values = self.values.iter();
-        let values = values.map(|(key, value)| (key.clone(), value.clone()));
+        let values = self
+            .values
+            .iter()
+            .map(|(key, value)| (key.clone(), value.clone()));
         let weight = |(key, value): &(Verbatim, Verbatim)| key.weight() + value.weight() + 4;
         group(values, weight).collect()
     }
@@ -173,12 +175,12 @@ impl Service for Registers {
     }
 }
 
-/// The beginning of a long value, for error texts.
+/// Truncates a long value for an error message.
 fn clip(value: &Verbatim) -> String {
     message::clip(value.text())
 }
 
-/// `{"type":"write","key":1,"value":2}`, as the client has sent it.
+/// `{"type":"write","key":1,"value":2}`, as the client sent it.
 impl Item for Command {
     const WHAT: &'static str = "a read, a write or a cas";
 
@@ -226,12 +228,13 @@ impl Item for Registers {
     }
 
     fn read(json: &Json<'_>) -> Option<Registers> {
-        let registers = json.as_array()?.iter();
-        let registers = registers.map(|register| match register.as_array()? {
-            [key, value] => Some((Verbatim::from_json(key), Verbatim::from_json(value))),
-            _ => None,
-        });
-        registers.collect()
+        json.as_array()?
+            .iter()
+            .map(|register| match register.as_array()? {
+                [key, value] => Some((Verbatim::from_json(key), Verbatim::from_json(value))),
+                _ => None,
+            })
+            .collect()
     }
 
     fn weight(&self) -> usize {
@@ -243,7 +246,7 @@ impl Item for Registers {
 mod tests {
     use super::*;
 
-    /// Executes a request. Returns the body of the reply, or the code of the error.
+    /// Executes a request. Returns the reply body or the error code.
     fn ask(registers: &mut Registers, body: &str) -> Result<String, ErrorCode> {
         let body = format!("{{{body}}}");
         let json = Json::parse(body.as_bytes()).expect(&body);
@@ -255,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn cas_replaces_only_the_value_that_it_names() {
+    fn cas_replaces_only_the_expected_value() {
         let mut registers = Registers::default();
         let cas = r#""type":"cas","key":"k","from":null,"to":[1]"#;
         assert_eq!(ask(&mut registers, cas), Err(ErrorCode::KeyDoesNotExist));
@@ -272,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn cas_creates_a_missing_key_if_the_client_wants_that() {
+    fn cas_creates_a_missing_key_on_request() {
         let mut registers = Registers::default();
         let cas = r#""type":"cas","key":1,"from":2,"to":3,"create_if_not_exists":true"#;
         assert_eq!(ask(&mut registers, cas), Ok(r#"{"type":"cas_ok"}"#.into()));

@@ -4,14 +4,13 @@
 //! |---|---|
 //! | `txn`, `txn`: `[["r", key, null], ["append", key, element], ...]` | `txn_ok`, `txn`: the same operations, with the lists that were read |
 //!
-//! Keys and elements are any JSON. A key to which nothing was appended has the value `null`.
+//! Keys and elements are any JSON. A key that was never appended to reads as `null`.
 //!
-//! A transaction is one command. All commands are executed in
-//! [one order](crate::workload#one-order), each as a whole. So a transaction sees every one that
-//! was answered before it, and no part of another.
+//! Each transaction is one command, executed atomically in [one order](crate::workload#one-order).
+//! It therefore sees every transaction that completed before it, and never part of one.
 //!
-//! Compare [`txn`](crate::workload::txn), whose transactions run at once on each node, and cannot
-//! promise this.
+//! Compare [`txn`](crate::workload::txn), whose transactions run locally on each node, and cannot
+//! guarantee this.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -26,11 +25,11 @@ use crate::message::{Fields, Refusal};
 use crate::ordered::parts::group;
 use crate::workload::operations::{self, KeyAndWrite, Operation as _};
 
-/// The maximum size of the lists that one transaction reads, in bytes of JSON. Replay checks it too,
-/// so another value would change stored data.
+/// The maximum size of the lists that one transaction reads, in bytes of JSON. Replay checks it
+/// too, so changing it would change stored data.
 const MAX_READS: usize = 1 << 20;
 
-/// The size from which on a block gets no more elements. Unit: bytes of JSON.
+/// A block is closed once it holds this many bytes of JSON.
 const MIN_BLOCK: usize = 64 << 10;
 
 /// The workload.
@@ -39,19 +38,18 @@ pub type TxnListAppend = OrderedService<Lists>;
 /// The lists of all keys.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Lists {
-    /// The list of each key. A clone shares the map until one of the two changes.
+    /// Copy-on-write: clones share the map.
     lists: Arc<BTreeMap<Verbatim, List>>,
-    /// The size of the keys and lists. Unit: bytes.
+    /// The total size of the keys and lists.
     bytes: usize,
 }
 
-/// The elements of a list in blocks. A block is a JSON text, with commas between the elements.
-/// Clones share them.
+/// A list, stored as blocks of comma-separated JSON values. Clones share the blocks.
 #[derive(Clone, Debug, PartialEq)]
 struct List {
     /// The blocks before the last one. Each has at least [`MIN_BLOCK`] bytes.
     full: Vec<Arc<String>>,
-    /// The last block. Most lists have no other one.
+    /// Most lists have only this block.
     last: Arc<String>,
 }
 
@@ -93,7 +91,7 @@ pub enum Operation {
     Append(Verbatim, Verbatim),
 }
 
-/// The operations of a transaction, in their order.
+/// A transaction's operations, in order.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Transaction(pub Vec<Operation>);
 
@@ -147,14 +145,20 @@ impl Lists {
         }
     }
 
-    /// Checks the limits, so that a transaction is executed as a whole or not at all.
+    /// Checks the limits up front, so that a transaction never fails halfway.
     fn check(&self, transaction: &Transaction) -> Result<(), Refusal> {
         operations::check_reads(&transaction.0, MAX_READS, |key| {
-            let blocks = self.lists.get(key).into_iter().flat_map(List::blocks);
-            blocks.map(|block| block.len() + 1).sum()
+            self.lists
+                .get(key)
+                .into_iter()
+                .flat_map(List::blocks)
+                .map(|block| block.len() + 1)
+                .sum()
         })?;
-        let parts = transaction.0.iter().map(Operation::parts);
-        let appends: usize = parts
+        let appends: usize = transaction
+            .0
+            .iter()
+            .map(Operation::parts)
             .filter_map(|(key, element)| Some(key.weight() + element?.weight() + 1))
             .sum();
         match appends {
@@ -164,7 +168,7 @@ impl Lists {
     }
 }
 
-/// The blocks of lists, each with its key.
+/// Collects `(key, block)` pairs.
 impl FromIterator<(Verbatim, Arc<String>)> for Lists {
     fn from_iter<I: IntoIterator<Item = (Verbatim, Arc<String>)>>(blocks: I) -> Lists {
         let mut lists = Lists::default();
@@ -206,10 +210,10 @@ impl Service for Lists {
     }
 
     fn into_parts(self) -> Vec<Lists> {
-        let blocks = self.lists.iter().flat_map(|(key, list)| {
-            let blocks = list.blocks();
-            blocks.map(|block| (key.clone(), block.clone()))
-        });
+        let blocks = self
+            .lists
+            .iter()
+            .flat_map(|(key, list)| list.blocks().map(|block| (key.clone(), block.clone())));
         let weight = |(key, block): &(Verbatim, Arc<String>)| key.weight() + block.len() + 6;
         group(blocks, weight).collect()
     }
@@ -222,7 +226,7 @@ impl Service for Lists {
     }
 }
 
-/// `{"txn":[["r",1,null],["append",1,2]]}`, as the client has sent it.
+/// `{"txn":[["r",1,null],["append",1,2]]}`, as the client sent it.
 impl Item for Transaction {
     const WHAT: &'static str = "a transaction";
 
@@ -242,11 +246,13 @@ impl Item for Transaction {
     }
 
     fn weight(&self) -> usize {
-        let operations = self.0.iter().map(|operation| match operation {
-            Operation::Read(key) => key.weight() + 11,
-            Operation::Append(key, element) => key.weight() + element.weight() + 13,
-        });
-        operations.sum()
+        self.0
+            .iter()
+            .map(|operation| match operation {
+                Operation::Read(key) => key.weight() + 11,
+                Operation::Append(key, element) => key.weight() + element.weight() + 13,
+            })
+            .sum()
     }
 }
 
@@ -283,7 +289,7 @@ impl Item for Lists {
 mod tests {
     use super::*;
 
-    /// Executes a transaction. Returns the body of the reply.
+    /// Executes a transaction. Returns the reply body.
     fn run(lists: &mut Lists, operations: &str) -> Result<String, Refusal> {
         let body = format!(r#"{{"txn":[{operations}]}}"#);
         let json = Json::parse(body.as_bytes()).expect(&body);
@@ -294,7 +300,7 @@ mod tests {
     }
 
     #[test]
-    fn transaction_reads_its_own_appends_and_those_before_it() {
+    fn transaction_sees_its_own_and_earlier_appends() {
         let mut lists = Lists::default();
         let reply = run(&mut lists, r#"["r",1,null],["append",1,6],["r",1,null]"#);
         let expected = r#"{"type":"txn_ok","txn":[["r",1,null],["append",1,6],["r",1,[6]]]}"#;
@@ -305,14 +311,14 @@ mod tests {
     }
 
     #[test]
-    fn malformed_transaction_is_refused_with_the_valid_operations() {
+    fn malformed_transaction_error_lists_the_valid_operations() {
         for operations in [r#"["w",1,2]"#, r#"["r",1]"#, r#"["append",1,2,3]"#, "7"] {
             let refusal = run(&mut Lists::default(), operations).expect_err(operations);
             assert!(refusal.text.contains(Operation::FORMAT), "{refusal:?}");
         }
     }
 
-    /// The reply would have 3 GB.
+    /// The reply would be 3 GB.
     #[test]
     fn transaction_that_reads_too_much_appends_nothing() {
         let mut lists = Lists::default();

@@ -1,29 +1,27 @@
-//! The text of the last answer to a `read`, which the next answer copies.
+//! A cache of the last `read` reply's serialised values.
 //!
-//! Clients read all values again and again, and few are new. A reply may list them in any order, so
-//! new values go to the end of the text, and no other one is written again.
+//! Clients keep reading all values, and few are new. A reply may list them in any order, so new
+//! values are appended and old ones never re-encoded.
 
 use std::collections::VecDeque;
 
 use crate::item::interval_set::IntervalSet;
 use crate::json::encode_int;
 
-/// The length from which on a reply is sent in parts, and the length of these.
-///
-/// Unit: bytes. So the text is the only copy of millions of values as a list. Tests need no such sets.
+/// Replies longer than this many bytes are sent in parts of this size, so that millions of values
+/// are not copied whole. Tests use small parts.
 const PART: usize = if cfg!(test) { 64 } else { 1 << 20 };
 
-/// The maximum length of the text that is kept between two reads. Unit: bytes.
-const MAX_KEPT: usize = 64 << 20;
+/// The most bytes cached between reads.
+const MAX_CACHED: usize = 64 << 20;
 
-/// The values of a set as a JSON array without its end: `[5,7,6`. Empty while no client reads.
+/// A set as an unterminated JSON array: `[5,7,6`. Empty while no client reads.
 #[derive(Clone, Debug, Default)]
 pub struct Listing {
     text: Vec<u8>,
     /// The length of the text at the last read.
     read_length: usize,
-    /// The long replies that are not sent completely: the begin of each one, and how much of the
-    /// text was sent.
+    /// Long replies in progress: each one's prefix, and how many bytes of `text` it has sent.
     replies: VecDeque<(Vec<u8>, usize)>,
 }
 
@@ -33,9 +31,9 @@ impl Listing {
         if self.text.is_empty() {
             return;
         }
-        // If the text has doubled since the last read, no client reads any more.
+        // If the text has doubled since the last read, clients have stopped reading.
         let is_unread = self.text.len() > 2 * self.read_length + PART;
-        if self.replies.is_empty() && (is_unread || self.text.len() > MAX_KEPT) {
+        if self.replies.is_empty() && (is_unread || self.text.len() > MAX_CACHED) {
             *self = Listing::default();
             return;
         }
@@ -92,7 +90,7 @@ mod tests {
     use crate::workload::Workload;
     use crate::workload::broadcast::Broadcast;
 
-    /// The values that a node with this state answers, ascending.
+    /// The values that a `read` returns, sorted.
     fn read(state: &mut Broadcast) -> Vec<i64> {
         let request = br#"{"src":"c1","dest":"n1","body":{"type":"read","msg_id":7}}"#;
         let request = Json::parse(request).expect("JSON");
@@ -106,18 +104,20 @@ mod tests {
         let reply = Json::parse(&out).expect("one reply");
         let body = reply.get("body").expect("a body");
         assert_eq!(body.get("in_reply_to"), Some(&Json::Int(7)));
-        let values = body
+        let mut values: Vec<i64> = body
             .get("messages")
             .and_then(Json::as_array)
-            .expect("a list");
-        let mut values: Vec<i64> = values.iter().filter_map(Json::as_int).collect();
+            .expect("a list")
+            .iter()
+            .filter_map(Json::as_int)
+            .collect();
         values.sort_unstable();
         values
     }
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn reads_show_each_value_once_however_it_came_and_however_often_clients_read() {
+    fn reads_list_each_value_once_across_merges_and_restarts() {
         let mut random = Random(0x2545_f491_4f6c_dd1d);
         let mut state = Broadcast::default();
         for _ in 0..20_000 {
@@ -126,12 +126,14 @@ mod tests {
                     // A restart restores the state from its snapshot, or loses it.
                     let pieces: Vec<_> = state.pieces().collect();
                     state = Broadcast::default();
-                    let kept = pieces.iter().filter(|_| random.below(20) > 0);
-                    kept.for_each(|piece| state.restore(piece));
+                    pieces
+                        .iter()
+                        .filter(|_| random.below(20) > 0)
+                        .for_each(|piece| state.restore(piece));
                 }
                 1..20 => {
-                    let expected = state.values().ranges();
-                    let expected: Vec<i64> = expected.flat_map(|(a, b)| a..=b).collect();
+                    let expected: Vec<i64> =
+                        state.values().ranges().flat_map(|(a, b)| a..=b).collect();
                     assert_eq!(read(&mut state), expected);
                 }
                 _ => {

@@ -1,6 +1,6 @@
 //! Workloads: the services that the nodes provide together.
 //!
-//! A [`Workload`] is a small state machine. It answers client requests from local state and
+//! A [`Workload`] is a small state machine. It serves client requests from local state and
 //! [spreads](Effects::spread) state changes as *items*. The tree and the links deliver each item to
 //! all other nodes, which [merge](Workload::merge) it. The workload itself never sees neighbours or
 //! inter-node messages.
@@ -34,7 +34,7 @@
 //! runs. The `ordered` module submits their commands, and decides when to reply to the client.
 //!
 //! - [`log`] assigns each message an offset. The assignment never changes, so it can be merged and
-//!   [spreads](Route::Down) to all nodes. Any node can then answer a `poll` locally.
+//!   [spreads](Route::Down) to all nodes. Any node can then serve a `poll` locally.
 //! - [`lin_kv`] and [`list_append`] execute every request, including reads, as one command. Only
 //!   the voters hold their state. [`service`] routes each reply to the node whose client is
 //!   waiting.
@@ -79,12 +79,12 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// A short summary of the state, for anti-entropy.
     type Digest: Digest;
 
-    /// The names of the requests. The error reply to an unknown request lists them.
+    /// The request types, which the error for an unknown one lists.
     ///
-    /// Every node also answers `init`, `echo` and `stats`, which do not reach the workload.
+    /// Every node also handles `init`, `echo` and `stats`, which do not reach the workload.
     const REQUESTS: &'static [&'static str];
 
-    /// The requests that the root alone answered. The node ignores this list.
+    /// The requests that the root alone handled. The node ignores this list.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     const ROOT_DECIDES: &'static [&'static str] = &[];
 
@@ -93,7 +93,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
         None
     }
 
-    /// As [`member`](Workload::member), for changes.
+    /// The mutable form of [`member`](Workload::member).
     fn member_mut(&mut self) -> Option<&mut dyn Member> {
         None
     }
@@ -101,14 +101,14 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// Sets the limits. The node calls this before [`begin`](Workload::begin).
     fn set_limits(&mut self, _limits: &Limits) {}
 
-    /// Starts the workload. The items of the journal have been restored before.
+    /// Starts the workload, after the journal has been restored.
     fn begin(&mut self, _info: NodeInfo, _now: Instant) {}
 
-    /// Handles the request `kind` of a client.
+    /// Handles a client request of type `kind`.
     ///
     /// # Errors
     ///
-    /// Returns a [`Refusal`] if the client is to get an error reply. The state is unchanged then.
+    /// A [`Refusal`], which leaves the state unchanged, becomes the client's error reply.
     fn request(
         &mut self,
         kind: &str,
@@ -117,39 +117,38 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     ) -> Result<(), Refusal>;
 
     /// Appends the next part of a reply that is too long for one buffer. Returns whether there was
-    /// one. The parts of one reply follow each other, and only other whole messages come before.
+    /// one. A reply's parts are consecutive, and preceded only by complete messages.
     fn poll_reply(&mut self, _out: &mut Vec<u8>) -> bool {
         false
     }
 
-    /// Merges an item into the state. Returns whether this has changed the state, so that the
-    /// item must travel on.
+    /// Merges an item into the state. Returns whether the state changed, in which case the item is
+    /// forwarded.
     ///
     /// Merging must be commutative, associative and idempotent (see [Merging](self#merging)).
     fn merge(&mut self, item: &Self::Item) -> bool;
 
-    /// Reacts to an item of a neighbour, after [`merge`](Workload::merge) has returned true for
+    /// Reacts to an item from a neighbour, after [`merge`](Workload::merge) has returned true for
     /// it.
     fn heard(&mut self, _item: &Self::Item, _effects: &mut Effects<'_, Self::Item>) {}
 
-    /// A neighbour has restarted: the node with this index in the list of all nodes.
+    /// Called when the neighbour with this index in the node list has restarted.
     fn handle_restart(&mut self, _now: Instant, _neighbour: usize) {}
 
     /// Reports the mean measured round trip to this node's neighbours. Once there is a
     /// measurement, the node calls this before each [`handle_timeout`](Workload::handle_timeout).
     fn set_round_trip(&mut self, _round_trip: std::time::Duration) {}
 
-    /// Began the decisions of the root. The node does not call it.
+    /// Once told the root to start deciding. The node no longer calls it.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     fn settled(&mut self, _effects: &mut Effects<'_, Self::Item>) {}
 
-    /// When [`handle_timeout`](Workload::handle_timeout) is due; `None` if the workload waits for
-    /// nothing.
+    /// When [`handle_timeout`](Workload::handle_timeout) is due; `None` if no timer is set.
     fn poll_timeout(&self) -> Option<Instant> {
         None
     }
 
-    /// Does what is due. The node calls it at the end of each turn.
+    /// Runs due timers. The node calls it at the end of each turn.
     fn handle_timeout(&mut self, _effects: &mut Effects<'_, Self::Item>) {}
 
     /// Whether [`handle_timeout`](Workload::handle_timeout) has stopped early, to bound the size of
@@ -181,8 +180,8 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     }
 }
 
-/// The refusal of an unknown request. Its text lists `requests`, the requests of the workload,
-/// and those that every node answers.
+/// The error for an unknown request type. It lists `requests` and the types that every node
+/// handles.
 pub(crate) fn unknown_request(kind: &str, requests: &[&str]) -> Refusal {
     let names = [&["init", "stats"], requests, &["echo"]].concat();
     Refusal {

@@ -1,5 +1,5 @@
-//! The operations of a transaction, for [`txn`](super::txn) and
-//! [`list_append`](super::list_append), which differ only in what a write does.
+//! Transaction operations, for [`txn`](super::txn) and [`list_append`](super::list_append), which
+//! differ only in what a write does.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use crate::message::{Fields, Refusal};
 /// One operation: its key, and the value that it writes, or `None` for a read.
 pub type KeyAndWrite<'a> = (&'a Verbatim, Option<&'a Verbatim>);
 
-/// One operation of a transaction.
+/// A read or a write.
 pub trait Operation: Sized {
     /// The name of a write in requests.
     const WRITE: &'static str;
@@ -29,7 +29,7 @@ pub trait Operation: Sized {
     fn size_after_write(before: usize, value: &Verbatim) -> usize;
 }
 
-/// Reads the field `txn` of a request.
+/// Reads a request's `txn` field.
 ///
 /// # Errors
 ///
@@ -46,12 +46,14 @@ pub fn read_all<O: Operation>(body: Fields<'_>) -> Result<Vec<O>, Refusal> {
         Ok(O::new(key, value.transpose()?))
     };
     let format = format_args!("an array in which each element is {}", O::FORMAT);
-    let operations = body.read("txn", format, Json::as_array)?;
-    operations.iter().map(read).collect()
+    body.read("txn", format, Json::as_array)?
+        .iter()
+        .map(read)
+        .collect()
 }
 
 /// Checks, before a transaction runs, that its reads return at most `limit` bytes. A short request
-/// can read a large value many times. `stored_size` is the size of a key's present value.
+/// can read a large value many times. `stored_size` is the size of a key's current value.
 ///
 /// # Errors
 ///
@@ -66,8 +68,10 @@ pub fn check_reads<O: Operation>(
     let mut written = BTreeMap::new();
     let mut bytes = 0_usize;
     for (key, value) in operations[..end].iter().map(O::parts) {
-        let size = written.get(key).copied();
-        let size = size.unwrap_or_else(|| stored_size(key));
+        let size = written
+            .get(key)
+            .copied()
+            .unwrap_or_else(|| stored_size(key));
         match value {
             Some(value) => _ = written.insert(key, O::size_after_write(size, value)),
             None => bytes = bytes.saturating_add(size),

@@ -1,4 +1,4 @@
-//! Always available transactions on registers: challenges 6a to 6c (`txn-rw-register`).
+//! Totally available transactions on registers: challenges 6a to 6c (`txn-rw-register`).
 //!
 //! | request | reply |
 //! |---|---|
@@ -6,21 +6,18 @@
 //!
 //! Keys and values are any JSON. A key that was never written has the value `null`.
 //!
-//! **Total availability.** A transaction runs at once on the state of its node, which asks no
-//! other node. All of its writes travel as one item, and are merged in one step. So no
-//! transaction sees a part of another one, or a value that the same transaction has overwritten.
-//! This provides *read committed*, and more (Bailis and others, "Highly available transactions",
-//! 2013).
+//! **Total availability.** A transaction runs immediately on its node's state, without
+//! coordination. All its writes travel as one item and are merged in one step, so no transaction
+//! sees part of another, or a value that its writer overwrote. This provides *read committed*, and
+//! more (Bailis et al., "Highly available transactions", 2013).
 //!
-//! **Last writer wins.** If two transactions write the same key, all nodes keep the later write.
-//! The order is that of *Lamport timestamps* (Lamport, 1978). A new timestamp is one more than
-//! the highest one that the node has received, and the node's index decides between equal ones.
-//! So a transaction that reads a value and then writes is later than that value. For each key the
-//! greater timestamp wins. This is a maximum, and so a join.
+//! **Last writer wins.** If two transactions write the same key, all nodes keep the write with the
+//! greater *Lamport timestamp* (Lamport, 1978). A new timestamp is one more than the highest that
+//! the node has seen, and the node's index breaks ties. A transaction that reads a value and then
+//! writes is therefore ordered after that value. Merging takes a maximum, so it is a join.
 //!
-//! A node keeps a transaction as long as one of the transaction's writes is current. It also keeps
-//! the overwritten ones, because a neighbour that lacks the transaction must not receive a part of
-//! it either.
+//! A node keeps a transaction while any of its writes is current. It keeps the overwritten writes
+//! too, so that a neighbour never receives a partial transaction.
 //!
 //! **Limitation.** Two concurrent transactions on different nodes do not see each other. If both
 //! read a value and write that value plus one, one increment is lost. This is the price of
@@ -38,17 +35,16 @@ use crate::message::{Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 
-/// The maximum size of the writes of one transaction.
-///
-/// Unit: bytes of JSON. All writes travel in one item, which shares a line with others.
+/// The maximum size of a transaction's writes, in bytes of JSON. They travel as one item, which
+/// shares a line with others.
 const MAX_WRITES: usize = 2 << 20;
 
 /// The maximum size of a transaction's operations with the values that it reads, in bytes of JSON.
-/// The reply then fits into a line of 16 MiB.
+/// The reply then fits in a line of 16 MiB.
 const MAX_REPLY: usize = 15 << 20;
 
-/// The timestamp of a transaction: a Lamport clock, the node's index and its epoch. The order of
-/// these arrays is the order of the transactions.
+/// A transaction's timestamp: a Lamport clock, the node's index and its epoch, compared in that
+/// order.
 ///
 /// The epoch distinguishes a node from its earlier incarnations, whose clock it may have lost.
 pub type Stamp = [u64; 3];
@@ -58,8 +54,8 @@ pub type Writes = BTreeMap<Verbatim, Verbatim>;
 
 /// A transaction that a node keeps.
 ///
-/// Its writes are in the order of their keys. All registers share them. Most transactions write few
-/// keys, for which a map takes ten times as much memory.
+/// Its writes are sorted by key, and shared between registers. Most transactions write few keys,
+/// for which a map would take ten times the memory.
 #[derive(Clone, Debug)]
 struct Transaction {
     stamp: Stamp,
@@ -67,7 +63,6 @@ struct Transaction {
 }
 
 impl Transaction {
-    /// The value that was written to a key.
     fn get(&self, key: &Verbatim) -> Option<&Verbatim> {
         let index = self.writes.binary_search_by(|(other, _)| other.cmp(key));
         Some(&self.writes[index.ok()?].1)
@@ -76,8 +71,10 @@ impl Transaction {
 
 impl From<&Committed> for Transaction {
     fn from(item: &Committed) -> Transaction {
-        let writes = item.writes.iter();
-        let writes = writes.map(|(key, value)| (key.clone(), value.clone()));
+        let writes = item
+            .writes
+            .iter()
+            .map(|(key, value)| (key.clone(), value.clone()));
         Transaction {
             stamp: item.stamp,
             writes: writes.collect(),
@@ -88,17 +85,16 @@ impl From<&Committed> for Transaction {
 /// The registers, each with the transaction that wrote its current value.
 #[derive(Clone, Debug, Default)]
 pub struct Txn {
-    /// The index of this node.
+    /// This node's index.
     node: u64,
-    /// The epoch of this node.
     epoch: u64,
-    /// The highest Lamport clock of all transactions that have reached this node.
+    /// The highest Lamport clock seen.
     clock: u64,
-    /// Key -> the transaction that wrote its current value.
+    /// The last writer of each key.
     writers: BTreeMap<Verbatim, Transaction>,
 }
 
-/// The item of a transaction: `[clock, node, epoch, [[key, value], ...]]`.
+/// A transaction as an item: `[clock, node, epoch, [[key, value], ...]]`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Committed {
     /// The timestamp.
@@ -127,11 +123,13 @@ impl Item for Committed {
         let [clock, node, epoch, writes] = json.as_array()? else {
             return None;
         };
-        let writes = writes.as_array()?.iter();
-        let writes = writes.map(|write| match write.as_array()? {
-            [key, value] => Some((Verbatim::from_json(key), Verbatim::from_json(value))),
-            _ => None,
-        });
+        let writes = writes
+            .as_array()?
+            .iter()
+            .map(|write| match write.as_array()? {
+                [key, value] => Some((Verbatim::from_json(key), Verbatim::from_json(value))),
+                _ => None,
+            });
         Some(Committed {
             stamp: [clock.as_count()?, node.as_count()?, epoch.as_count()?],
             writes: writes.collect::<Option<_>>()?,
@@ -139,25 +137,23 @@ impl Item for Committed {
     }
 
     fn weight(&self) -> usize {
-        let writes = self.writes.iter();
-        writes
+        self.writes
+            .iter()
             .map(|(key, value)| "[,],".len() + key.weight() + value.weight())
             .sum()
     }
 }
 
-/// The number of groups of keys that a digest hashes separately.
+/// The number of key buckets that a digest hashes separately.
 const BUCKETS: usize = 32;
 
-/// The digest of the registers: for each of 32 groups of keys, a hash of those keys with the
-/// timestamps of their values.
+/// The registers' digest: for each of 32 buckets, a hash of its keys and their timestamps.
 ///
-/// The neighbour sends its transactions for the groups that differ. So a few recent writes do not
+/// The neighbour sends its transactions for the buckets that differ, so a few recent writes do not
 /// cost the whole state, although more than about a hundred do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Hash([u128; BUCKETS]);
 
-/// The group of a key.
 fn bucket(key: &Verbatim) -> usize {
     // The lowest bits of FNV depend only on the lowest bits of each byte.
     (fnv(key.text().bytes()) % 251) as usize % BUCKETS
@@ -179,11 +175,8 @@ impl Digest for Hash {
     }
 }
 
-/// One operation of a transaction.
 enum Operation {
-    /// Reads the value of a key.
     Read(Verbatim),
-    /// Writes a value to a key.
     Write(Verbatim, Verbatim),
 }
 
@@ -222,8 +215,12 @@ impl Txn {
         &self,
         is_chosen: impl Fn(&Verbatim) -> bool,
     ) -> impl Iterator<Item = Committed> {
-        let chosen = self.writers.iter().filter(|(key, _)| is_chosen(key));
-        let mut transactions: Vec<&Transaction> = chosen.map(|(_, writer)| writer).collect();
+        let mut transactions: Vec<&Transaction> = self
+            .writers
+            .iter()
+            .filter(|(key, _)| is_chosen(key))
+            .map(|(_, writer)| writer)
+            .collect();
         transactions.sort_unstable_by_key(|transaction| transaction.stamp);
         transactions.dedup_by_key(|transaction| transaction.stamp);
         transactions.into_iter().map(|transaction| Committed {
@@ -239,9 +236,8 @@ impl Txn {
         effects: &mut Effects<'_, Committed>,
     ) -> Result<(), Refusal> {
         let operations: Vec<Operation> = operations::read_all(request.body)?;
-        // The reply repeats the request.
-        let parts = operations.iter().map(Operation::parts);
-        let repeated = parts.map(|(key, value)| {
+        // The reply echoes the request.
+        let repeated = operations.iter().map(Operation::parts).map(|(key, value)| {
             r#"["r",,],"#.len() + key.weight() + value.map_or("null".len(), Verbatim::weight)
         });
         let room = MAX_REPLY.saturating_sub(repeated.sum());
@@ -255,8 +251,10 @@ impl Txn {
         json::list(&mut results, operations, |operation, out| match operation {
             Operation::Read(key) => {
                 // A transaction sees its own writes first.
-                let value = writes.get(&key).or_else(|| self.get(&key));
-                let value = value.map_or("null", Verbatim::text);
+                let value = writes
+                    .get(&key)
+                    .or_else(|| self.get(&key))
+                    .map_or("null", Verbatim::text);
                 verbatim::list([r#""r""#, key.text(), value], out);
             }
             Operation::Write(key, value) => {

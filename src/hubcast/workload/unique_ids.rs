@@ -1,40 +1,38 @@
-//! Unique ids: challenge 2.
+//! Unique IDs: challenge 2.
 //!
 //! | request | reply |
 //! |---|---|
 //! | `generate` | `generate_ok`, `id`: a string that no other reply contains |
 //!
-//! An id consists of three numbers, like an id of Twitter's Snowflake (2010):
+//! An ID packs three numbers, like Twitter's Snowflake (2010):
 //!
 //! ```text
 //! | 41 bits: milliseconds since 2020 | 10 bits: the node | 12 bits: a count |
 //! ```
 //!
-//! **The id is a string, not an integer:** the 63 bits are written as 16 hexadecimal digits,
-//! `"058a3c5e91402001"`. JavaScript reads JSON numbers into 64-bit floating point, which rounds
-//! integers above 2^53 (RFC 8259, section 6). Of a thousand integer ids only nine different ones
-//! were left. Twitter added `id_str` for the same reason. All ids have the same length, so the
-//! ids of a node are also in order as text.
+//! **The ID is a string, not an integer:** its 63 bits are written as 16 hex digits,
+//! `"058a3c5e91402001"`. JavaScript parses JSON numbers as 64-bit floats, which round integers
+//! above 2^53 (RFC 8259, section 6): a thousand integer IDs collapsed to nine. Twitter added
+//! `id_str` for the same reason. The length is fixed, so a node's IDs also sort as text.
 //!
-//! **Different nodes** have different numbers in the middle of their ids. So a node asks no other
-//! node, and continues when it is cut off from all others: *total availability*.
+//! **Different nodes** have different middle bits, so a node needs no coordination, and keeps
+//! working when it is cut off: *total availability*.
 //!
 //! **One node** must never repeat a combination of time and count:
 //!
 //! - It uses the monotonic clock of the process. It reads the wall clock only once, at the start
 //!   ([`NodeInfo::epoch`]).
-//! - When the ids of one millisecond are used up, 4096 of them, the node continues with those of
-//!   the next one. It does not wait for that millisecond.
-//! - After a restart the wall clock may be behind the last ids. So the node *reserves* ids in its
+//! - After 4096 IDs in one millisecond, it borrows from the next one instead of waiting.
+//! - After a restart the wall clock may be behind the last IDs. So the node *reserves* IDs in its
 //!   journal before it uses them, and starts after the reserved ones. It reserves one second at a
 //!   time, which costs one record a second.
 //!
 //! No item travels to other nodes.
 //!
-//! **Limitation.** Without a journal, only the wall clock separates the ids of two incarnations.
-//! If it is set back before a restart, ids can repeat. The same is true with an old copy of a
-//! journal, and if the nodes are listed in another order. Each start may also put the ids a second
-//! ahead of the clock. So after several quick restarts, wait as many seconds before such a change.
+//! **Limitation.** Without a journal, only the wall clock separates the IDs of two incarnations. If
+//! it is set back before a restart, IDs can repeat. The same is true with an old copy of a journal,
+//! and if the nodes are listed in another order. Each start may also put the IDs a second ahead of
+//! the clock. So after several quick restarts, wait as many seconds before such a change.
 
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Mark;
@@ -44,9 +42,8 @@ use crate::message::{Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 
-/// The start of the year 2020 in UTC, from which the ids count their milliseconds.
-///
-/// Unit: ms since 1970. The 41 bits of an id last until 2089.
+/// The start of 2020 (UTC) in Unix milliseconds. An ID's 41 bits count from here, and last until
+/// 2089.
 const START_OF_2020_MS: u64 = 1_577_836_800_000;
 
 /// The number of bits for the node and the count together.
@@ -55,32 +52,30 @@ const LOW_BITS: u32 = 22;
 /// The maximum number of bits for the count. It has fewer if there are more than 1024 nodes.
 const MAX_COUNT_BITS: u32 = 12;
 
-/// The time for which one record of the journal reserves ids.
-///
-/// Unit: ms. A restart skips up to so many milliseconds of ids. A shorter time would cost more
-/// records.
+/// How far ahead one journal record reserves IDs. A restart skips up to this much; a shorter time
+/// would cost more records.
 const RESERVED_MS: u64 = 1000;
 
-/// The generator of ids. All times are in ms since 2020.
+/// The ID generator. All times are in ms since 2020.
 #[derive(Clone, Debug, Default)]
 pub struct UniqueIds {
-    /// The index of this node.
+    /// This node's index.
     node: u64,
     /// The number of bits for the count.
     count_bits: u32,
-    /// The monotonic clock at the start of the node.
+    /// The monotonic clock at startup.
     started_at: Instant,
-    /// The wall clock at the start of the node.
+    /// The wall clock at startup.
     start_ms: u64,
-    /// The earliest time for the next id.
+    /// The earliest time for the next ID.
     next_ms: u64,
-    /// The count of the next id, if its time is `next_ms`.
+    /// The next ID's count, if its time is `next_ms`.
     next_count: u64,
-    /// The end of the time whose ids are reserved in the journal.
+    /// IDs before this time are reserved in the journal.
     reserved_until: u64,
 }
 
-/// A record for the journal: all ids before this time are reserved. Unit: ms since 2020.
+/// A journal record that reserves all IDs before this time, in ms since 2020.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReservedUntil(u64);
 

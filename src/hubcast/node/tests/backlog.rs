@@ -7,7 +7,7 @@ use crate::node::create_node_with_limits;
 use crate::time::Instant;
 
 #[test]
-fn pipelined_reads_are_answered_in_bounded_portions_within_one_turn() {
+fn pipelined_reads_are_served_in_bounded_chunks_in_one_turn() {
     let config = Config {
         workload: Name::LinKv,
         ..Config::default()
@@ -26,11 +26,11 @@ fn pipelined_reads_are_answered_in_bounded_portions_within_one_turn() {
         node.handle_line(now, line.as_bytes());
     }
     node.end_turn(now);
-    let portions = std::iter::from_fn(|| {
+    let chunks = std::iter::from_fn(|| {
         let mut out = Vec::new();
-        let has_output = node.poll_transmit(&mut out);
-        has_output.then(|| String::from_utf8_lossy(&out).matches("read_ok").count())
+        node.poll_transmit(&mut out)
+            .then(|| String::from_utf8_lossy(&out).matches("read_ok").count())
     });
-    assert_eq!(portions.collect::<Vec<_>>(), [3; 10]);
+    assert_eq!(chunks.collect::<Vec<_>>(), [3; 10]);
     assert_eq!(node.poll_timeout(), None);
 }

@@ -5,16 +5,16 @@ use crate::cluster::ClusterError;
 use crate::item::Name;
 use crate::json::Json;
 
-/// Starts a cluster from these journals. Its clocks show `life` days.
-fn start(workload: Name, life: u64, journals: &[&[u8]]) -> Network {
-    Network::with_journals(workload, life * 86_400_000_000, journals)
+/// Starts a cluster from these journals. Its clocks read `generation` days.
+fn start(workload: Name, generation: u64, journals: &[&[u8]]) -> Network {
+    Network::with_journals(workload, generation * 86_400_000_000, journals)
 }
 
-/// Runs a new cluster that acknowledges `writes` writes of `life` bytes, and returns its journals.
-fn live(workload: Name, life: u64, nodes: usize, writes: usize) -> Vec<Vec<u8>> {
-    let mut network = start(workload, life, &vec![&[][..]; nodes]);
+/// Writes `writes` values of `generation` bytes to a new cluster, and returns its journals.
+fn run_cluster(workload: Name, generation: u64, nodes: usize, writes: usize) -> Vec<Vec<u8>> {
+    let mut network = start(workload, generation, &vec![&[][..]; nodes]);
     for _ in 0..writes {
-        assert_writes(&mut network, 0, life as usize);
+        assert_writes(&mut network, 0, generation as usize);
     }
     network.run(ms(10_000));
     (0..nodes).map(|node| network.journal(node)).collect()
@@ -46,30 +46,37 @@ fn read(network: &mut Network, node: usize) -> String {
     call(network, |network| network.request(node, fields))
 }
 
-/// Asserts that every node shows the writes of this life, and of no other.
-fn assert_shows(network: &mut Network, life: usize) {
+/// Asserts that every node returns only the writes from run `generation`.
+fn assert_reads(network: &mut Network, generation: usize) {
     for node in 0..network.nodes.len() {
         let reply = read(network, node);
-        let values = reply.split('"').filter(|text| text.starts_with('x'));
-        let lives: std::collections::BTreeSet<usize> = values.map(str::len).collect();
-        assert_eq!(Vec::from_iter(lives), [life], "n{node}: {reply}");
+        let generations: std::collections::BTreeSet<usize> = reply
+            .split('"')
+            .filter(|text| text.starts_with('x'))
+            .map(str::len)
+            .collect();
+        assert_eq!(
+            Vec::from_iter(generations),
+            [generation],
+            "n{node}: {reply}"
+        );
     }
 }
 
 /// The cluster ID in a journal.
 fn id(journal: &[u8]) -> Option<String> {
-    let lines = journal.split(|byte| *byte == b'\n');
-    lines
+    journal
+        .split(|byte| *byte == b'\n')
         .filter_map(|line| Json::parse(line.get(9..)?).ok())
         .find_map(|record| Some(record.get("cluster")?.as_str()?.to_owned()))
 }
 
 #[test]
-fn every_journal_has_the_one_id_of_its_cluster() {
-    let journals = live(Name::LinKv, 1, 8, 1);
+fn all_journals_share_the_cluster_id() {
+    let journals = run_cluster(Name::LinKv, 1, 8, 1);
     assert!(id(&journals[0]).is_some());
     assert!(journals.iter().all(|other| id(other) == id(&journals[0])));
-    assert_ne!(id(&live(Name::LinKv, 2, 8, 1)[0]), id(&journals[0]));
+    assert_ne!(id(&run_cluster(Name::LinKv, 2, 8, 1)[0]), id(&journals[0]));
 }
 
 #[test]
@@ -77,11 +84,14 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
     let cases: [(usize, &[usize]); 5] = [(2, &[1]), (3, &[0]), (3, &[2]), (5, &[0, 1]), (7, &[6])];
     for workload in [Name::LinKv, Name::Kafka, Name::TxnListAppend] {
         for (nodes, stale) in cases {
-            let (old, new) = (live(workload, 1, nodes, 8), live(workload, 2, nodes, 2));
+            let (old, new) = (
+                run_cluster(workload, 1, nodes, 8),
+                run_cluster(workload, 2, nodes, 2),
+            );
             let pick = |node| &(if stale.contains(&node) { &old } else { &new })[node][..];
             let mut network = start(workload, 3, &Vec::from_iter((0..nodes).map(pick)));
             network.run(ms(10_000));
-            assert_shows(&mut network, 2);
+            assert_reads(&mut network, 2);
             for node in 0..nodes {
                 let error = network.nodes[node].poll_cluster_error();
                 let kept: Vec<_> = network.disks[node].copies.take();
@@ -91,7 +101,8 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
                     continue;
                 }
                 let line = error.expect("an error").to_string();
-                let [old_id, new_id] = [&old, &new].map(|life| id(&life[0]).expect("an ID"));
+                let [old_id, new_id] =
+                    [&old, &new].map(|generation| id(&generation[0]).expect("an ID"));
                 assert!(
                     line.contains(&format!("file=\"journal.{old_id}\"")),
                     "{line}"
@@ -110,7 +121,7 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
 
 #[test]
 fn first_acknowledged_write_survives_a_node_that_missed_the_wipe() {
-    let old = live(Name::LinKv, 1, 3, 8);
+    let old = run_cluster(Name::LinKv, 1, 3, 8);
     let mut network = start(Name::LinKv, 2, &[&[], &[], &[]]);
     network.isolate(2);
     network.write(0, 1, 2);
@@ -125,20 +136,23 @@ fn first_acknowledged_write_survives_a_node_that_missed_the_wipe() {
     assert!(reply.contains("\"code\":11"), "{reply}");
     network.cuts.clear();
     network.run(ms(20_000));
-    assert_shows(&mut network, 2);
+    assert_reads(&mut network, 2);
 }
 
 #[test]
 fn stale_majority_after_a_resize_stops_every_node() {
     for workload in [Name::LinKv, Name::Kafka] {
-        let (old, new) = (live(workload, 1, 5, 8), live(workload, 2, 2, 2));
-        let ids = [&old, &new].map(|life| id(&life[0]).expect("an ID"));
+        let (old, new) = (
+            run_cluster(workload, 1, 5, 8),
+            run_cluster(workload, 2, 2, 2),
+        );
+        let ids = [&old, &new].map(|generation| id(&generation[0]).expect("an ID"));
         let mut journals: Vec<Vec<u8>> = [&new[..], &old[2..]].concat();
         // A second start must not forget that the new cluster had only two voters.
-        for life in [3, 4] {
+        for generation in [3, 4] {
             let mut network = start(
                 workload,
-                life,
+                generation,
                 &Vec::from_iter(journals.iter().map(|j| &j[..])),
             );
             network.run(ms(30_000));
@@ -153,7 +167,7 @@ fn stale_majority_after_a_resize_stops_every_node() {
         }
         let mut network = start(workload, 5, &[&journals[0], &journals[1], &[], &[], &[]]);
         network.run(ms(10_000));
-        assert_shows(&mut network, 2);
+        assert_reads(&mut network, 2);
     }
 }
 
@@ -172,14 +186,14 @@ fn journals_without_an_id_get_one_while_a_node_is_behind_and_down() {
     assert!(id(&network.journal(0)).is_some() && id(&network.journal(2)).is_none());
     network.cuts.clear();
     network.run(ms(20_000));
-    assert_shows(&mut network, 2);
+    assert_reads(&mut network, 2);
     assert_eq!(id(&network.journal(2)), id(&network.journal(0)));
     assert_eq!(network.nodes[2].poll_cluster_error(), None);
 }
 
 #[test]
 fn restart_reports_the_restored_keys() {
-    let journals = live(Name::LinKv, 1, 1, 2);
+    let journals = run_cluster(Name::LinKv, 1, 1, 2);
     let mut network = start(Name::LinKv, 2, &[&journals[0]]);
     let mut events = std::iter::from_fn(|| network.nodes[0].poll_event());
     assert!(events.any(|event| event.to_string().contains("event=restored items=1 ")));

@@ -4,7 +4,7 @@ use super::*;
 use crate::journal::memory_disk::MemoryDisk;
 use crate::workload::lin_kv::LinKv;
 
-/// Starts the first of two voters with this journal.
+/// Starts the first of two voters from this journal.
 fn start(disk: &MemoryDisk) -> Node<LinKv> {
     let mut node = Node::new(Config {
         data_dir: Some("memory".into()),
@@ -26,7 +26,7 @@ fn greets(node: &mut Node<LinKv>, now: Instant) -> bool {
 }
 
 #[test]
-fn a_restored_voter_greets_a_neighbour_when_it_first_hears_from_it() {
+fn restored_voter_greets_a_neighbour_on_first_contact() {
     let mut node = start(&MemoryDisk::with([]));
     let write = r#""type":"write","msg_id":1,"key":1,"value":5"#;
     node.handle_line(ms(0), line("c0", "n0", write).as_bytes());

@@ -1,4 +1,4 @@
-//! What a node writes, it can read: all items, digests, messages and records.
+//! Round-trip tests for all items, digests, messages and records.
 
 use crate::item::{Digest, Item, Ranges, Run};
 use crate::json::{self, Json};
@@ -13,10 +13,10 @@ use crate::workload::service::{ServiceItem, State};
 use crate::workload::txn::Committed;
 use crate::workload::unique_ids::ReservedUntil;
 
-/// Reads values from the lines of a text, and writes them.
+/// Round-trips the value on each line.
 type Check = fn(&str);
 
-/// All kinds of values, each with one or more of them.
+/// Examples of every format.
 const KINDS: &[(Check, &str)] = &[
     (item::<i64>, "-5"),
     (item::<Run>, "815\n[0,812]"),
@@ -117,33 +117,40 @@ const KINDS: &[(Check, &str)] = &[
 ];
 
 #[test]
-fn what_a_node_writes_it_reads_back() {
-    for (check, texts) in KINDS {
-        check(texts);
+fn every_format_round_trips() {
+    for (check, examples) in KINDS {
+        check(examples);
     }
 }
 
-/// Reads each line with `rewrite`, which also writes the value again. Checks that the text is the
-/// same.
-fn check_lines(texts: &str, mut rewrite: impl FnMut(&Json<'_>, &mut Vec<u8>)) {
-    for text in texts.lines().map(str::trim).filter(|text| !text.is_empty()) {
+/// Checks that `rewrite` reproduces each line.
+fn check_lines(examples: &str, mut rewrite: impl FnMut(&Json<'_>, &mut Vec<u8>)) {
+    for text in examples
+        .lines()
+        .map(str::trim)
+        .filter(|text| !text.is_empty())
+    {
         let mut written = Vec::new();
         rewrite(&Json::parse(text.as_bytes()).expect(text), &mut written);
         assert_eq!(String::from_utf8(written).as_deref(), Ok(text));
     }
 }
 
-fn item<I: Item>(texts: &str) {
-    check_lines(texts, |json, out| I::read(json).expect(I::WHAT).write(out));
+fn item<I: Item>(examples: &str) {
+    check_lines(examples, |json, out| {
+        I::read(json).expect(I::WHAT).write(out)
+    });
 }
 
-fn digest<D: Digest>(texts: &str) {
-    check_lines(texts, |json, out| D::read(json).expect(D::WHAT).write(out));
+fn digest<D: Digest>(examples: &str) {
+    check_lines(examples, |json, out| {
+        D::read(json).expect(D::WHAT).write(out)
+    });
 }
 
 /// The body of a message between neighbours.
-fn segment(texts: &str) {
-    check_lines(texts, |json, out| {
+fn segment(examples: &str) {
+    check_lines(examples, |json, out| {
         let body = Fields(json);
         let segment = body
             .text("type")
@@ -152,7 +159,7 @@ fn segment(texts: &str) {
     });
 }
 
-/// The state of a state machine after these commands.
+/// Round-trips the commands, and the state that they produce.
 fn state_after<M: StateMachine>(commands: &str) {
     let mut state = M::default();
     check_lines(commands, |json, out| {

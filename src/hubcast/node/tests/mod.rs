@@ -1,5 +1,5 @@
-//! Tests of a whole node: a driver passes in lines and time, and checks the messages. `formats`
-//! tests that a node can read what another one writes.
+//! Whole-node tests: a driver passes in lines and time, and checks the messages. `formats` tests
+//! that a node can read what another one writes.
 
 mod backlog;
 mod clusters;
@@ -21,12 +21,11 @@ fn ms(millis: u64) -> Instant {
     Instant::from_millis(millis)
 }
 
-/// Node `id` of a cluster of `nodes`, already initialised, with the default settings.
+/// Node `id` in a cluster of `nodes`, already initialised, with the default settings.
 fn node(nodes: usize, id: &str) -> Node<Broadcast> {
     node_with(Config::default(), nodes, id)
 }
 
-/// The same with other settings.
 fn node_with(config: Config, nodes: usize, id: &str) -> Node<Broadcast> {
     let ids: Vec<String> = (0..nodes).map(|n| format!(r#""n{n}""#)).collect();
     let mut node = Node::new(config);
@@ -43,14 +42,13 @@ fn node_with(config: Config, nodes: usize, id: &str) -> Node<Broadcast> {
     node
 }
 
-/// A message of the node: its destination, and its body without the braces.
+/// An outgoing message: its destination, and its body without the braces.
 type Sent = (String, String);
 
 fn message(to: &str, body: &str) -> Sent {
     (to.into(), body.into())
 }
 
-/// The line of a message to the node.
 fn line(src: &str, dest: &str, body: &str) -> String {
     format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{body}}}}}"#)
 }
@@ -83,7 +81,7 @@ fn end_turn(node: &mut Node<Broadcast>, now: Instant) -> Vec<Sent> {
 }
 
 /// Runs the node from `start` until it sends `peer` a message whose body `matches`. Returns the
-/// time of that message, and all messages until then.
+/// time of that message, and all messages so far.
 fn run_until(
     node: &mut Node<Broadcast>,
     start: Instant,
@@ -102,7 +100,7 @@ fn run_until(
     panic!("no such message to {peer}: {sent:?}");
 }
 
-/// Takes all that a node sends at this moment. Fails if it never stops.
+/// Drains a node's output. Fails if it never stops.
 fn poll_output<W: Workload>(node: &mut Node<W>, out: &mut Vec<u8>) {
     let mut messages = 0;
     while node.poll_transmit(out) {
@@ -115,17 +113,19 @@ fn poll_output<W: Workload>(node: &mut Node<W>, out: &mut Vec<u8>) {
 fn take_output(node: &mut Node<Broadcast>) -> Vec<Sent> {
     let mut out = Vec::new();
     poll_output(node, &mut out);
-    let text = String::from_utf8(out).expect("UTF-8");
-    let sent = text.lines().map(|line| {
-        let json = Json::parse(line.as_bytes()).expect(line);
-        let message = Message::read(&json).expect(line);
-        if let Some(node) = node.running() {
-            assert_eq!(message.src, node.id);
-        }
-        let body = message.body.0.to_string();
-        (message.dest.to_owned(), body[1..body.len() - 1].to_owned())
-    });
-    sent.collect()
+    String::from_utf8(out)
+        .expect("UTF-8")
+        .lines()
+        .map(|line| {
+            let json = Json::parse(line.as_bytes()).expect(line);
+            let message = Message::read(&json).expect(line);
+            if let Some(node) = node.running() {
+                assert_eq!(message.src, node.id);
+            }
+            let body = message.body.0.to_string();
+            (message.dest.to_owned(), body[1..body.len() - 1].to_owned())
+        })
+        .collect()
 }
 
 fn take_events(node: &mut Node<Broadcast>) -> Vec<Event> {
@@ -140,18 +140,17 @@ fn ignored_reason(node: &mut Node<Broadcast>) -> String {
     }
 }
 
-/// The values that the node holds.
 fn values(node: &Node<Broadcast>) -> Vec<i64> {
     node.workload().values().iter().collect()
 }
 
 // Bodies of segments. All nodes have epoch 1, unless a test says otherwise.
 
-/// A digest of a node that holds nothing and needs nothing.
+/// A digest from a node that holds nothing and needs nothing.
 const EMPTY_DIGEST: &str =
     r#""type":"sync","epoch":1,"peer":1,"offset":0,"ack":0,"end":0,"have":[]"#;
 
-/// A digest of a node that needs the receiver as its backup hub.
+/// A digest from a node that needs the receiver as its backup hub.
 const DIGEST_WITH_NEED: &str =
     r#""type":"sync","epoch":1,"peer":1,"offset":0,"ack":0,"need":1,"probe":true,"have":[]"#;
 
@@ -182,13 +181,13 @@ fn first_probe() -> String {
     ack_to(0).replace(r#""held":0"#, r#""held":0,"probe":true"#)
 }
 
-/// Adds the timestamp of a delta that is sent at `now`.
+/// Stamps a delta as sent at `now`.
 fn with_timestamp(now: Instant, delta: &str) -> String {
     let stamp = format!(r#""ts":{},"held""#, now.as_micros());
     delta.replace(r#""held""#, &stamp)
 }
 
-/// Adds the timestamp, and the flag that requests an ack at once.
+/// Adds the timestamp, and the flag that requests an immediate ack.
 fn with_probe(now: Instant, delta: &str) -> String {
     with_timestamp(now, delta) + r#","probe":true"#
 }
@@ -216,7 +215,7 @@ fn before_init_requests_get_a_temporary_error() {
 }
 
 #[test]
-fn an_invalid_init_is_refused_and_a_valid_one_may_follow() {
+fn invalid_init_is_rejected_and_can_be_retried() {
     let mut node = Node::<Broadcast>::new(Config::default());
     for (id, ids) in [
         ("n0", r#"["n1"]"#),
@@ -235,7 +234,7 @@ fn an_invalid_init_is_refused_and_a_valid_one_may_follow() {
 }
 
 #[test]
-fn a_repeated_init_is_answered_if_it_is_the_same_and_changes_nothing() {
+fn repeated_init_must_match_and_changes_nothing() {
     let mut node = node(3, "n2");
     broadcast(&mut node, ms(5), 7);
     let before = format!("{node:?}");
@@ -265,7 +264,7 @@ fn a_repeated_init_is_answered_if_it_is_the_same_and_changes_nothing() {
 }
 
 #[test]
-fn error_for_a_repeated_init_comes_from_the_node_that_it_names() {
+fn repeated_init_error_is_sent_under_the_real_name() {
     let mut node = node(8, "n7");
     let init = r#""type":"init","msg_id":2,"node_id":"n7","node_ids":["n7"]"#;
     node.handle_line(ms(1), line("c0", "n0", init).as_bytes());
@@ -279,7 +278,7 @@ fn error_for_a_repeated_init_comes_from_the_node_that_it_names() {
 // Requests and replies.
 
 #[test]
-fn requests_are_answered_at_once() {
+fn requests_get_immediate_replies() {
     let mut node = node(1, "n0");
     broadcast(&mut node, ms(1), 7);
     let read = r#""type":"read","msg_id":3"#;
@@ -292,7 +291,7 @@ fn requests_are_answered_at_once() {
 }
 
 #[test]
-fn init_names_the_node_by_node_id_whatever_its_dest() {
+fn init_takes_the_name_from_node_id_not_dest() {
     let mut node = Node::<Broadcast>::new(Config::default());
     let init = r#""type":"init","msg_id":1,"node_id":"n3","node_ids":["n1","n2","n3"]"#;
     for _ in 0..2 {
@@ -334,7 +333,7 @@ fn messages_for_other_nodes_and_replies_are_ignored() {
 }
 
 #[test]
-fn a_msg_id_that_is_no_integer_is_refused_and_repeated_unchanged() {
+fn non_integer_msg_id_is_rejected_and_echoed() {
     let mut node = node(1, "n0");
     for id in ["3.0", r#""x""#, "9223372036854775808", "[1]"] {
         let body = format!(r#""type":"broadcast","msg_id":{id},"message":7"#);
@@ -471,8 +470,8 @@ fn stats_report_the_counters_of_each_link() {
     assert!(sent[0].1.contains(r#""totals":{"sent":6,"#), "{sent:?}");
 }
 
-/// Three nodes of the log, the first `present` of which are there. A client of node 0 sends a
-/// message. Returns the reply to it, and when it came, in milliseconds.
+/// Sends a message to node 0 of a three-node `kafka` cluster in which only the first `present`
+/// nodes run. Returns the reply's time in milliseconds, and the reply.
 fn send_to_log(present: usize) -> (u64, String) {
     let mut nodes: Vec<Node<crate::workload::log::Log>> = Vec::new();
     for index in 0..present {
@@ -519,7 +518,7 @@ fn a_send_succeeds_while_one_of_three_nodes_is_silent() {
 }
 
 #[test]
-fn a_send_without_a_majority_gets_an_error_in_time_that_says_what_is_missing() {
+fn send_without_a_majority_reports_the_missing_votes() {
     let (at, reply) = send_to_log(1);
     assert!(
         at < 5000 && reply.contains(r#""type":"error""#) && reply.contains("1 of 3 votes"),
@@ -539,7 +538,7 @@ fn a_leaf_sends_its_values_to_the_hub_at_the_end_of_the_turn() {
 }
 
 #[test]
-fn a_leaf_collects_its_values_until_they_arrive_just_before_the_hubs_next_departure() {
+fn leaf_times_its_batch_for_the_hubs_next_flush() {
     let mut node = node(3, "n1");
     broadcast(&mut node, ms(0), 7);
     assert_eq!(end_turn(&mut node, ms(0)).len(), 1);
@@ -554,13 +553,13 @@ fn a_leaf_collects_its_values_until_they_arrive_just_before_the_hubs_next_depart
 }
 
 #[test]
-fn the_very_first_item_goes_to_one_child_at_once_to_sample_the_round_trip() {
+fn first_item_goes_to_one_child_early_to_sample_the_round_trip() {
     let mut node = node(4, "n0");
     broadcast(&mut node, ms(0), 1);
     let first = with_probe(ms(0), &first_delta(&[1]));
     assert_eq!(end_turn(&mut node, ms(0)), [message("n1", &first)]);
-    let answer = format!(r#"{},"echo":0"#, ack(0, 1));
-    receive(&mut node, ms(20), "n1", &answer);
+    let reply = format!(r#"{},"echo":0"#, ack(0, 1));
+    receive(&mut node, ms(20), "n1", &reply);
     assert_eq!(
         end_turn(&mut node, ms(369)),
         [],
@@ -580,7 +579,7 @@ fn the_very_first_item_goes_to_one_child_at_once_to_sample_the_round_trip() {
 }
 
 #[test]
-fn a_hub_sends_the_values_of_a_batch_to_all_leaves_at_once() {
+fn hub_flushes_a_batch_to_all_leaves_together() {
     let mut node = node(4, "n0");
     broadcast(&mut node, ms(0), 1);
     end_turn(&mut node, ms(0));
@@ -624,7 +623,7 @@ fn values_from_the_parent_go_to_the_children_at_once() {
 }
 
 #[test]
-fn a_value_from_the_only_leaf_is_not_sent_on() {
+fn value_from_the_only_leaf_is_not_forwarded() {
     let mut node = node(2, "n0");
     receive(&mut node, ms(0), "n1", &delta(0, &[5], 0));
     assert_eq!(end_turn(&mut node, ms(0)), []);
@@ -632,7 +631,7 @@ fn a_value_from_the_only_leaf_is_not_sent_on() {
 }
 
 #[test]
-fn a_duplicate_value_is_not_sent_on_again() {
+fn duplicate_value_is_not_forwarded() {
     let mut node = node(4, "n0");
     receive(&mut node, ms(0), "n1", &delta(0, &[5], 0));
     end_turn(&mut node, ms(150));
@@ -656,7 +655,7 @@ fn a_node_with_nothing_to_do_has_no_timer() {
     assert_eq!(node.poll_timeout(), None);
 }
 
-// Losses and invalid segments.
+// Drops and invalid segments.
 
 #[test]
 fn a_retransmission_is_marked_as_late() {
@@ -670,7 +669,7 @@ fn a_retransmission_is_marked_as_late() {
 }
 
 #[test]
-fn values_beyond_a_hole_are_merged_and_the_hole_is_reported() {
+fn values_after_a_gap_are_merged_and_the_gap_is_reported() {
     let mut node = node(4, "n0");
     let beyond = delta(2, &[7], 0).replace(r#""offset""#, r#""una":0,"offset""#);
     receive(&mut node, ms(0), "n1", &beyond);
@@ -689,7 +688,7 @@ fn values_beyond_a_hole_are_merged_and_the_hole_is_reported() {
 }
 
 #[test]
-fn segments_from_unknown_nodes_or_with_impossible_offsets_are_ignored() {
+fn segments_with_unknown_senders_or_bad_offsets_are_ignored() {
     let mut node = node(25, "n3");
     for (src, body) in [
         ("n25", delta(0, &[66], 0)),
@@ -726,7 +725,7 @@ fn a_segment_with_impossible_offsets_opens_no_backup_link() {
 
 // Suspects.
 
-/// The hub of 4 nodes, all of whose leaves are suspect, and the time of the first probes.
+/// A hub whose three leaves are all suspect, and the time of the first probes.
 fn hub_with_suspects() -> (Node<Broadcast>, Instant) {
     let mut node = node(4, "n0");
     broadcast(&mut node, ms(0), 1);
@@ -739,7 +738,7 @@ fn hub_with_suspects() -> (Node<Broadcast>, Instant) {
 }
 
 #[test]
-fn a_suspicion_and_a_recovery_cause_events() {
+fn suspicion_and_recovery_are_logged() {
     let (mut node, start) = hub_with_suspects();
     let suspect = Event::Suspect("n2".into(), 1);
     assert!(take_events(&mut node).contains(&suspect));
@@ -775,7 +774,7 @@ fn the_recovery_of_one_suspect_triggers_probes_to_all_others() {
 }
 
 #[test]
-fn an_ack_of_nothing_new_triggers_a_probe_but_no_recovery() {
+fn duplicate_ack_triggers_a_probe_but_no_recovery() {
     let (mut node, start) = hub_with_suspects();
     let now = start + Duration::from_millis(600);
     end_turn(&mut node, now);
@@ -793,7 +792,7 @@ fn is_probe_to_hub((to, body): &Sent) -> bool {
 }
 
 #[test]
-fn a_probe_from_another_leaf_is_answered_but_opens_no_link() {
+fn probe_from_another_leaf_is_acked_but_opens_no_link() {
     let mut node = node(5, "n3");
     receive(&mut node, ms(1), "n4", &first_probe());
     assert_eq!(end_turn(&mut node, ms(1)), [message("n4", &ack(0, 0))]);
@@ -803,7 +802,7 @@ fn a_probe_from_another_leaf_is_answered_but_opens_no_link() {
 }
 
 #[test]
-fn a_leaf_that_was_cut_off_from_the_start_searches_for_a_backup_hub_after_1400_ms() {
+fn leaf_cut_off_at_startup_seeks_a_backup_hub_after_1400_ms() {
     let mut node = node(25, "n3");
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
@@ -814,7 +813,7 @@ fn a_leaf_that_was_cut_off_from_the_start_searches_for_a_backup_hub_after_1400_m
 }
 
 #[test]
-fn a_leaf_without_items_also_finds_out_after_2250_ms_that_it_was_cut_off_from_the_start() {
+fn idle_leaf_cut_off_at_startup_notices_after_2250_ms() {
     let mut node = node(25, "n3");
     let sent = end_turn(&mut node, ms(1000));
     let is_greeting = |(to, body): &Sent| to == "n0" && body.contains("sync");
@@ -824,10 +823,10 @@ fn a_leaf_without_items_also_finds_out_after_2250_ms_that_it_was_cut_off_from_th
 }
 
 #[test]
-fn an_earlier_leaf_is_the_backup_hub_until_the_hub_answers_again() {
+fn earlier_leaf_is_the_backup_hub_until_the_hub_recovers() {
     let mut node = node(5, "n2");
     broadcast(&mut node, ms(0), 7);
-    // The hub does not answer, so n2 searches for a backup hub.
+    // The hub is unresponsive, so n2 searches for a backup hub.
     let (now, sent) = run_until(&mut node, ms(0), "n1", |_| true);
     let probes: Vec<_> = sent.iter().filter(|(to, _)| to == "n1").collect();
     assert_eq!(probes.len(), 1);
@@ -837,7 +836,7 @@ fn an_earlier_leaf_is_the_backup_hub_until_the_hub_answers_again() {
     );
     assert!(!sent.iter().any(|(to, _)| to == "n3"), "n3 is a later node");
 
-    // When n1 answers, both nodes exchange digests, and n1 gets all values.
+    // When n1 responds, both nodes exchange digests, and n1 gets all values.
     receive(&mut node, now, "n1", &ack(0, 0));
     assert!(take_events(&mut node).contains(&Event::StandIn("n1".into())));
     let (_, sent) = run_until(&mut node, now, "n1", |body| body.contains("sync"));
@@ -855,7 +854,7 @@ fn an_earlier_leaf_is_the_backup_hub_until_the_hub_answers_again() {
     receive(&mut node, now, "n1", &ack(0, 2));
     end_turn(&mut node, now);
 
-    // When the hub answers again, the backup link closes.
+    // When the hub recovers, the backup link closes.
     receive(&mut node, now, "n0", &ack(0, 1));
     let sent = end_turn(&mut node, now);
     let to_n1 = sent.iter().find(|(to, _)| to == "n1");
@@ -868,7 +867,7 @@ fn an_earlier_leaf_is_the_backup_hub_until_the_hub_answers_again() {
 }
 
 #[test]
-fn the_first_leaf_becomes_the_backup_hub_of_all_later_leaves_that_answer() {
+fn first_leaf_becomes_backup_hub_for_all_reachable_leaves() {
     let mut node = node(4, "n1");
     broadcast(&mut node, ms(0), 7);
     let (now, sent) = run_until(&mut node, ms(0), "n3", |_| true);
@@ -888,17 +887,18 @@ fn the_first_leaf_becomes_the_backup_hub_of_all_later_leaves_that_answer() {
 }
 
 #[test]
-fn a_backup_hub_sends_round_robin_probes_to_its_own_hub() {
+fn backup_hub_keeps_probing_its_parent() {
     let mut node = node(4, "n1");
     broadcast(&mut node, ms(0), 7);
     let (now, _) = run_until(&mut node, ms(0), "n3", |_| true);
-    let turns = (1..=8).map(|turn| {
-        let now = now + PROBE_INTERVAL * turn;
-        receive(&mut node, now, "n3", DIGEST_WITH_NEED);
-        end_turn(&mut node, now)
-    });
-    let probes = turns.filter(|sent| sent.iter().any(is_probe_to_hub));
-    let probes = probes.count();
+    let probes = (1..=8)
+        .map(|turn| {
+            let now = now + PROBE_INTERVAL * turn;
+            receive(&mut node, now, "n3", DIGEST_WITH_NEED);
+            end_turn(&mut node, now)
+        })
+        .filter(|sent| sent.iter().any(is_probe_to_hub))
+        .count();
     assert!(
         probes >= 4,
         "{probes} probes in two seconds; the timer of the link alone sends none"
@@ -906,7 +906,7 @@ fn a_backup_hub_sends_round_robin_probes_to_its_own_hub() {
 }
 
 #[test]
-fn a_new_backup_hub_alerts_all_later_leaves_and_they_probe_their_hub() {
+fn new_backup_hub_alerts_later_leaves_to_probe_their_parent() {
     let mut n2 = node(5, "n2");
     receive(&mut n2, ms(1), "n3", &first_probe());
     let sent = end_turn(&mut n2, ms(1));
@@ -943,25 +943,27 @@ fn a_restarted_hub_syncs_with_one_leaf_before_the_others() {
         for leaf in senders {
             receive(&mut node, ms(100), leaf, &ack(0, 0));
         }
-        let mut receivers_of_digests = |now| {
-            let sent = end_turn(&mut node, now).into_iter();
-            let digests = sent.filter(|(_, body)| body.contains(r#""probe":true,"have""#));
-            let receivers: Vec<_> = digests.map(|(to, _)| to).collect();
-            let answer = EMPTY_DIGEST.replace(r#""peer":1"#, r#""peer":9"#);
-            receive(&mut node, now, "n1", &answer);
+        let mut digest_receivers = |now| {
+            let receivers: Vec<_> = end_turn(&mut node, now)
+                .into_iter()
+                .filter(|(_, body)| body.contains(r#""probe":true,"have""#))
+                .map(|(to, _)| to)
+                .collect();
+            let reply = EMPTY_DIGEST.replace(r#""peer":1"#, r#""peer":9"#);
+            receive(&mut node, now, "n1", &reply);
             receivers
         };
-        assert_eq!(receivers_of_digests(ms(100)), ["n1"], "{senders:?}");
-        assert_eq!(receivers_of_digests(ms(300)), ["n2", "n3"], "{senders:?}");
+        assert_eq!(digest_receivers(ms(100)), ["n1"], "{senders:?}");
+        assert_eq!(digest_receivers(ms(300)), ["n2", "n3"], "{senders:?}");
     }
 }
 
 #[test]
-fn a_node_raises_its_epoch_above_the_one_that_its_neighbour_has_seen() {
+fn node_raises_its_epoch_above_what_a_neighbour_has_seen() {
     let mut node = node(4, "n2");
     broadcast(&mut node, ms(0), 7);
     end_turn(&mut node, ms(0));
-    // n4 is no node of the cluster, and the other two epochs are too high to be real.
+    // n4 is not in the cluster, and the other two epochs are too high to be real.
     for (src, peer) in [("n4", 41), ("n0", i64::MAX as u64), ("n0", link::MAX_EPOCH)] {
         receive(&mut node, ms(1), src, &ack_to(peer));
         let is_raised = |event: &Event| matches!(event, Event::Raised(..));
@@ -1014,7 +1016,7 @@ fn a_raised_epoch_goes_into_the_journal() {
 }
 
 #[test]
-fn a_stale_segment_is_answered_once_with_the_current_epoch() {
+fn stale_segment_gets_one_ack_with_the_current_epoch() {
     let mut node = node(4, "n0");
     let ack_from = |epoch| ack_to(1).replace(r#""epoch":1"#, &format!(r#""epoch":{epoch}"#));
     receive(&mut node, ms(0), "n2", &ack_from(9));

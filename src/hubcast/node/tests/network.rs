@@ -17,7 +17,7 @@ pub const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// A reply, and how long after its request it came.
+/// A reply, and its latency.
 #[derive(Clone, Debug)]
 pub struct Reply {
     pub body: Json<'static>,
@@ -49,7 +49,7 @@ pub struct Network {
     pub is_shared: bool,
     /// When the queue from a sender (`None` if shared) to a receiver is empty.
     busy_until: BTreeMap<(Option<usize>, usize), Instant>,
-    /// The receiver and the line of each message in flight, by its arrival and number.
+    /// Receiver and line, keyed by arrival time and message number.
     in_flight: BTreeMap<(Instant, usize), (usize, Vec<u8>)>,
     /// The number of messages between nodes.
     pub messages: usize,
@@ -74,7 +74,7 @@ impl Network {
         network
     }
 
-    /// Starts a node for each journal, when the clocks show `epoch`.
+    /// Starts a node for each journal, with the clocks at `epoch`.
     pub fn with_journals(workload: Name, epoch: u64, journals: &[&[u8]]) -> Network {
         let config = Config {
             workload,
@@ -128,7 +128,7 @@ impl Network {
         );
     }
 
-    /// Restarts a node without its memory.
+    /// Restarts a node with no state.
     pub fn restart(&mut self, node: usize) {
         let config = Config {
             epoch: self.config.epoch + self.now.as_micros(),
@@ -198,7 +198,7 @@ impl Network {
         }
     }
 
-    /// Sends `count` short writes, to these nodes in turn and `gap` apart. Returns how long each
+    /// Sends `count` short writes, round-robin to `nodes` and `gap` apart. Returns how long each
     /// took; [`Duration::MAX`] if it failed.
     pub fn time_writes(&mut self, nodes: &[usize], count: usize, gap: Duration) -> Vec<Duration> {
         let mut numbers = Vec::new();
@@ -227,8 +227,10 @@ impl Network {
     pub fn run(&mut self, time: Duration) {
         let end = self.now + time;
         loop {
-            let timers = self.nodes.iter().zip(0..);
-            let timer = timers
+            let timer = self
+                .nodes
+                .iter()
+                .zip(0..)
                 .filter_map(|(node, index)| Some((node.poll_timeout()?, index)))
                 .min();
             let until = timer.map_or(end, |(at, _)| at.min(end));
@@ -263,8 +265,9 @@ impl Network {
         let (mut output, mut records) = (Vec::new(), Vec::new());
         while driven.poll_transmit(&mut output) {}
         if driven.poll_persist(&mut records) {
-            let stored = self.journals[node].store(&records, || driven.short_form());
-            stored.expect("room on the disk");
+            self.journals[node]
+                .store(&records, || driven.short_form())
+                .expect("room on the disk");
         }
         for line in output
             .split(|byte| *byte == b'\n')
@@ -273,8 +276,9 @@ impl Network {
             self.transmit(node, line);
         }
         if self.nodes[node].has_stale_journal() {
-            let kept = self.nodes[node].set_journal_aside(self.now, &mut self.journals[node]);
-            kept.expect("room on the disk");
+            self.nodes[node]
+                .set_journal_aside(self.now, &mut self.journals[node])
+                .expect("room on the disk");
             self.take_turn(node, None);
         }
     }

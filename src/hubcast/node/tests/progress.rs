@@ -60,7 +60,7 @@ fn terms(network: &Network) -> Vec<u64> {
 }
 
 #[test]
-fn voters_are_served_while_they_are_connected_in_any_way() {
+fn voters_are_served_on_any_connected_graph() {
     let graphs: [&[(usize, usize)]; 3] = [
         &[(0, 4), (1, 4), (2, 4), (3, 4)],
         &[(0, 1), (1, 2), (1, 3), (1, 4), (2, 3), (2, 4), (3, 4)],
@@ -102,7 +102,7 @@ fn latency_returns_to_normal_after_a_detour() {
 }
 
 #[test]
-fn voter_that_hears_nothing_does_not_depose_the_leader() {
+fn deaf_voter_does_not_depose_the_leader() {
     let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
     network.cuts.extend(VOTERS.map(|voter| (voter, 3)));
     network.write(3, 0, 1);
@@ -112,16 +112,16 @@ fn voter_that_hears_nothing_does_not_depose_the_leader() {
 
 #[test]
 fn elections_settle_on_a_network_with_seconds_of_latency() {
-    for is_leader_away in [false, true] {
+    for is_leader_isolated in [false, true] {
         let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
         network.latency = ms(2500);
-        if is_leader_away {
+        if is_leader_isolated {
             network.isolate(0);
         }
         network.time_writes(&[1, 2, 3], 3, ms(0));
         network.run(ms(90_000));
         // The first candidate needs extra time to find routes, and may be passed over.
-        let most = if is_leader_away { 2 } else { 0 };
+        let most = if is_leader_isolated { 2 } else { 0 };
         let terms = terms(&network);
         assert!(
             terms[1..]
@@ -158,7 +158,7 @@ fn non_voter_is_served_through_the_only_voter_that_it_reaches() {
 }
 
 #[test]
-fn overtaken_requests_and_answers_still_count() {
+fn reordered_requests_and_replies_still_count() {
     let mut network = warm(Network::new(Name::LinKv, 7, ms(0)));
     network.jitter = [19, 2, 11, 0, 17, 5, 8].map(ms).into();
     let times = network.time_writes(&[6], 200, ms(5));
@@ -244,7 +244,7 @@ fn with_voter_behind(voter: usize) -> Network {
 }
 
 #[test]
-fn returning_voter_is_sent_the_state_once_while_the_others_keep_serving() {
+fn returning_voter_gets_the_state_once_while_others_serve() {
     for voter in [0, 2] {
         let mut network = with_voter_behind(voter);
         network.bandwidth = Some(100_000);
@@ -293,7 +293,7 @@ fn leader_is_not_deposed_while_it_catches_up_a_voter_that_it_needs() {
 }
 
 #[test]
-fn large_commands_in_flight_are_not_repeated_with_every_message() {
+fn large_commands_in_flight_are_not_resent_with_every_message() {
     let mut network = warm(Network::new(Name::LinKv, 3, ms(50)));
     network.bytes.fill(0);
     for key in 0..50 {
@@ -338,7 +338,7 @@ fn non_voter_stops_retrying_when_results_are_merely_slow() {
 }
 
 #[test]
-fn dropped_long_command_is_repeated_while_others_keep_the_log_busy() {
+fn dropped_large_command_is_retried_while_the_log_is_busy() {
     let mut network = warm(Network::new(Name::Kafka, 3, ms(5)));
     // This moves the packets to the direct route, on which nothing retransmits long ones.
     network.write(1, 1, 100_000);
@@ -403,7 +403,7 @@ fn reads_do_not_make_a_transfer_obsolete() {
 }
 
 #[test]
-fn first_voter_leads_again_although_the_load_never_pauses() {
+fn first_voter_regains_leadership_under_constant_load() {
     let mut network = warm(Network::new(Name::LinKv, 3, ms(50)));
     network.isolate(0);
     for step in 0..300 {
@@ -431,7 +431,7 @@ fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
 }
 
 #[test]
-fn delivered_commands_are_not_repeated_while_they_come_back_as_entries() {
+fn commands_are_not_retried_while_their_entries_arrive() {
     let mut network = warm(Network::new(Name::LinKv, 3, ms(5)));
     network.bandwidth = Some(100_000);
     network.bytes.fill(0);
@@ -442,7 +442,7 @@ fn delivered_commands_are_not_repeated_while_they_come_back_as_entries() {
 }
 
 #[test]
-fn registers_that_differ_in_one_key_are_not_all_sent_again() {
+fn one_changed_register_does_not_resend_them_all() {
     let mut network = Network::new(Name::Txn, 1, ms(0));
     let registers = |network: &Network| {
         let node: &Node<Txn> = network.nodes[0].as_any().downcast_ref().expect("txn");

@@ -5,7 +5,7 @@ use super::{Broadcast, Node};
 use crate::item::Name;
 use crate::json::Json;
 
-/// A state, and the links over which it travels.
+/// A state to transfer, and the links that carry it.
 #[derive(Clone, Copy, Debug)]
 struct Case {
     workload: Name,
@@ -89,7 +89,7 @@ fn a_slow_link_carries_the_state_about_once() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn links_of_any_speed_carry_items_of_any_size_about_once() {
+fn items_are_sent_about_once_at_any_size_and_speed() {
     let mut worst = 0.0_f64;
     for (workload, items, item_bytes) in [
         (Name::Broadcast, 50_000, 0),
@@ -147,7 +147,7 @@ fn a_new_write_overtakes_a_backlog() {
 }
 
 #[test]
-fn a_network_with_long_latency_is_measured_although_links_time_out() {
+fn high_latency_is_measured_despite_timeouts() {
     let mut network = Network::new(Name::Broadcast, 3, ms(1500));
     network.write(1, 0, 0);
     settle(&mut network, 1);

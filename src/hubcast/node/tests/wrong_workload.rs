@@ -31,7 +31,7 @@ const REQUESTS: [(&str, &str); 17] = [
 ];
 
 #[test]
-fn a_request_of_another_workload_gets_an_error_that_names_the_option() {
+fn wrong_workload_error_names_the_option() {
     for (own, workload) in Name::ALL {
         for (request, intended) in REQUESTS {
             let mut node = create_node(Config {

@@ -1,4 +1,4 @@
-//! The items of the log, as JSON.
+//! The log's items and their JSON encoding.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use crate::message::Fields;
 use crate::ordered::Origin;
 use crate::ordered::voter::{Packet, read_record, write_record};
 
-/// A message that wants an offset. Two commands are equal if they come from the same request.
+/// A message awaiting an offset. Two commands are equal if they come from the same request.
 #[derive(Clone, Debug)]
 pub struct Command {
     /// The `send` request.
@@ -65,9 +65,8 @@ impl Item for Command {
     }
 }
 
-/// The maximum length of a command without its key and message.
-///
-/// Unit: bytes. It has four numbers of up to 19 digits, and the names of the fields.
+/// A command's maximum size in bytes without its key and message: four numbers of up to 19 digits,
+/// and the field names.
 const FRAME: usize = 128;
 
 /// What nodes send to one another, and what they keep in their journals.
@@ -81,7 +80,7 @@ pub enum LogItem {
     Commit(Arc<str>, u64),
     /// A packet to a voter. `{"from":3,"to":0,...}`
     Packet(Box<Packet<Command, Offsets>>),
-    /// A change of this node's replicated log, for the journal. `{"record":{"commit":5}}`
+    /// A change to this node's replicated log, for the journal. `{"record":{"commit":5}}`
     Record(Box<Record<Command, Offsets>>),
 }
 
@@ -175,10 +174,10 @@ impl Item for LogItem {
     }
 }
 
-/// The maximum length of a key that a digest names as it is. Unit: bytes.
+/// Keys longer than this many bytes are hashed in a digest.
 const MAX_NAME: usize = 31;
 
-/// The name of a key in a digest: the key itself, or the 32 digits of its hash if it is longer.
+/// A key as it appears in a digest: itself, or its 32-digit hash if it is long.
 pub(super) fn digest_name(key: &str) -> Cow<'_, str> {
     if key.len() <= MAX_NAME {
         return key.into();
@@ -186,11 +185,11 @@ pub(super) fn digest_name(key: &str) -> Cow<'_, str> {
     format!("{:032x}", fnv(key.bytes())).into()
 }
 
-/// The digest of the log: for each key the number of entries before the first gap, and one past
-/// the committed offset. `{"a":[9,5],"b":2}`
+/// The log's digest: for each key, the number of entries before the first gap, and one past the
+/// committed offset. `{"a":[9,5],"b":2}`
 ///
-/// Where nothing is committed, the second number is missing. The parser takes 112 bytes less for a
-/// number than for a list, and a digest may have a hundred thousand keys.
+/// The second number is omitted if nothing is committed. A parsed number takes 112 bytes less than
+/// a list, and a digest may have 100,000 keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lengths(pub(super) KeyMap<[u64; 2]>);
 
@@ -210,10 +209,13 @@ impl Digest for Lengths {
     }
 
     fn read(json: &Json<'_>) -> Option<Lengths> {
-        let keys = json.as_object()?.iter().map(|(key, json)| {
-            let length = json.as_count().map(|length| [length, 0]);
-            Some((key, length.or_else(|| read_numbers(json))?))
-        });
-        keys.collect::<Option<_>>().map(Lengths)
+        json.as_object()?
+            .iter()
+            .map(|(key, json)| {
+                let length = json.as_count().map(|length| [length, 0]);
+                Some((key, length.or_else(|| read_numbers(json))?))
+            })
+            .collect::<Option<_>>()
+            .map(Lengths)
     }
 }

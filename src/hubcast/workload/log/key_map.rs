@@ -1,30 +1,29 @@
-//! A map from the keys of the log that takes little memory.
+//! A memory-efficient map for the log's keys.
 
 use std::sync::Arc;
 
 /// The maximum number of keys in a block.
 const MAX_KEYS: usize = 64;
 
-/// A sorted map. A key takes its text, its value and some 15 bytes, and about a third of that is
-/// free room. In a `BTreeMap` of strings it takes about 60 bytes more.
+/// A sorted map. Each entry costs its key, its value and about 15 bytes, and about a third of that
+/// is spare capacity. A `BTreeMap` of strings needs about 60 bytes more per entry.
 ///
-/// The keys are in blocks. Clones share each block until one of them changes it.
+/// Keys are stored in copy-on-write blocks.
 #[derive(Clone, Debug, Default)]
 pub struct KeyMap<V> {
-    /// The blocks in the order of their keys. None is empty.
+    /// Sorted, non-empty blocks.
     blocks: Vec<Arc<Block<V>>>,
 }
 
 #[derive(Clone, Debug)]
 struct Block<V> {
-    /// The keys in their order, one directly after the other.
+    /// The sorted keys, concatenated.
     text: String,
-    /// For each key, where it ends in the text, and its value.
+    /// Each key's end offset in `text`, and its value.
     entries: Vec<(usize, V)>,
 }
 
 impl<V> Block<V> {
-    /// The position at which a key begins.
     fn start(&self, index: usize) -> usize {
         index
             .checked_sub(1)
@@ -39,7 +38,7 @@ impl<V> Block<V> {
         self.entries.len() >= MAX_KEYS
     }
 
-    /// The index of a key, or as an error the index that it would have.
+    /// Binary search, with the result of `slice::binary_search`.
     fn find(&self, key: &str) -> Result<usize, usize> {
         let (mut start, mut end) = (0, self.entries.len());
         while start < end {
@@ -62,7 +61,6 @@ impl<V> Block<V> {
         }
     }
 
-    /// Removes the keys from an index on, and returns them.
     fn split_off(&mut self, index: usize) -> Block<V> {
         let start = self.start(index);
         let mut entries = self.entries.split_off(index);
@@ -75,7 +73,7 @@ impl<V> Block<V> {
 }
 
 impl<V: Clone + Default> KeyMap<V> {
-    /// The index of the block that has a key or would get it, and the key's index there.
+    /// The block where `key` belongs, and its index there.
     fn find(&self, key: &str) -> (usize, Result<usize, usize>) {
         let is_before = |block: &Arc<Block<V>>| block.key(block.entries.len() - 1) < key;
         let index = self.blocks.partition_point(is_before);
@@ -84,7 +82,7 @@ impl<V: Clone + Default> KeyMap<V> {
             .get(index)
             .map_or(Err(0), |block| block.find(key));
         match index.checked_sub(1) {
-            // Between two blocks, the key fits into both.
+            // A key between two blocks can go in either.
             Some(before) if found == Err(0) && !self.blocks[before].is_full() => {
                 (before, Err(self.blocks[before].entries.len()))
             }
@@ -92,7 +90,6 @@ impl<V: Clone + Default> KeyMap<V> {
         }
     }
 
-    /// The value of a key.
     pub fn get(&self, key: &str) -> Option<&V> {
         match self.find(key) {
             (block, Ok(index)) => Some(&self.blocks[block].entries[index].1),
@@ -100,7 +97,7 @@ impl<V: Clone + Default> KeyMap<V> {
         }
     }
 
-    /// The value of a key, to change it. A new key gets the default value.
+    /// Inserts the default value if the key is new.
     pub fn value_mut(&mut self, key: &str) -> &mut V {
         let (block, index) = match self.find(key) {
             (block, Ok(index)) => (block, index),
@@ -109,10 +106,10 @@ impl<V: Clone + Default> KeyMap<V> {
         &mut Arc::make_mut(&mut self.blocks[block]).entries[index].1
     }
 
-    /// Inserts a key at the place that [`find`](KeyMap::find) has returned. Returns its new place.
+    /// Inserts a key where [`find`](KeyMap::find) pointed. Returns its final position.
     fn insert(&mut self, key: &str, mut block: usize, mut index: usize) -> (usize, usize) {
         if self.blocks.get(block).is_none_or(|block| block.is_full()) {
-            // Keys often arrive in their order. Then full blocks stay full.
+            // Keys often arrive in order. In that case, leave full blocks full.
             let at = if index == 0 { 0 } else { MAX_KEYS / 2 };
             let first = match self.blocks.get_mut(block) {
                 Some(next) if at > 0 => {
@@ -133,16 +130,19 @@ impl<V: Clone + Default> KeyMap<V> {
         (block, index)
     }
 
-    /// All keys with their values, in the order of the keys.
+    /// All entries, sorted by key.
     pub fn iter(&self) -> impl Iterator<Item = (&str, &V)> {
         self.blocks.iter().flat_map(|block| {
-            let entries = block.entries.iter().enumerate();
-            entries.map(|(index, (_, value))| (block.key(index), value))
+            block
+                .entries
+                .iter()
+                .enumerate()
+                .map(|(index, (_, value))| (block.key(index), value))
         })
     }
 }
 
-/// Two maps may have the same keys in other blocks.
+/// Equality ignores block boundaries.
 impl<V: Clone + Default + PartialEq> PartialEq for KeyMap<V> {
     fn eq(&self, other: &KeyMap<V>) -> bool {
         self.iter().eq(other.iter())
@@ -173,7 +173,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     #[test]
-    fn map_has_the_same_entries_as_a_btree_map_whatever_their_order() {
+    fn matches_a_btree_map_in_any_insertion_order() {
         let orders: [fn(u64) -> u64; 4] = [
             |number| number,
             |number| 10_000 - number,

@@ -1,34 +1,34 @@
 //! A log for each key, with one order for all nodes: challenges 5a to 5c (`kafka`).
 //!
-//! | request | answer |
+//! | request | reply |
 //! |---|---|
-//! | `send`, `key`: a string, `msg`: any JSON | `send_ok`, `offset`: the position in the key's log, from 0 on |
+//! | `send`, `key`: a string, `msg`: any JSON | `send_ok`, `offset`: the position in the key's log, starting at 0 |
 //! | `poll`, `offsets`: key -> first offset | `poll_ok`, `msgs`: key -> `[[offset, msg], ...]`, without a gap |
 //! | `commit_offsets`, `offsets`: key -> last offset | `commit_offsets_ok` |
 //! | `list_committed_offsets`, `keys` | `list_committed_offsets_ok`, `offsets`: key -> last offset |
 //!
-//! **Why merging is not enough.** If two nodes give the next offset to a message each, two
-//! messages have the same offset. No merge can repair that. So the nodes need one order for all
-//! messages, and a [replicated log](crate::consensus) gives it.
+//! **Why merging is not enough.** If two nodes each assign the next offset, two messages share it,
+//! and no merge can repair that. The nodes need a total order, which a [replicated
+//! log](crate::consensus) provides.
 //!
-//! **A `send`.** The message becomes a command. When the command is committed, each voter gives it
-//! the next offset of its key. All voters apply the same commands in the same order, so they
-//! assign the same offsets. The result is an [`Entry`](LogItem::Entry), which never changes.
-//! Entries can be merged, so they spread from the hub to the other nodes like any item.
+//! **A `send`.** The message becomes a command. When the command is committed, each voter assigns
+//! it the key's next offset. All voters apply the same commands in the same order, so they assign
+//! the same offsets. The result is an [`Entry`](LogItem::Entry), which never changes. Entries can
+//! be merged, so they spread from the hub to the other nodes like any item.
 //!
 //! **When the root does not lead.** It may then be far behind, and catch up with a snapshot, which
 //! has the offsets but not the messages. So the voters send their entries up the tree as well, and
-//! answer the nodes without a vote themselves.
+//! reply to non-voters themselves.
 //!
-//! **Origins.** A command has the node, the epoch and the number of its `send` with it. A message
-//! that arrives twice gets one offset, and a node recognises the entries for its own clients.
+//! **Origins.** A command carries the node, epoch and number of its `send`. A message that arrives
+//! twice gets one offset, and a node recognises the entries for its own clients.
 //!
-//! **Deadlines.** A `send` is answered within 4.5 s, or sooner on a slow network: with its offset, or with an error that says
-//! what is missing. The message may still get an offset later.
+//! **Deadlines.** A `send` gets a reply within 4.5 s, or sooner on a slow network: its offset, or
+//! an error that says what is missing. The message may still get an offset later.
 //!
 //! **Limits.** Without a majority of the voters no `send` succeeds. A `poll` works on every node at
-//! any time: offsets never change, so an old copy is a correct beginning of the log. Without
-//! journals a committed message is lost if too many voters restart: see [loss of
+//! any time: offsets never change, so an old copy is a valid prefix of the log. Without journals a
+//! committed message is lost if too many voters restart: see [loss of
 //! memory](crate::consensus#loss-of-memory).
 
 mod item;
@@ -59,7 +59,7 @@ pub use item::{Command, Lengths, LogItem};
 use key_map::KeyMap;
 pub use offsets::Offsets;
 
-/// The maximum length of a key. Unit: bytes. Each item contains its key.
+/// The maximum key length in bytes. Every item carries its key.
 const MAX_KEY: usize = 4096;
 
 /// The logs of all keys.
@@ -74,10 +74,9 @@ pub struct Log {
 /// The log of one key.
 #[derive(Clone, Debug, Default)]
 struct Topic {
-    /// The entries before the first gap. The index of each one is its offset.
+    /// The entries before the first gap. The index is the offset.
     entries: Vec<(Origin, Verbatim)>,
-    /// The entries after the first gap, by their offsets. Few keys ever have any, so the map has no
-    /// room in each topic.
+    /// The entries after the first gap, by offset. Boxed, because few keys ever have any.
     #[expect(
         clippy::box_collection,
         reason = "an empty map takes three times as much room"
@@ -98,17 +97,17 @@ impl Topic {
         self.committed_end.checked_sub(1)
     }
 
-    /// The entries from an offset on, up to the first gap.
+    /// The entries from an offset onwards, up to the first gap.
     fn entries_from(&self, first: u64) -> impl Iterator<Item = (u64, &(Origin, Verbatim))> {
         let first = first.min(self.end());
         (first..).zip(&self.entries[first as usize..])
     }
 
-    /// Adds an entry. Returns false if the topic has it.
+    /// Adds an entry. Returns false if it is already present.
     ///
-    /// Two entries at one offset come from voters that had lost their memory, for example with an older
-    /// copy of a journal. All nodes must choose the same one. That is the entry whose client spoke to
-    /// the newer process: the voters have decided it after the loss.
+    /// Two entries can share an offset if the voters lost state, for example by restoring an old
+    /// journal. All nodes must pick the same one: the entry submitted through the newer process,
+    /// which was decided after the loss.
     fn add(&mut self, offset: u64, origin: Origin, msg: &Verbatim) -> bool {
         let end = self.end();
         let known = match self.entries.get_mut(offset as usize) {
@@ -142,17 +141,18 @@ impl Topic {
 }
 
 impl Log {
-    /// The records that lead to the present state of the replicated log. There are none on a node
-    /// without a vote.
+    /// The records that rebuild the replicated log. A non-voter has none.
     pub fn records(&self) -> impl Iterator<Item = Record<Command, Offsets>> {
         self.sends.records()
     }
 
-    /// The entries of a key from an offset on, up to the first gap.
+    /// The entries of a key from an offset onwards, up to the first gap.
     pub fn entries(&self, key: &str, from: u64) -> impl Iterator<Item = (u64, &Verbatim)> {
-        let topic = self.topics.get(key).into_iter();
-        let entries = topic.flat_map(move |topic| topic.entries_from(from));
-        entries.map(|(offset, (_, msg))| (offset, msg))
+        self.topics
+            .get(key)
+            .into_iter()
+            .flat_map(move |topic| topic.entries_from(from))
+            .map(|(offset, (_, msg))| (offset, msg))
     }
 
     /// The entries and committed offsets of all keys, which all nodes have. Only a voter has the rest
@@ -161,22 +161,27 @@ impl Log {
         self.merged_items(|_| [0, 0])
     }
 
-    /// The entries and committed offsets of all keys. `known` returns for each key the offsets below
-    /// which they are left out.
+    /// The entries and committed offsets of all keys. Those below the offsets that `known` returns
+    /// for a key are skipped.
     fn merged_items(&self, known: impl Fn(&str) -> [u64; 2]) -> impl Iterator<Item = LogItem> {
         self.topics.iter().flat_map(move |(key, topic)| {
             let [first, first_committed] = known(key);
             let key: Arc<str> = key.into();
-            let after_gap = topic.after_gap.iter();
-            let after_gap = after_gap.flat_map(move |entries| entries.range(first..));
-            let after_gap = after_gap.map(|(&offset, entry)| (offset, entry));
+            let after_gap = topic
+                .after_gap
+                .iter()
+                .flat_map(move |entries| entries.range(first..))
+                .map(|(&offset, entry)| (offset, entry));
             let entries = topic.entries_from(first).chain(after_gap);
-            let committed = topic.committed().filter(|at| *at >= first_committed);
-            let committed = committed.map(|offset| LogItem::Commit(key.clone(), offset));
-            let entries = entries.map(move |(offset, (origin, msg))| {
-                LogItem::Entry(*origin, key.clone(), offset, msg.clone())
-            });
-            entries.chain(committed)
+            let committed = topic
+                .committed()
+                .filter(|at| *at >= first_committed)
+                .map(|offset| LogItem::Commit(key.clone(), offset));
+            entries
+                .map(move |(offset, (origin, msg))| {
+                    LogItem::Entry(*origin, key.clone(), offset, msg.clone())
+                })
+                .chain(committed)
         })
     }
 
@@ -202,22 +207,22 @@ impl Log {
         })
     }
 
-    /// Spreads a message that has got its offset.
+    /// Spreads a message that has been assigned an offset.
     fn spread_entry(&mut self, command: Command, offset: u64, effects: &mut Effects<'_, LogItem>) {
         let is_root_leading = self.sends.leader() == Some(0);
-        let is_on_its_way = is_root_leading && self.is_root;
+        let is_in_flight = is_root_leading && self.is_root;
         self.sends
-            .answer_guest(command.origin, is_on_its_way, || send_ok(offset), effects);
+            .answer_guest(command.origin, is_in_flight, || send_ok(offset), effects);
         effects.may_parent_lack_items |= !is_root_leading;
         let entry = LogItem::Entry(command.origin, command.key, offset, command.msg);
         if self.merge(&entry) {
-            self.answer(command.origin, offset, effects);
+            self.reply_send_ok(command.origin, offset, effects);
             effects.spread(entry);
         }
     }
 
-    /// Answers the client whose message has got an offset, if it is one of this node's.
-    fn answer(&mut self, origin: Origin, offset: u64, effects: &mut Effects<'_, LogItem>) {
+    /// Sends `send_ok` if the message came from one of this node's clients.
+    fn reply_send_ok(&mut self, origin: Origin, offset: u64, effects: &mut Effects<'_, LogItem>) {
         if let Some(client) = self.sends.take_client(effects.now, origin) {
             effects.reply_to(&client.name, &client.msg_id, "send_ok", |body| {
                 body.count("offset", offset);
@@ -231,7 +236,7 @@ impl Log {
             let end = self.topics.get(&command.key).map_or(0, Topic::end);
             command.min_offset = command.min_offset.max(end);
         });
-        // The state machine does not remember offsets, so a retry gets its answer from the entry.
+        // The state machine does not remember offsets, so look a retry up in the entries.
         if let Letter::<Offsets>::Propose(command) = &packet.letter
             && self.sends.machine().has_assigned(command)
             && let Some(topic) = self.topics.get(&command.key)
@@ -271,7 +276,6 @@ impl Log {
     }
 }
 
-/// The body of the reply to a `send`.
 fn send_ok(offset: u64) -> Verbatim {
     Verbatim::from_object(|body| {
         body.word("type", "send_ok");
@@ -288,13 +292,15 @@ fn read_key(key: &str) -> Result<Arc<str>, Refusal> {
     }
 }
 
-/// Reads the field `offsets`. Each key counts once.
+/// Reads the `offsets` field, removing duplicate keys.
 fn read_offsets(request: &Message<'_>) -> Result<BTreeMap<Arc<str>, u64>, Refusal> {
     let what = "an object that maps keys to non-negative integer offsets";
     let offsets = request.body.read("offsets", what, |offsets| {
-        let members = offsets.as_object()?.iter();
-        let members = members.map(|(key, offset)| Some((&**key, offset.as_count()?)));
-        members.collect::<Option<Vec<_>>>()
+        offsets
+            .as_object()?
+            .iter()
+            .map(|(key, offset)| Some((&**key, offset.as_count()?)))
+            .collect::<Option<Vec<_>>>()
     })?;
     let member = |(key, offset)| Ok((read_key(key)?, offset));
     offsets.into_iter().map(member).collect()
@@ -382,7 +388,7 @@ impl Workload for Log {
 
     fn merge(&mut self, item: &LogItem) -> bool {
         match item {
-            // From a journal of a time when the root assigned the offsets. Its client is gone.
+            // From an old journal, when the root assigned the offsets. Its client is gone.
             LogItem::Send(..) => false,
             LogItem::Entry(origin, key, offset, msg) => self.topic(key).add(*offset, *origin, msg),
             LogItem::Commit(key, offset) => {
@@ -405,7 +411,7 @@ impl Workload for Log {
 
     fn heard(&mut self, item: &LogItem, effects: &mut Effects<'_, LogItem>) {
         match item {
-            LogItem::Entry(origin, _, offset, _) => self.answer(*origin, *offset, effects),
+            LogItem::Entry(origin, _, offset, _) => self.reply_send_ok(*origin, *offset, effects),
             LogItem::Packet(packet) => self.handle_packet(packet, effects),
             _ => {}
         }
@@ -417,26 +423,25 @@ impl Workload for Log {
 
     fn digest(&self) -> Lengths {
         let mut size = 0;
-        let topics = self
+        let lengths = self
             .topics
             .iter()
-            .map(|(key, topic)| (digest_name(key), topic));
-        let lengths = topics.take_while(|(name, _)| {
-            // Two numbers of up to 19 digits follow the name.
-            size += json::string_length(name) + 43;
-            !self.sends.limits.is_exceeded(Limit::DigestBytes, size)
-        });
+            .map(|(key, topic)| (digest_name(key), topic))
+            .take_while(|(name, _)| {
+                // Two numbers of up to 19 digits follow the name.
+                size += json::string_length(name) + 43;
+                !self.sends.limits.is_exceeded(Limit::DigestBytes, size)
+            });
         // One past the largest offset is too large to write. A digest may understate, so the
         // neighbour merely resends that commit.
         let length = |topic: &Topic| [topic.end(), topic.committed_end.min(json::MAX_COUNT)];
-        let lengths = lengths.map(|(name, topic)| (name, length(topic)));
-        Lengths(lengths.collect())
+        Lengths(lengths.map(|(name, topic)| (name, length(topic))).collect())
     }
 
     fn missing(&self, have: &Lengths) -> Vec<LogItem> {
         let known = |key: &str| have.0.get(&digest_name(key)).copied();
-        let missing = self.merged_items(|key| known(key).unwrap_or_default());
-        missing.collect()
+        self.merged_items(|key| known(key).unwrap_or_default())
+            .collect()
     }
 
     fn pieces(&self) -> impl Iterator<Item = LogItem> {

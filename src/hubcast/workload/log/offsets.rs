@@ -1,4 +1,4 @@
-//! The state machine of the replicated log: it gives each message the next offset of its key.
+//! The state machine that assigns each message its key's next offset.
 
 use super::Command;
 use super::key_map::KeyMap;
@@ -8,19 +8,17 @@ use crate::limits::Limit;
 use crate::ordered::parts::group;
 use crate::ordered::{AppliedCommands, Origin, StateMachine};
 
-/// The next offset of each key, and the messages that have one.
+/// Each key's next offset, and the messages already assigned one.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Offsets {
-    /// The next offset of each key.
     next: KeyMap<u64>,
-    /// The size of the keys with their offsets. Unit: bytes of JSON.
+    /// The JSON size of `next`.
     bytes: usize,
-    /// The messages that have one.
     assigned: AppliedCommands,
 }
 
 impl Offsets {
-    /// Gives a message its offset. `None` if it has one already.
+    /// Assigns a message its offset. Returns `None` if it already has one.
     pub fn assign(&mut self, command: &Command) -> Option<u64> {
         if !self.assigned.insert(command.origin) {
             return None;
@@ -65,8 +63,9 @@ impl StateMachine for Offsets {
             ..Offsets::default()
         });
         let keys = self.next.iter().map(|(key, next)| (key, *next));
-        let keys = group(keys, |(key, _)| key_weight(key));
-        keys.chain(assigned).collect()
+        group(keys, |(key, _)| key_weight(key))
+            .chain(assigned)
+            .collect()
     }
 
     fn add_part(&mut self, part: Offsets) {
@@ -77,7 +76,7 @@ impl StateMachine for Offsets {
     }
 }
 
-/// The maximum length of a key with its offset. Unit: bytes of JSON.
+/// The maximum JSON size of a key and its offset, in bytes.
 fn key_weight(key: &str) -> usize {
     json::string_length(key) + 21
 }
@@ -109,8 +108,11 @@ impl Item for Offsets {
     }
 
     fn read(json: &Json<'_>) -> Option<Offsets> {
-        let next = json.get("next")?.as_object()?.iter();
-        let next = next.map(|(key, offset)| Some((key, offset.as_count()?)));
+        let next = json
+            .get("next")?
+            .as_object()?
+            .iter()
+            .map(|(key, offset)| Some((key, offset.as_count()?)));
         Some(Offsets {
             assigned: AppliedCommands::read("assigned", json)?,
             ..next.collect::<Option<Offsets>>()?
@@ -137,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn each_message_gets_the_next_offset_of_its_key_once() {
+    fn each_message_is_assigned_one_offset() {
         let mut offsets = Offsets::default();
         assert_eq!(offsets.assign(&command(0, "a", 0)), Some(0));
         assert_eq!(offsets.assign(&command(1, "b", 0)), Some(0));
@@ -146,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn entries_from_before_there_were_voters_keep_their_offsets() {
+    fn min_offset_skips_entries_from_old_journals() {
         let mut offsets = Offsets::default();
         assert_eq!(offsets.assign(&command(0, "a", 7)), Some(7));
         assert_eq!(offsets.assign(&command(1, "a", 5)), Some(8));

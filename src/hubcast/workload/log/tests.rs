@@ -1,4 +1,4 @@
-//! Tests of the log for each key: several nodes with their clients.
+//! Multi-node tests for `kafka`.
 
 use super::*;
 use crate::item::Item;
@@ -12,7 +12,7 @@ impl Cluster<Log> {
         assert_eq!(self.request(node, &body), Ok(String::new()));
     }
 
-    /// The messages that a node shows, as `[[offset,msg],...]`.
+    /// The messages that a node returns, as `[[offset,msg],...]`.
     fn poll(&mut self, node: usize) -> String {
         let body = r#""type":"poll","msg_id":1,"offsets":{"k":0}"#;
         let reply = self.request(node, body).expect("a poll succeeds");
@@ -26,7 +26,7 @@ fn read_item(text: &str) -> LogItem {
 }
 
 #[test]
-fn each_send_gets_the_next_offset_on_whatever_node() {
+fn sends_on_any_node_get_consecutive_offsets() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
     for (node, offset) in [(1, 0), (0, 1), (2, 2)] {
         cluster.send(node, 7 + offset);
@@ -42,7 +42,7 @@ fn each_send_gets_the_next_offset_on_whatever_node() {
     }
 }
 
-/// Node 5 has no vote. Its command arrives, but it gets no answer, and sends the command again.
+/// Node 5 is a non-voter. Its command arrives, but the reply is dropped, so it retries.
 #[test]
 fn command_that_arrives_twice_gets_one_offset() {
     let mut cluster = Cluster::<Log>::start(6, Vec::new());
@@ -51,7 +51,7 @@ fn command_that_arrives_twice_gets_one_offset() {
     cluster.away = vec![5];
     cluster.run_until(1000);
     assert_eq!(cluster.poll(1), "[[0,7]]");
-    // The repeated command goes to the next voter.
+    // The retry goes to the next voter.
     cluster.run_until(1999);
     cluster.away.clear();
     cluster.run_until(2100);
@@ -61,7 +61,7 @@ fn command_that_arrives_twice_gets_one_offset() {
 }
 
 #[test]
-fn node_without_a_vote_asks_the_next_voter_if_the_first_one_is_away() {
+fn non_voter_tries_the_next_voter_if_the_first_is_down() {
     let mut cluster = Cluster::<Log>::start(6, Vec::new());
     cluster.away = vec![0];
     cluster.send(5, 7);
@@ -71,7 +71,7 @@ fn node_without_a_vote_asks_the_next_voter_if_the_first_one_is_away() {
 }
 
 #[test]
-fn node_that_the_tree_does_not_reach_needs_no_retries_once_it_has_a_detour() {
+fn node_cut_off_from_the_tree_reuses_its_detour() {
     let mut cluster = Cluster::<Log>::start(6, Vec::new());
     cluster.off_tree = vec![5];
     cluster.send(5, 7);
@@ -81,7 +81,7 @@ fn node_that_the_tree_does_not_reach_needs_no_retries_once_it_has_a_detour() {
 }
 
 #[test]
-fn node_without_a_vote_sends_a_command_again_only_while_its_client_waits() {
+fn non_voter_retries_only_while_its_client_waits() {
     let mut cluster = Cluster::<Log>::start(6, Vec::new());
     cluster.away = vec![5];
     cluster.send(5, 7);
@@ -90,7 +90,7 @@ fn node_without_a_vote_sends_a_command_again_only_while_its_client_waits() {
 }
 
 #[test]
-fn entries_stay_the_same_when_the_leader_is_replaced_and_comes_back() {
+fn entries_survive_leader_changes() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
     cluster.send(1, 7);
     cluster.run_until(1000);
@@ -119,9 +119,9 @@ fn merged_entry_does_not_replace_the_one_at_its_offset() {
     assert_eq!(messages, ["8"]);
 }
 
-/// The voters have lost the first entry, and have given its offset to another message.
+/// The voters have lost the first entry, and have reassigned its offset to another message.
 #[test]
-fn of_two_entries_at_one_offset_the_one_from_the_newer_process_stays() {
+fn newer_process_wins_an_offset_conflict() {
     let old = read_item(r#"{"entry":[0,17,0],"key":"k","offset":0,"msg":8}"#);
     let new = read_item(r#"{"entry":[1,18,0],"key":"k","offset":0,"msg":9}"#);
     for items in [[&old, &new], [&new, &old]] {
@@ -135,7 +135,7 @@ fn of_two_entries_at_one_offset_the_one_from_the_newer_process_stays() {
 }
 
 #[test]
-fn polls_show_only_committed_messages_and_a_send_without_a_majority_gets_an_error_in_time() {
+fn send_without_a_majority_times_out_and_is_not_polled() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
     cluster.away = vec![1, 2];
     cluster.send(0, 7);
@@ -153,8 +153,8 @@ fn polls_show_only_committed_messages_and_a_send_without_a_majority_gets_an_erro
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn sends_above_the_limits_are_refused_at_once() {
-    let refused = |node: usize, length: usize| {
+fn sends_over_the_limits_are_rejected_immediately() {
+    let fill_queue = |node: usize, length: usize| {
         let mut cluster = Cluster::<Log>::start(6, Vec::new());
         cluster.away = (0..6).collect();
         let msg = "x".repeat(length);
@@ -165,18 +165,18 @@ fn sends_above_the_limits_are_refused_at_once() {
         }
         // The clients get errors. The commands of a voter still wait.
         cluster.run_until(5000);
-        let is_refused = cluster.request(node, &body).is_err();
-        (accepted, is_refused)
+        let is_rejected = cluster.request(node, &body).is_err();
+        (accepted, is_rejected)
     };
-    assert_eq!(refused(5, 1), (MAX_WAITING, false));
-    assert_eq!(refused(0, 1).0, MAX_WAITING);
+    assert_eq!(fill_queue(5, 1), (MAX_WAITING, false));
+    assert_eq!(fill_queue(0, 1).0, MAX_WAITING);
     let length = Limit::WaitingSendBytes.default_value() / 4;
-    assert_eq!(refused(5, length), (4, false));
-    assert_eq!(refused(0, length), (4, true));
+    assert_eq!(fill_queue(5, length), (4, false));
+    assert_eq!(fill_queue(0, length), (4, true));
 }
 
 #[test]
-fn restarted_node_shows_the_same_entries_and_goes_on_after_them() {
+fn restarted_node_keeps_its_entries_and_appends_after_them() {
     let mut cluster = Cluster::<Log>::start(1, Vec::new());
     cluster.send(0, 7);
     cluster.run_until(100);
@@ -187,10 +187,10 @@ fn restarted_node_shows_the_same_entries_and_goes_on_after_them() {
     assert_eq!(cluster.poll(0), "[[0,7],[1,8]]");
 }
 
-/// The journals of the formats 1 and 2 have the same items. In them the root assigned the offsets,
-/// and a message could wait for it.
+/// Formats 1 and 2 share these items. The root assigned offsets then, and a message could wait for
+/// it.
 #[test]
-fn entries_of_old_journals_keep_their_offsets() {
+fn entries_from_old_journals_keep_their_offsets() {
     let items = [
         r#"{"send":[0,17,0],"key":"k","msg":5}"#,
         r#"{"entry":[0,17,0],"key":"k","offset":0,"msg":5}"#,
@@ -200,7 +200,7 @@ fn entries_of_old_journals_keep_their_offsets() {
     ];
     let journal: Vec<LogItem> = items.into_iter().map(read_item).collect();
     let mut cluster = Cluster::<Log>::start(3, vec![journal]);
-    // Node 1 has no journal, and has not got the entries of node 0 yet.
+    // Node 1 has no journal, and has not received node 0's entries yet.
     cluster.send(1, 7);
     let replies = cluster.run_until(1000);
     assert!(replies.contains(r#""offset":2}"#), "{replies}");
@@ -215,10 +215,10 @@ fn entries_of_old_journals_keep_their_offsets() {
     assert!(reply.contains(r#""offsets":{"k":1}"#), "{reply}");
 }
 
-/// A line may have 16 MiB, and several items share it.
+/// Several items share a line of at most 16 MiB.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn long_messages_of_many_nodes_travel_in_short_items() {
+fn large_sends_from_many_nodes_are_split_into_small_items() {
     let mut cluster = Cluster::<Log>::start(25, Vec::new());
     let msg = "x".repeat(1 << 19);
     let body = format!(r#""type":"send","msg_id":1,"key":"k","msg":"{msg}""#);
@@ -252,10 +252,10 @@ fn compaction_before_the_end_of_a_turn_stores_no_entry_twice() {
     assert_eq!(entries, 2);
 }
 
-/// The state of a voter has 18 MB here. A line may have 16 MiB.
+/// A voter's state is 18 MB here, and a line is limited to 16 MiB.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn voter_that_has_lost_its_memory_gets_a_state_that_is_longer_than_a_line() {
+fn wiped_voter_recovers_a_state_longer_than_a_line() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
     for key in 0..4500 {
         let key = format!("{key:04}").repeat(1024);
@@ -282,7 +282,7 @@ fn voter_that_has_lost_its_memory_gets_a_state_that_is_longer_than_a_line() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn digest_with_a_hundred_thousand_keys_fits_into_a_line_and_names_all() {
+fn digest_of_100_000_keys_is_complete_and_fits_in_a_line() {
     let mut log = Log::default();
     for number in 0..100_000 {
         let key = format!("{number:05}").repeat(1 + 20 * (number % 2));
@@ -301,9 +301,9 @@ fn digest_with_a_hundred_thousand_keys_fits_into_a_line_and_names_all() {
     assert_eq!(log.missing(&digest).len(), 1);
 }
 
-/// A leader of format 3 has written the snapshot in the middle of a turn.
+/// A format 3 leader wrote the snapshot in the middle of a turn.
 #[test]
-fn entry_that_an_old_journal_has_twice_is_restored_once() {
+fn duplicate_entry_in_an_old_journal_is_restored_once() {
     use crate::journal::memory_disk::MemoryDisk;
     use crate::journal::{Journal, crc32};
 
@@ -353,7 +353,7 @@ fn digest_is_readable_after_a_commit_of_the_largest_offset() {
 }
 
 #[test]
-fn key_that_is_listed_twice_is_in_the_reply_once() {
+fn duplicate_key_is_listed_once() {
     let commit = read_item(r#"{"key":"a","committed":5}"#);
     let mut cluster = Cluster::<Log>::start(1, vec![vec![commit]]);
     let body = r#""type":"list_committed_offsets","msg_id":1,"keys":["a","b","a"]"#;

@@ -1,4 +1,4 @@
-//! The commands of a service, and what its nodes send to one another, as JSON.
+//! A service's commands and items, and their JSON encoding.
 
 use super::{Service, State};
 use crate::item::{Item, Route, read_numbers, write_numbers};
@@ -7,16 +7,15 @@ use crate::message::Fields;
 use crate::ordered::voter::{self, read_record, write_record};
 use crate::ordered::{Origin, Packet, Record};
 
-/// A command of a service with its origin. Two commands are equal if they come from the same
-/// request.
+/// A service command with its origin. Two commands are equal if they come from the same request.
 #[derive(Clone, Debug)]
 pub struct Command<C> {
     /// The request.
     pub origin: Origin,
-    /// The lowest number of a request of the same node whose client waited when this one arrived.
-    /// The requests below it need no reply, and are not executed any more.
+    /// The number of the node's oldest request that was still waiting when this one arrived.
+    /// Earlier ones need no reply, and are no longer executed.
     pub first_waiting: u64,
-    /// What the client wants.
+    /// The client's operation.
     pub command: C,
 }
 
@@ -53,17 +52,16 @@ impl<C: Item> Item for Command<C> {
     }
 }
 
-/// The maximum length of a command without its keys and values.
-///
-/// Unit: bytes. It has four numbers of up to 19 digits, and the names of the fields.
+/// A command's maximum size in bytes without its keys and values: four numbers of up to 19 digits,
+/// and the field names.
 const FRAME: usize = 192;
 
-/// What the nodes of a service send to one another, and what they keep in their journals.
+/// What a service's nodes send each other, and keep in their journals.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ServiceItem<S: Service> {
     /// A packet to one node. `{"from":3,"to":0,...}`
     Packet(Box<Packet<State<S>>>),
-    /// A change of this node's replicated log, for the journal. `{"record":{"commit":5}}`
+    /// A change to this node's replicated log, for the journal. `{"record":{"commit":5}}`
     Record(Box<Record<State<S>>>),
 }
 

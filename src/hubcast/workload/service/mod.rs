@@ -1,20 +1,21 @@
 //! A service whose requests are all executed in one order, reads included.
 //!
 //! A [`Service`] is a small state machine: [`lin_kv`](super::lin_kv) and
-//! [`list_append`](super::list_append) are two. Each request becomes a command in the replicated
-//! log, and every voter [executes](Service::execute) all commands in the same order. So the service
-//! is *linearizable*: each request is executed at one moment between its arrival and its reply. This
-//! is a *replicated state machine* (Schneider, 1990).
+//! [`list_append`](super::list_append) are examples. Each request becomes a command in the
+//! replicated log, and every voter [executes](Service::execute) all commands in the same order. So
+//! the service is *linearizable*: each request is executed at one moment between its arrival and
+//! its reply. This is a *replicated state machine* (Schneider, 1990).
 //!
-//! **Exactly once.** A node may have to send a command again, for example after the loss of the
-//! voter that has its answer. So the state includes the commands that were applied, and the
-//! replies for which a client may still wait. A repeated command gets the same reply.
+//! **Exactly once.** A node may have to retry a command, for example if the voter holding its reply
+//! fails. The state therefore records which commands were applied, and caches the replies that
+//! clients may still be waiting for. A retry gets the same reply.
 //!
-//! **Nodes without a vote** have no state. Such a node sends a command to a voter, and this voter
-//! sends back the reply. If none comes, the node asks the next voter.
+//! **Non-voters** hold no state. They forward each command to a voter, which sends back the reply.
+//! If none comes, they try the next voter.
 //!
-//! **Limits.** A voter that has lost its state gets the whole of it from another one, while clients
-//! wait. So it may have [`MAX_STATE`] bytes. A write beyond that is refused, and has changed nothing.
+//! **Limits.** A voter that has lost its state fetches all of it from another while clients wait,
+//! so the state is limited to [`MAX_STATE`] bytes. A write beyond that is rejected, and changes
+//! nothing.
 
 mod item;
 mod state;
@@ -35,20 +36,19 @@ use crate::workload::{self, Workload};
 pub use item::{Command, ServiceItem};
 pub use state::State;
 
-/// The maximum size of a service's keys and values.
-///
-/// Unit: bytes of JSON. That is enough for a million short values.
+/// The maximum size of a service's keys and values, in bytes of JSON: enough for a million short
+/// values.
 pub const MAX_STATE: usize = 64 << 20;
 
-/// The maximum size of the keys and values in one request. Unit: bytes of JSON.
+/// The maximum size of the keys and values in one request, in bytes of JSON.
 const MAX_COMMAND: usize = 128 << 10;
 
-/// The state of a service, and its commands. As an [`Item`] it is the whole state.
+/// A service's state and commands. As an [`Item`] it is the whole state.
 pub trait Service: Item + Default {
-    /// A request of a client. As an [`Item`] it is the body of the request.
+    /// A client's request. As an [`Item`], it is the request body.
     type Command: Item;
 
-    /// The names of the requests.
+    /// The request types.
     const REQUESTS: &'static [&'static str];
 
     /// Reads the request `kind`, which is one of [`REQUESTS`](Service::REQUESTS).
@@ -58,12 +58,12 @@ pub trait Service: Item + Default {
     /// A [`Refusal`] if a field is missing or invalid.
     fn read_request(kind: &str, body: Fields<'_>) -> Result<Self::Command, Refusal>;
 
-    /// Executes a command, and writes the body of the reply. The result depends on nothing but the
-    /// state and the command.
+    /// Executes a command and writes the reply body. The result must depend only on the state and
+    /// the command.
     ///
     /// # Errors
     ///
-    /// A [`Refusal`] if the client is to get an error reply. The state is unchanged then.
+    /// A [`Refusal`], which leaves the state unchanged, becomes the client's error reply.
     fn execute(&mut self, command: &Self::Command, reply: &mut Object<'_>) -> Result<(), Refusal>;
 
     /// How long a client waits for a reply on a network with this round trip between neighbours.
@@ -75,19 +75,19 @@ pub trait Service: Item + Default {
     /// The number of keys.
     fn keys(&self) -> u64;
 
-    /// Divides the state into parts of at most about 1 MiB. Every part is a small state of its
-    /// own. A service whose state is always short needs no other form than this one.
+    /// Splits the state into parts of at most about 1 MiB, each a small state of its own. The
+    /// default suits a state that is always small.
     fn into_parts(self) -> Vec<Self> {
         vec![self]
     }
 
-    /// Adds the next part. All parts in their order lead from the empty state to the whole one.
+    /// Adds the next part. Adding all parts in order to the empty state rebuilds the original.
     fn add_part(&mut self, part: Self) {
         *self = part;
     }
 }
 
-/// Checks that the state may grow to this size. Unit: bytes.
+/// Checks that the state may grow to `bytes`.
 ///
 /// # Errors
 ///
@@ -105,20 +105,19 @@ pub fn check_room(bytes: usize) -> Result<(), Refusal> {
     }
 }
 
-/// The workload of a [`Service`].
+/// Runs a [`Service`] as a workload.
 #[derive(Clone, Debug, Default)]
 pub struct OrderedService<S: Service> {
     commands: OrderedCommands<State<S>>,
 }
 
 impl<S: Service> OrderedService<S> {
-    /// The state of the service. It is empty on a node without a vote.
+    /// The service's state, which is empty on a non-voter.
     pub fn state(&self) -> &S {
         &self.commands.machine().service
     }
 
-    /// The records that lead to the present state of the replicated log. There are none on a node
-    /// without a vote.
+    /// The records that rebuild the replicated log. A non-voter has none.
     pub fn records(&self) -> impl Iterator<Item = Record<Command<S::Command>, State<S>>> {
         self.commands.records()
     }

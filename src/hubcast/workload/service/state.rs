@@ -1,4 +1,4 @@
-//! The state machine of a service: its state, and the commands that it has executed.
+//! A service's state machine: its state, and the commands that it has executed.
 
 use std::collections::VecDeque;
 
@@ -11,21 +11,18 @@ use crate::limits::{Limit, Limits};
 use crate::message::Fields;
 use crate::ordered::{AppliedCommands, Origin, StateMachine};
 
-/// The maximum length of a reply's origin and names as JSON.
-///
-/// Unit: bytes. An origin has three numbers of up to 19 digits.
+/// The most bytes of JSON that a reply's origin and field names take. An origin is three numbers of
+/// up to 19 digits.
 const MAX_ORIGIN: usize = 96;
 
-/// The state of a service with what is needed to execute each command once.
+/// A service's state, plus the bookkeeping for exactly-once execution.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct State<S> {
-    /// The state of the service itself.
+    /// The service's own state.
     pub service: S,
-    /// The executed commands.
     applied: AppliedCommands,
-    /// The replies for which a client may still wait, the oldest one first.
+    /// Replies that a client may still be waiting for, oldest first.
     replies: VecDeque<(Origin, Verbatim)>,
-    /// The size of the replies. Unit: bytes.
     reply_bytes: usize,
 }
 
@@ -35,8 +32,9 @@ impl<S> State<S> {
         self.replies.push_back((origin, reply));
     }
 
-    /// Drops what no client waits for. A node names its first waiting command with each new one.
-    fn remove_answered(&mut self, [node, epoch, first_waiting]: Origin) {
+    /// Drops replies that no client is waiting for. Every command names its node's oldest waiting
+    /// one.
+    fn remove_completed(&mut self, [node, epoch, first_waiting]: Origin) {
         self.applied.insert_below([node, epoch, first_waiting]);
         let bytes = &mut self.reply_bytes;
         self.replies.retain(|([from, of, number], reply)| {
@@ -49,7 +47,7 @@ impl<S> State<S> {
 
 impl<S: Service> StateMachine for State<S> {
     type Command = Command<S::Command>;
-    /// The body of the reply.
+    /// The reply body.
     type Output = Verbatim;
 
     const WAITING: &'static str = "requests are already waiting for results";
@@ -57,7 +55,7 @@ impl<S: Service> StateMachine for State<S> {
 
     fn apply(&mut self, command: &Command<S::Command>) -> Option<Verbatim> {
         let [node, epoch, _] = command.origin;
-        self.remove_answered([node, epoch, command.first_waiting]);
+        self.remove_completed([node, epoch, command.first_waiting]);
         if !self.applied.insert(command.origin) {
             return None;
         }
@@ -102,8 +100,7 @@ impl<S: Service> StateMachine for State<S> {
     }
 
     fn into_parts(self) -> Vec<State<S>> {
-        let service = self.service.into_parts().into_iter();
-        let service = service.map(|service| State {
+        let service = self.service.into_parts().into_iter().map(|service| State {
             service,
             ..State::default()
         });
@@ -129,9 +126,10 @@ impl<S: Service> StateMachine for State<S> {
     }
 
     fn recall(&self, command: &Command<S::Command>) -> Option<Verbatim> {
-        let mut replies = self.replies.iter();
-        let reply = replies.find(|(origin, _)| *origin == command.origin);
-        reply.map(|(_, reply)| reply.clone())
+        self.replies
+            .iter()
+            .find(|(origin, _)| *origin == command.origin)
+            .map(|(_, reply)| reply.clone())
     }
 }
 
@@ -145,8 +143,8 @@ impl<S: Service> Item for State<S> {
             out.list("replies", &self.replies, |(origin, reply), out| {
                 json::object(out, |out| {
                     write_numbers(origin, out.field("origin"));
-                    let out = out.field("reply");
-                    out.extend_from_slice(reply.text().as_bytes());
+                    out.field("reply")
+                        .extend_from_slice(reply.text().as_bytes());
                 });
             });
         });

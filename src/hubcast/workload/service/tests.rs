@@ -1,4 +1,4 @@
-//! Tests of a service with one order: several nodes with their clients. The service is `lin-kv`.
+//! Multi-node tests for ordered services, using `lin-kv`.
 
 use std::collections::BTreeSet;
 
@@ -21,27 +21,28 @@ impl Cluster<LinKv> {
         cluster
     }
 
-    /// Hands a request to a node. Returns the bodies of the replies within 500 ms.
+    /// Hands a request to a node. Returns the reply bodies within 500 ms.
     fn ask(&mut self, node: usize, body: &str) -> String {
         self.submit(node, body);
         self.wait(500)
     }
 
-    /// Hands a request to a node. It must not be answered at once.
+    /// Hands a request to a node. It must not get an immediate reply.
     fn submit(&mut self, node: usize, body: &str) {
         let reply = self.request(node, &format!(r#"{body},"msg_id":7"#));
         assert_eq!(reply, Ok(String::new()));
     }
 
-    /// Lets some milliseconds pass. Returns the bodies of the replies.
+    /// Advances the clock. Returns the reply bodies.
     fn wait(&mut self, millis: u64) -> String {
         let now = self.now.as_micros() / 1000;
-        let replies = self.run_until(now + millis);
-        let bodies = replies.lines().map(|line| {
-            let (_, body) = line.split_once(r#""body":"#).expect(line);
-            body.strip_suffix('}').expect(line)
-        });
-        bodies.collect()
+        self.run_until(now + millis)
+            .lines()
+            .map(|line| {
+                let (_, body) = line.split_once(r#""body":"#).expect(line);
+                body.strip_suffix('}').expect(line)
+            })
+            .collect()
     }
 }
 
@@ -56,7 +57,7 @@ fn value(value: u64) -> String {
 }
 
 #[test]
-fn each_node_reads_what_was_written_before() {
+fn every_node_reads_the_latest_write() {
     for nodes in [1, 2, 5, 7] {
         let mut cluster = Cluster::<LinKv>::start(nodes, Vec::new());
         for writer in 0..nodes as u64 {
@@ -71,7 +72,7 @@ fn each_node_reads_what_was_written_before() {
 
 /// Voter 2 has executed the write of 1, and the others have replaced that value.
 #[test]
-fn voter_without_a_connection_does_not_answer_from_its_own_state() {
+fn isolated_voter_does_not_serve_stale_reads() {
     let mut cluster = Cluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
     cluster.wait(1000);
@@ -82,9 +83,9 @@ fn voter_without_a_connection_does_not_answer_from_its_own_state() {
     assert_eq!(cluster.wait(3000), value(2));
 }
 
-/// Node 5 has no vote. Its command is executed, but the reply is lost.
+/// Node 5 is a non-voter. Its command is executed, but the reply is dropped.
 #[test]
-fn command_that_arrives_twice_is_executed_once_and_gets_its_first_reply() {
+fn retried_command_runs_once_and_gets_the_cached_reply() {
     let mut cluster = Cluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
@@ -97,7 +98,7 @@ fn command_that_arrives_twice_is_executed_once_and_gets_its_first_reply() {
 }
 
 #[test]
-fn another_voter_answers_if_the_first_one_dies_with_the_reply() {
+fn another_voter_replies_if_the_first_dies_before_it_can() {
     let mut cluster = Cluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
@@ -108,18 +109,18 @@ fn another_voter_answers_if_the_first_one_dies_with_the_reply() {
     assert_eq!(cluster.wait(2000), SWAPPED);
 }
 
-/// Voter 2 is away while the others replace the log by a snapshot. Its own command has reached
-/// them, and it gets the reply with the snapshot.
+/// Voter 2 is cut off while the others compact the log. Its own command has reached them, and it
+/// gets the reply with the snapshot.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn voter_finds_the_reply_to_its_command_in_a_snapshot() {
     let mut cluster = Cluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(2, CAS);
-    // The leader gets the command, and has not sent it on yet.
+    // The leader gets the command, and has not forwarded it yet.
     cluster.wait(0);
     cluster.away = vec![2];
-    // The entries since the last snapshot but one stay in the log, so there must be several.
+    // The entries since the second-to-last snapshot stay in the log, so there must be several.
     for _ in 0..3 {
         for _ in 0..3000 {
             cluster.submit(0, WRITE);
@@ -142,7 +143,7 @@ fn command(number: u64, first_waiting: u64, body: &str) -> Command<lin_kv::Comma
 }
 
 #[test]
-fn command_with_two_places_in_the_log_is_executed_once() {
+fn command_logged_twice_is_executed_once() {
     let mut state = State::<lin_kv::Registers>::default();
     let write = command(0, 0, WRITE);
     let first = state.apply(&write);
@@ -165,12 +166,12 @@ fn replies_are_kept_only_while_a_client_may_wait_for_them() {
     state.apply(&command(2, 2, READ));
     assert_eq!(state.recall(&command(0, 0, WRITE)), None);
     assert!(state.recall(&command(2, 2, READ)).is_some());
-    // The client of this command has got an error.
+    // This command's client has already received an error.
     assert_eq!(state.apply(&command(1, 0, CAS)), None);
 }
 
 #[test]
-fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is_missing() {
+fn request_without_a_majority_times_out_with_the_reason() {
     let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
     cluster.away = vec![1, 2];
     cluster.submit(0, WRITE);
@@ -191,7 +192,7 @@ fn request_without_a_majority_gets_an_indefinite_error_in_time_that_says_what_is
 }
 
 #[test]
-fn error_that_is_sure_to_be_in_time_is_the_only_reply() {
+fn no_reply_follows_a_timeout_error() {
     for (round_trip, deadline) in [(0, 990), (10, 990), (1000, 4250), (2000, 4500)] {
         // Node 2 is a voter, and node 5 is not.
         for node in [2, 5] {
@@ -208,7 +209,7 @@ fn error_that_is_sure_to_be_in_time_is_the_only_reply() {
 }
 
 #[test]
-fn on_a_slow_network_a_request_gets_its_result_before_the_deadline_or_no_reply() {
+fn slow_network_gets_a_timely_result_or_no_reply() {
     for (round_trip, away, reply) in [
         (12, 990, ""),
         (200, 990, ""),
@@ -229,7 +230,7 @@ fn on_a_slow_network_a_request_gets_its_result_before_the_deadline_or_no_reply()
 
 /// The deadline comes before the first retry, which is what moves node 5 on to the next voter.
 #[test]
-fn node_without_a_vote_leaves_a_dead_voter_although_its_client_got_an_error() {
+fn non_voter_leaves_a_dead_voter_even_after_a_timeout() {
     let mut cluster = Cluster::<LinKv>::start(6, Vec::new());
     cluster.ask(0, WRITE);
     cluster.away = vec![0];
@@ -239,7 +240,7 @@ fn node_without_a_vote_leaves_a_dead_voter_although_its_client_got_an_error() {
 }
 
 #[test]
-fn nodes_that_restart_with_their_journals_have_lost_nothing() {
+fn restart_with_journals_loses_nothing() {
     let mut cluster = Cluster::<LinKv>::start(3, Vec::new());
     cluster.ask(0, WRITE);
     cluster.ask(1, CAS);
@@ -249,7 +250,7 @@ fn nodes_that_restart_with_their_journals_have_lost_nothing() {
 }
 
 #[test]
-fn request_above_a_limit_is_refused_with_that_limit() {
+fn rejection_names_the_exceeded_limit() {
     let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
     let write = |key: usize, length: usize| {
         let value = "x".repeat(length);
@@ -269,34 +270,38 @@ fn request_above_a_limit_is_refused_with_that_limit() {
         result
     };
     let mut keys = 0..;
-    let refusal = keys.find_map(|key| execute(key, MAX_COMMAND - 10).err());
-    let refusal = refusal.expect("a limit");
+    let refusal = keys
+        .find_map(|key| execute(key, MAX_COMMAND - 10).err())
+        .expect("a limit");
     let count = MAX_STATE / MAX_COMMAND;
     assert_eq!(keys.start, count + 1);
     assert!(refusal.text.contains("limit is 67108864"), "{refusal:?}");
-    // What is there can still be replaced.
+    // Existing keys can still be overwritten.
     assert_eq!(execute(0, 1), Ok(()));
     assert_eq!(execute(count, 1), Ok(()));
 }
 
-fn write_of(key: usize, length: usize) -> String {
+fn sized_write(key: usize, length: usize) -> String {
     let value = "x".repeat(length);
     format!(r#""type":"write","key":{key},"value":"{value}""#)
 }
 
 /// The number of snapshots that node 0 has stored. A long one has several records, at one index.
 fn count_snapshots(cluster: &Cluster<LinKv>) -> usize {
-    let indices = cluster.journals[0].iter().filter_map(|item| match item {
-        ServiceItem::Record(record) => match **record {
-            Record::Compaction { index, .. } => Some(index),
-            _ => None,
-        },
-        ServiceItem::Packet(_) => None,
-    });
-    indices.collect::<BTreeSet<_>>().len()
+    cluster.journals[0]
+        .iter()
+        .filter_map(|item| match item {
+            ServiceItem::Record(record) => match **record {
+                Record::Compaction { index, .. } => Some(index),
+                _ => None,
+            },
+            ServiceItem::Packet(_) => None,
+        })
+        .collect::<BTreeSet<_>>()
+        .len()
 }
 
-/// Starts a single node on which one limit has another value.
+/// Starts a single node with one limit overridden.
 fn single_node_with(limit: Limit, value: usize) -> Cluster<LinKv> {
     let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
     let limits = Limits::new(|other| if other == limit { value } else { usize::MAX });
@@ -310,19 +315,19 @@ fn log_is_compacted_when_it_exceeds_the_state_by_half() {
     // Twenty keys are created, and then overwritten.
     for (keys, snapshots) in [(0..20, 0), (0..9, 0), (9..12, 1), (12..18, 1), (0..4, 2)] {
         for key in keys.clone() {
-            assert_eq!(cluster.ask(0, &write_of(key, 10_000)), WRITTEN);
+            assert_eq!(cluster.ask(0, &sized_write(key, 10_000)), WRITTEN);
         }
         assert_eq!(count_snapshots(&cluster), snapshots, "{keys:?}");
     }
 }
 
 #[test]
-fn log_of_a_small_state_is_compacted_after_enough_bytes_or_commands() {
+fn small_state_is_compacted_after_enough_bytes_or_commands() {
     for (length, writes) in [(120_000, 10), (1, 1024)] {
         let mut cluster = Cluster::<LinKv>::start(1, Vec::new());
-        (1..writes).for_each(|_| drop(cluster.ask(0, &write_of(1, length))));
+        (1..writes).for_each(|_| drop(cluster.ask(0, &sized_write(1, length))));
         assert_eq!(count_snapshots(&cluster), 0, "{length}");
-        cluster.ask(0, &write_of(1, length));
+        cluster.ask(0, &sized_write(1, length));
         assert_eq!(count_snapshots(&cluster), 1, "{length}");
     }
 }
@@ -331,7 +336,7 @@ fn log_of_a_small_state_is_compacted_after_enough_bytes_or_commands() {
 #[test]
 fn reads_of_a_large_value_bring_compaction_forward() {
     let mut cluster = single_node_with(Limit::CompactionBytes, 10_000);
-    cluster.ask(0, &write_of(1, 64_000));
+    cluster.ask(0, &sized_write(1, 64_000));
     (0..100).for_each(|_| drop(cluster.ask(0, READ)));
     assert_eq!(count_snapshots(&cluster), 0);
     (0..20).for_each(|_| drop(cluster.ask(0, READ)));
@@ -353,18 +358,18 @@ fn only_requests_that_still_wait_count_against_the_limit() {
     cluster.deliver_all();
     cluster.away.clear();
     for _ in 0..20 {
-        cluster.submit(5, &write_of(1, 4000));
+        cluster.submit(5, &sized_write(1, 4000));
         assert_eq!(cluster.wait(10), WRITTEN);
     }
-    (0..3).for_each(|_| cluster.submit(5, &write_of(1, 4000)));
+    (0..3).for_each(|_| cluster.submit(5, &sized_write(1, 4000)));
     let refusal = cluster.request(5, READ).expect_err("too much waits");
     assert!(refusal.text.starts_with("4 requests"), "{refusal:?}");
 }
 
-/// A line may have 16 MiB, and several items share it.
+/// Several items share a line of at most 16 MiB.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn long_state_and_the_longest_commands_of_all_nodes_travel_in_short_items() {
+fn large_state_and_commands_are_split_into_small_items() {
     let mut cluster = Cluster::<LinKv>::start(25, Vec::new());
     let value = "x".repeat(MAX_COMMAND - 10);
     let write = |key: usize| format!(r#""type":"write","key":{key},"value":"{value}""#);
