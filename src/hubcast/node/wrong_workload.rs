@@ -4,7 +4,7 @@
 //! is a common mistake. Several workloads share `read`, `add` and `txn`; their fields tell them
 //! apart.
 
-use super::Node;
+use super::Core;
 use crate::item::Name;
 use crate::json::Json;
 use crate::message::{ErrorCode, Fields, Message, Refusal};
@@ -18,7 +18,7 @@ use crate::workload::log::Log;
 use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
 
-impl<W: Workload> Node<W> {
+impl<W: Workload> Core<W> {
     /// Rejects a `read` of a key in a workload without keys, which would otherwise succeed.
     pub(super) fn reject_foreign_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
         let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();
@@ -31,7 +31,7 @@ impl<W: Workload> Node<W> {
         Ok(())
     }
 
-    /// Names the `--workload` that a rejected request needs, if it is not this node's.
+    /// Names the `--workload` that a rejected request needs, unless the node already runs it.
     pub(super) fn add_workload_hint(&self, message: &Message<'_>, refusal: &mut Refusal) {
         let names = match self.intended_workloads(message).as_slice() {
             [] => return,
@@ -51,8 +51,11 @@ impl<W: Workload> Node<W> {
         if accepts(own) || request_types(own) != W::REQUESTS {
             return Vec::new();
         }
-        let intended = Name::ALL.into_iter().filter(|(_, name)| accepts(*name));
-        intended.map(|(text, _)| text).collect()
+        Name::ALL
+            .into_iter()
+            .filter(|(_, name)| accepts(*name))
+            .map(|(text, _)| text)
+            .collect()
     }
 }
 
@@ -75,8 +78,9 @@ fn request_types(workload: Name) -> &'static [&'static str] {
 fn fits(workload: Name, kind: &str, body: Fields<'_>) -> bool {
     let has = |field| body.get(field).is_some();
     let has_operation = |wanted: &str| {
-        let operations = body.get("txn").and_then(Json::as_array).unwrap_or_default();
-        operations
+        body.get("txn")
+            .and_then(Json::as_array)
+            .unwrap_or_default()
             .iter()
             .filter_map(|operation| operation.as_array()?.first()?.as_str())
             .any(|name| name == wanted)
