@@ -69,13 +69,10 @@ impl<I: Item> Link<I> {
         self.outgoing.clear();
         self.retry_at = None;
         self.timeouts = 0;
-        self.is_probe_due = false;
-        self.is_pinging = false;
-        self.asked_at = None;
+        self.prober.stop();
         self.grace_until = None;
         self.sync_bytes = 0;
         self.owes_digest = false;
-        self.watch_at = None;
         self.sync_request = None;
         self.is_digest_due = false;
         self.sync_end = None;
@@ -95,18 +92,7 @@ impl<I: Item> Link<I> {
         self.stop_sending();
         self.sync_request = Some(SyncRequest::Digest);
         self.timeouts = UNREACHABLE_TIMEOUTS;
-        self.is_probe_due = true;
-    }
-
-    /// Sends a probe to find out soon whether the neighbour is still reachable.
-    pub fn ping(&mut self) {
-        // There is a reason to hurry now, even if a routine ping is in flight.
-        self.is_watch_ping = false;
-        if !self.is_suspect() && !self.is_pinging {
-            self.is_pinging = true;
-            self.asked_at = None;
-            self.is_probe_due = true;
-        }
+        self.prober.is_due = true;
     }
 
     /// Replaces the round-trip estimate by that of another link. The samples of this link then
@@ -234,16 +220,12 @@ impl<I: Item> Link<I> {
             self.window = Window::default();
             self.incoming = Incoming::default();
             self.announced_until = None;
-            self.items_since_ack = 0;
-            self.ack_at = None;
-            self.is_ack_due = false;
-            // The old timestamp belongs to the clock of the earlier incarnation.
-            self.arrived_at = None;
-            self.echo = None;
+            // This also drops the timestamp, which came from the old incarnation's clock.
+            self.ack = PendingAck::default();
         }
         self.peer_epoch = epoch;
         // The ack shows the neighbour the present epoch of this node.
-        self.is_ack_due |= had_earlier_incarnation;
+        self.ack.is_due |= had_earlier_incarnation;
         SegmentEffects {
             former_life: had_earlier_incarnation,
             restarted: has_restarted,
@@ -258,8 +240,7 @@ impl<I: Item> Link<I> {
         self.owes_digest = false;
         let is_request = self.sync_request.is_some();
         if is_request {
-            self.probed_at = Some(now);
-            self.asked_at = None;
+            self.prober.record_sync_request(now);
             self.grace_until = None;
             self.retry_at = Some(now + self.timeout());
         }

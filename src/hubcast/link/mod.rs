@@ -124,6 +124,7 @@
 mod anti_entropy;
 mod incoming;
 mod outgoing;
+mod prober;
 mod retransmission;
 mod round_trip;
 mod segment;
@@ -142,6 +143,7 @@ use incoming::Incoming;
 pub use incoming::Range;
 use outgoing::Outgoing;
 pub(crate) use outgoing::size;
+use prober::Prober;
 pub use retransmission::ResendCause;
 pub use round_trip::{INITIAL_ROUND_TRIP, RoundTrip};
 pub use segment::Segment;
@@ -193,12 +195,6 @@ const MAX_ANNOUNCED: Duration = Duration::from_secs(128);
 /// Unit: deltas. A link that loses one message in a hundred repeats half of the time, and a link
 /// with a single loss soon stops.
 const REDUNDANT_DELTAS: u32 = 64;
-
-/// How often the time between two pings of a watch doubles.
-///
-/// Unit: steps. With the default promise and a round trip of 200 ms, the first ping follows after
-/// 5 s, and the longest time is 77 s.
-const MAX_WATCH_DOUBLINGS: u32 = 4;
 
 /// The highest valid epoch.
 ///
@@ -319,25 +315,9 @@ pub struct Link<I> {
     grace_until: Option<Instant>,
     /// Until when large messages on other links may delay the answer.
     congested_until: Instant,
-    /// Whether the next segment asks for an immediate answer.
-    is_probe_due: bool,
-    /// Whether this node checks if the neighbour is reachable, and has no answer yet.
-    is_pinging: bool,
-    /// When the last probe or sync request was sent.
-    probed_at: Option<Instant>,
-    /// When the first probe since the last answer or sync request was sent.
-    asked_at: Option<Instant>,
-    /// When this node pings the neighbour over which it [watches](Link::watch).
-    watch_at: Option<Instant>,
-    /// The number of these pings since the watch began.
-    watch_pings: u32,
-    /// Whether the present ping is one of them. There is no hurry, and the ping or its answer may be
-    /// lost. So only two timeouts show that the neighbour does not answer.
-    is_watch_ping: bool,
+    prober: Prober,
     /// Why the link has last sent items again.
     resend_cause: ResendCause,
-    /// Why the link will send the next probe.
-    probe_cause: ResendCause,
     /// How many more deltas repeat the items in flight, because of a recent loss.
     redundant_deltas: u32,
     round_trip: RoundTrip,
@@ -350,21 +330,27 @@ pub struct Link<I> {
     incoming: Incoming,
     /// Until when a large segment that the neighbour has announced may be in transit.
     announced_until: Option<Instant>,
-    /// When the last segment with items or a timestamp arrived.
-    arrived_at: Option<Instant>,
-    /// The timestamp of that segment, until it is sent back.
-    echo: Option<u64>,
-    /// The number of items that have arrived since the last ack was sent.
-    items_since_ack: u64,
-    /// When an ack is sent alone, unless another segment is sent before.
-    ack_at: Option<Instant>,
-    /// Whether an ack is to be sent now.
-    is_ack_due: bool,
+    ack: PendingAck,
     /// Whether an ack that is sent alone asks for an answer, to measure the round trip. A node that
     /// only receives items has no other chance, and could not tell a dead neighbour from a slow one.
     is_echo_wanted: bool,
 
     stats: LinkStats,
+}
+
+/// The ack that a link owes its neighbour. Any outgoing segment carries it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+struct PendingAck {
+    /// Items received since the last ack.
+    new_items: u64,
+    /// When the ack delay ends.
+    deadline: Option<Instant>,
+    /// Whether to send the ack now.
+    is_due: bool,
+    /// When the last segment with items or a timestamp arrived.
+    arrived_at: Option<Instant>,
+    /// That segment's timestamp, until it is echoed.
+    echo: Option<u64>,
 }
 
 impl<I: Item> Link<I> {
@@ -388,26 +374,15 @@ impl<I: Item> Link<I> {
             timeouts: 0,
             grace_until: None,
             congested_until: Instant::ZERO,
-            is_probe_due: false,
-            is_pinging: false,
-            probed_at: None,
-            asked_at: None,
-            watch_at: None,
-            watch_pings: 0,
-            is_watch_ping: false,
+            prober: Prober::default(),
             resend_cause: ResendCause::default(),
-            probe_cause: ResendCause::default(),
             redundant_deltas: 0,
             round_trip: RoundTrip::default(),
             measured_at: None,
             timed_out_at: None,
             incoming: Incoming::default(),
             announced_until: None,
-            arrived_at: None,
-            echo: None,
-            items_since_ack: 0,
-            ack_at: None,
-            is_ack_due: false,
+            ack: PendingAck::default(),
             is_echo_wanted: false,
             stats: LinkStats::default(),
         }
@@ -455,7 +430,7 @@ impl<I: Item> Link<I> {
         let beyond = |window, amount: usize| amount.saturating_sub(limits.get(window));
         let has_too_many_items = if !self.is_suspect() {
             limits.is_reached(Limit::QueueItems, beyond(Limit::WindowItems, queued.items))
-        } else if self.is_pinging {
+        } else if self.prober.is_pinging() {
             limits.is_reached(Limit::WindowItems, queued.items)
         } else {
             limits.is_reached(Limit::SuspectQueueItems, queued.items)
@@ -493,7 +468,7 @@ impl<I: Item> Link<I> {
     /// required for the ping of a [watch](Link::watch).
     pub fn is_unreachable(&self) -> bool {
         let is_reliable = self.round_trip.is_measured() || self.has_open_request();
-        let required = if is_reliable && !self.is_watch_ping {
+        let required = if is_reliable && !self.prober.is_watch_ping() {
             1
         } else {
             UNREACHABLE_TIMEOUTS
@@ -524,7 +499,7 @@ impl<I: Item> Link<I> {
 
     /// Whether items have arrived for which no ack was sent yet.
     pub fn has_new_items(&self) -> bool {
-        self.items_since_ack > 0
+        self.ack.new_items > 0
     }
 
     /// Whether a segment has arrived from the neighbour since this node's last restart.
@@ -544,7 +519,7 @@ impl<I: Item> Link<I> {
 
     /// Why the link will send the next probe.
     pub fn probe_cause(&self) -> ResendCause {
-        self.probe_cause
+        self.prober.cause
     }
 
     /// The estimate of the round trip.
@@ -597,11 +572,10 @@ impl<I: Item> Link<I> {
 
         let is_sync_answered =
             segment.digest && self.handle_digest(segment, addressee, &mut effects);
-        // The echo of a probe, or of a later segment, proves that the neighbour has received it.
         let echo = segment.echo.map(Instant::from_micros);
-        let is_probe_answered = is_current && self.asked_at.is_some() && echo >= self.asked_at;
+        let is_probe_answered = is_current && self.prober.is_acked_by(echo);
         let has_progress = is_sync_answered || has_new_ack || has_new_items;
-        if is_probe_answered && self.is_syncing() && !has_progress && !self.is_pinging {
+        if is_probe_answered && self.is_syncing() && !has_progress && !self.prober.is_pinging() {
             // The announced items are not coming. Their end may be that of a late digest.
             self.open_request(SyncRequest::StreamEnd);
         }
@@ -610,7 +584,7 @@ impl<I: Item> Link<I> {
         let is_answer = if is_sync_answered || self.sync_request.is_some() {
             // Only a digest answers a sync request. An answered probe makes it go out again.
             is_sync_answered || is_sync_resumed
-        } else if self.is_pinging {
+        } else if self.prober.is_pinging() {
             // A neighbour that receives nothing may still send items, so they prove nothing.
             has_new_ack || is_probe_answered
         } else if self.outgoing.flights.is_empty() {
@@ -635,7 +609,7 @@ impl<I: Item> Link<I> {
         if epoch < peer {
             // The sender may be a new incarnation whose clock was set back. Only the ack shows it
             // the higher epoch.
-            self.is_ack_due = true;
+            self.ack.is_due = true;
             return Err(LinkError::FromThePast { epoch, peer });
         }
         let (ack, nxt) = (segment.ack, self.outgoing.nxt());
@@ -669,8 +643,8 @@ impl<I: Item> Link<I> {
             self.incoming.insert(start, end, report_at)
         };
         if segment.ts.is_some() || !segment.items.is_empty() {
-            self.arrived_at = Some(now);
-            self.echo = segment.ts;
+            self.ack.arrived_at = Some(now);
+            self.ack.echo = segment.ts;
         }
         self.stats.duplicates += u64::from(new_items == 0 && !segment.items.is_empty());
 
@@ -680,32 +654,29 @@ impl<I: Item> Link<I> {
             self.announced_until = Some(now + Duration::from_millis(millis).min(MAX_ANNOUNCED));
         }
 
-        self.items_since_ack += new_items;
+        self.ack.new_items += new_items;
         if new_items > 0 {
-            self.ack_at.get_or_insert(now + self.ack_delay);
+            self.ack.deadline.get_or_insert(now + self.ack_delay);
         }
         // A sender that has filled a segment may wait for room in its window.
         let full = [Limit::SegmentItems, Limit::WindowItems].map(|limit| self.limits.get(limit));
-        let is_segment_full = self.items_since_ack >= full[0].min(full[1]) as u64;
+        let is_segment_full = self.ack.new_items >= full[0].min(full[1]) as u64;
         // The answer to a digest is a digest, not an ack. Until it is sent, an ack for an empty
         // probe would tell the neighbour that its digest was lost.
         let is_about_digest = segment.digest || self.owes_digest && segment.items.is_empty();
         let is_probe = segment.probe && !is_about_digest;
-        self.is_ack_due |= is_segment_full || is_probe || has_closed_hole;
+        self.ack.is_due |= is_segment_full || is_probe || has_closed_hole;
         new_items
     }
 
     /// Handles all timers that have expired at `now`.
     pub fn handle_timeout(&mut self, now: Instant) {
-        let is_ack_delayed = self.ack_at.take_if(|at| *at <= now).is_some();
-        self.is_ack_due |= is_ack_delayed || self.is_report_due(now);
+        let is_ack_delayed = self.ack.deadline.take_if(|at| *at <= now).is_some();
+        self.ack.is_due |= is_ack_delayed || self.is_report_due(now);
         self.is_echo_wanted |= is_ack_delayed && !self.round_trip.is_measured();
-        if self.watch_at.take_if(|at| *at <= now).is_some() {
-            self.watch_pings += 1;
-            let is_routine = !self.is_awaiting_answer();
-            self.ping();
-            self.is_watch_ping = is_routine;
-        }
+        let is_routine = !self.is_awaiting_answer();
+        self.prober
+            .handle_timeout(now, self.is_suspect(), is_routine);
         if self.retry_at.take_if(|at| *at <= now).is_some() {
             self.handle_silence(now);
         }
@@ -720,7 +691,8 @@ impl<I: Item> Link<I> {
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
         let report_at = self.incoming.next_report();
-        let timers = [self.ack_at, self.retry_at, self.watch_at, report_at];
+        let watch_at = self.prober.poll_timeout();
+        let timers = [self.ack.deadline, self.retry_at, watch_at, report_at];
         timers.into_iter().flatten().min()
     }
 
@@ -748,14 +720,10 @@ impl<I: Item> Link<I> {
     fn next_segment(&mut self, now: Instant, may_send_digest: bool) -> Option<Segment<I>> {
         if self.is_digest_due && may_send_digest {
             // A sync request asks for an immediate answer as well, so it replaces a probe.
-            self.is_probe_due &= self.sync_request.is_none();
-            if self.is_probe_due
-                && self.is_pinging
-                && !self.is_suspect()
-                && self.grace_until.is_none()
-            {
+            self.prober.is_due &= self.sync_request.is_none();
+            if !self.is_suspect() && self.grace_until.is_none() {
                 // The neighbour has just asked for this digest, so it needs no ping.
-                (self.is_probe_due, self.is_pinging, self.is_watch_ping) = (false, false, false);
+                self.prober.cancel_ping();
             }
             return Some(self.digest_segment(now));
         }
@@ -763,12 +731,12 @@ impl<I: Item> Link<I> {
         let is_request_held = self.is_digest_due
             && self.sync_request.is_some()
             && self.timeouts < UNREACHABLE_TIMEOUTS;
-        let needs_probe = std::mem::take(&mut self.is_probe_due) && !is_request_held;
+        let needs_probe = std::mem::take(&mut self.prober.is_due) && !is_request_held;
         if needs_probe && (self.is_awaiting_answer() || self.unacked() > 0) {
             return Some(self.probe_segment(now));
         }
         let delta = self.next_delta(now);
-        if delta.is_none() && self.is_ack_due {
+        if delta.is_none() && self.ack.is_due {
             let is_question = std::mem::take(&mut self.is_echo_wanted);
             // No timer waits for the answer, so a slow one is no false alarm.
             return Some(Segment {
@@ -870,11 +838,11 @@ impl<I: Item> Link<I> {
         let missing = self
             .incoming
             .report_holes(now, self.round_trip.longest(), &self.limits);
-        self.ack_at = None;
-        self.items_since_ack = 0;
+        self.ack.deadline = None;
+        self.ack.new_items = 0;
         // If there are more holes than one segment can report, the next segment follows at once.
-        self.is_ack_due = self.is_report_due(now);
-        let held = self.arrived_at.map_or(Duration::ZERO, |at| now - at);
+        self.ack.is_due = self.is_report_due(now);
+        let held = self.ack.arrived_at.map_or(Duration::ZERO, |at| now - at);
         Segment {
             epoch: self.epoch,
             peer: self.peer_epoch,
@@ -883,7 +851,7 @@ impl<I: Item> Link<I> {
             ts: (count > 0).then(|| now.as_micros()),
             items: self.outgoing.items(start, count),
             ack: self.received(),
-            echo: self.echo.take(),
+            echo: self.ack.echo.take(),
             held: held.as_millis() as u64,
             waited: 0,
             next: None,

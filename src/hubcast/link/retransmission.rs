@@ -57,16 +57,14 @@ impl<I: Item> Link<I> {
     /// answers (RFC 6298, 5.2 and 5.3). Returns whether the link was suspect.
     pub(super) fn handle_answer(&mut self, now: Instant) -> bool {
         let was_suspect = std::mem::take(&mut self.timeouts) > 0;
-        self.is_pinging = false;
-        self.is_watch_ping = false;
-        self.asked_at = None;
+        self.prober.handle_reply();
         self.grace_until = None;
         if !self.needs_sync() {
             self.sync_bytes = 0;
         }
         if was_suspect {
             // All waiting items are sent now, so no probe is needed.
-            self.is_probe_due = false;
+            self.prober.is_due = false;
             self.release();
         }
         self.retry_at = self.is_awaiting_answer().then(|| now + self.timeout());
@@ -77,7 +75,7 @@ impl<I: Item> Link<I> {
     /// its grace period lasts.
     pub(super) fn handle_silence(&mut self, now: Instant) {
         if !self.is_suspect() {
-            self.probe_cause = ResendCause::Timeout;
+            self.prober.cause = ResendCause::Timeout;
             let until = self.congested_until.max(now + self.grace_period());
             self.grace_until.get_or_insert(until);
             self.grace_until = self.grace_until.max(self.announced_until);
@@ -86,7 +84,7 @@ impl<I: Item> Link<I> {
             self.timeouts = self.timeouts.saturating_add(1);
             self.timed_out_at = Some(now);
         }
-        self.is_probe_due = true;
+        self.prober.is_due = true;
     }
 
     /// Allows for an exchange of digests of this many bytes on another link, which may share this
@@ -125,7 +123,7 @@ impl<I: Item> Link<I> {
     /// Whether this node awaits an immediate answer, without an ack delay: to a ping or to a sync
     /// request.
     pub(crate) fn has_open_request(&self) -> bool {
-        self.sync_request.is_some() || self.is_pinging
+        self.sync_request.is_some() || self.prober.is_pinging()
     }
 
     /// Since when this node awaits the present answer: when it sent the last probe or sync request,
@@ -133,7 +131,7 @@ impl<I: Item> Link<I> {
     pub fn awaiting_since(&self) -> Option<Instant> {
         self.in_flight_since()
             .filter(|_| !self.has_open_request())
-            .or(self.probed_at)
+            .or(self.prober.sent_at)
     }
 
     /// When the oldest items in flight were last sent.
@@ -168,7 +166,7 @@ impl<I: Item> Link<I> {
         self.round_trip.sample(now - start, was_suspect);
         if !self.round_trip.is_measured() {
             // The sample was implausible. Another one shows whether the network is that slow.
-            self.is_ack_due = true;
+            self.ack.is_due = true;
             self.is_echo_wanted = true;
         }
         if !was_measured && !self.has_open_request() {
@@ -286,17 +284,17 @@ impl<I: Item> Link<I> {
         if !self.is_suspect() {
             return;
         }
-        let earliest = self.probed_at.map_or(now, |at| at + self.loss_delay());
+        let earliest = self.prober.sent_at.map_or(now, |at| at + self.loss_delay());
         if earliest > now {
             // The last probe may have been lost just before the network recovered, and no other
             // sign may follow. So this probe is postponed, not omitted.
             if self.retry_at.is_none_or(|at| at > earliest) {
                 self.retry_at = Some(earliest);
-                self.probe_cause = cause;
+                self.prober.cause = cause;
             }
         } else {
-            self.is_probe_due = true;
-            self.probe_cause = cause;
+            self.prober.is_due = true;
+            self.prober.cause = cause;
         }
     }
 
@@ -305,64 +303,26 @@ impl<I: Item> Link<I> {
         self.unacked() == 0 && !self.is_suspect() && !self.needs_digest()
     }
 
-    /// How long this node waits for a segment that ends its watch, before it pings the neighbour.
-    ///
-    /// The neighbour waits for delayed acks of others, and delays its own ack then. The time doubles
-    /// with each ping, since one of the others may be down for good.
-    pub(super) fn watch_delay(&self) -> Duration {
-        let delay = 3 * (self.round_trip.longest() + self.ack_delay);
-        delay * (1 << self.watch_pings.min(MAX_WATCH_DOUBLINGS))
-    }
-
-    /// Watches over the neighbour after a segment from it, if it `has_reason` to, or ends that. While
-    /// this node watches, it pings the neighbour after a time without any segment.
-    pub fn watch(&mut self, now: Instant, segment: &Segment<I>, has_reason: bool) {
-        if has_reason {
-            self.watch_at = Some(now + self.watch_delay());
-        } else if segment.ack >= self.outgoing.una {
-            // A late segment, from before the last ack, does not end the watch.
-            self.end_watch();
-        }
-    }
-
-    /// Stops watching over the neighbour without waiting for a segment from it.
-    pub fn end_watch(&mut self) {
-        (self.watch_at, self.watch_pings) = (None, 0);
-    }
-
-    /// Begins to watch over the neighbour without a segment from it, unless this node does already.
-    pub fn begin_watch(&mut self, now: Instant) {
-        let ping_at = now + self.watch_delay();
-        self.watch_at.get_or_insert(ping_at);
-    }
-
-    /// Whether this node watches over the neighbour. That includes the time during which a ping of
-    /// the watch awaits its answer.
-    pub fn is_watching(&self) -> bool {
-        self.watch_at.is_some() || self.watch_pings > 0 && self.is_pinging
-    }
-
     /// Sends an ack after the ack delay, unless another segment is sent before.
     pub fn ack_soon(&mut self, now: Instant) {
-        self.ack_at.get_or_insert(now + self.ack_delay);
+        self.ack.deadline.get_or_insert(now + self.ack_delay);
     }
 
     /// Sends an ack without the ack delay. The ack is sent alone if there are no items to send.
     pub fn ack_immediately(&mut self) {
-        self.is_ack_due = true;
+        self.ack.is_due = true;
     }
 
     /// Sends the waiting items before their batch departs, and asks for an immediate ack.
     pub fn elicit_ack(&mut self) {
-        self.is_probe_due = true;
+        self.prober.is_due = true;
     }
 
     /// Creates a probe: a segment that asks for an immediate ack. It repeats the items in flight,
     /// lost or not, if they are few. Otherwise it is empty, and the reply shows what was lost.
     pub(super) fn probe_segment(&mut self, now: Instant) -> Segment<I> {
-        self.probed_at = Some(now);
-        self.asked_at.get_or_insert(now);
-        self.resend_cause = std::mem::take(&mut self.probe_cause);
+        self.prober.record_probe(now);
+        self.resend_cause = std::mem::take(&mut self.prober.cause);
         self.retry_at = Some(match self.grace_until {
             Some(until) if until > now => until.min(now + self.ack_delay),
             _ => now + self.timeout(),
@@ -403,7 +363,7 @@ impl<I: Item> Link<I> {
     /// delay. A ping or a sync request asks for an immediate answer, without an ack delay. The
     /// timeout doubles each time (RFC 6298, 5.5), up to [`BACKOFF_CAP`].
     pub(super) fn timeout(&self) -> Duration {
-        let timeout = if self.is_pinging && !self.round_trip.is_measured() {
+        let timeout = if self.prober.is_pinging() && !self.round_trip.is_measured() {
             // In a network that can keep the promise, the answer arrives within that time.
             super::within(self.ack_delay).max(self.loss_delay())
         } else if self.has_open_request() {

@@ -92,8 +92,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "acks are not delayed",
         file: "src/hubcast/link/mod.rs",
-        right: "self.ack_at.get_or_insert(now + self.ack_delay);",
-        wrong: "self.ack_at.get_or_insert(now);",
+        right: "self.ack.deadline.get_or_insert(now + self.ack_delay);",
+        wrong: "self.ack.deadline.get_or_insert(now);",
     },
     Patch {
         mistake: "the delay of an ack counts as round trip",
@@ -253,9 +253,9 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         mistake: "any message from a silent hub counts as its answer",
-        file: "src/hubcast/link/mod.rs",
-        right: "let is_probe_answered = is_current && self.asked_at.is_some() && echo >= self.asked_at;",
-        wrong: "let is_probe_answered = is_current && self.asked_at.is_some() && (echo.is_none() || echo.is_some());",
+        file: "src/hubcast/link/prober.rs",
+        right: "echo >= self.asked_at",
+        wrong: "(echo.is_none() || echo.is_some())",
     },
     Patch {
         mistake: "batches are not longer after a partition",

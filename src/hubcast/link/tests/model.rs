@@ -209,7 +209,7 @@ impl End {
             }
             Event::ElicitAck => self.link.elicit_ack(),
             Event::Depart => self.link.release(),
-            Event::SendAck => self.link.ack_at = Some(NOW),
+            Event::SendAck => self.link.ack.deadline = Some(NOW),
             Event::ReportHoles => self.link.incoming.reset_reports(NOW),
             Event::Timeout => self.link.retry_at = Some(NOW),
             Event::Greet => self.greet(),
@@ -319,16 +319,16 @@ impl End {
         link.stats = LinkStats::default();
         link.round_trip = RoundTrip::default();
         link.resend_cause = ResendCause::default();
-        link.probe_cause = ResendCause::default();
+        link.prober.cause = ResendCause::default();
         if link.redundant_deltas > 0 {
             link.redundant_deltas = REDUNDANT_DELTAS;
         }
         // More timeouts than this change nothing but the backoff.
         link.timeouts = link.timeouts.min(UNREACHABLE_TIMEOUTS);
-        link.items_since_ack = 0;
-        link.arrived_at = None;
+        link.ack.new_items = 0;
+        link.ack.arrived_at = None;
         (link.measured_at, link.timed_out_at) = (None, None);
-        link.probed_at = Some(NOW);
+        link.prober.sent_at = Some(NOW);
         link.window = Window::default();
         link.grace_until = None;
         link.sync_bytes = 0;
@@ -339,7 +339,7 @@ impl End {
             let is_large = link.limits.is_exceeded(Limit::RedundantBytes, flight.load);
             flight.load = if is_large { 1 << 10 } else { 0 };
         }
-        link.ack_at = link.ack_at.map(|_| LATER);
+        link.ack.deadline = link.ack.deadline.map(|_| LATER);
         link.retry_at = link.retry_at.map(|_| LATER);
         link.incoming.reset_reports(LATER);
     }
@@ -351,7 +351,7 @@ impl End {
             flight.sent_at = Instant::ZERO;
         }
         if count > 0 {
-            self.link.probed_at = None;
+            self.link.prober.sent_at = None;
         }
     }
 
@@ -369,7 +369,7 @@ impl End {
         let timers = [
             (has_waiting_items, Event::Depart),
             (link.incoming.next_report().is_some(), Event::ReportHoles),
-            (link.ack_at.is_some(), Event::SendAck),
+            (link.ack.deadline.is_some(), Event::SendAck),
             (self.is_greeting_due, Event::Greet),
             (link.retry_at.is_some(), Event::Timeout),
         ];

@@ -1,0 +1,141 @@
+//! Probes: segments that request an immediate reply.
+//!
+//! A link probes after a [timeout](super::retransmission). A *ping* is a probe that checks whether
+//! a healthy neighbour is still reachable, and a *watch* pings the neighbour whenever it goes quiet.
+
+use super::*;
+
+/// How many times the interval between watch pings doubles. With the default latency target and a
+/// 200 ms round trip, it grows from 5 s to 77 s.
+const MAX_WATCH_DOUBLINGS: u32 = 4;
+
+/// Tracks when a link should probe, and which probes are unanswered.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Prober {
+    /// Whether the next segment is a probe.
+    pub is_due: bool,
+    /// The reason for the next probe.
+    pub cause: ResendCause,
+    /// When the last probe or sync request was sent.
+    pub sent_at: Option<Instant>,
+    /// When the first probe since the last reply or sync request was sent.
+    asked_at: Option<Instant>,
+    /// Whether a ping is due or unanswered.
+    is_pinging: bool,
+    /// Whether that ping is a routine watch ping. It is not urgent, and it or its reply may be
+    /// dropped, so it takes two timeouts to make the neighbour unreachable.
+    is_watch_ping: bool,
+    /// When the next watch ping is due.
+    watch_at: Option<Instant>,
+    /// Pings sent since the watch started.
+    watch_pings: u32,
+}
+
+impl Prober {
+    pub fn is_pinging(&self) -> bool {
+        self.is_pinging
+    }
+
+    pub fn is_watch_ping(&self) -> bool {
+        self.is_watch_ping
+    }
+
+    fn ping(&mut self, is_suspect: bool) {
+        // This ping is urgent, even if a routine one is in flight.
+        self.is_watch_ping = false;
+        if !is_suspect && !self.is_pinging {
+            self.is_pinging = true;
+            self.asked_at = None;
+            self.is_due = true;
+        }
+    }
+
+    /// Cancels a ping that has not been sent yet.
+    pub fn cancel_ping(&mut self) {
+        if self.is_due && self.is_pinging {
+            (self.is_due, self.is_pinging, self.is_watch_ping) = (false, false, false);
+        }
+    }
+
+    pub fn record_probe(&mut self, now: Instant) {
+        self.sent_at = Some(now);
+        self.asked_at.get_or_insert(now);
+    }
+
+    pub fn record_sync_request(&mut self, now: Instant) {
+        self.sent_at = Some(now);
+        self.asked_at = None;
+    }
+
+    /// Whether `echo` proves that the neighbour received a probe, or a later segment.
+    pub fn is_acked_by(&self, echo: Option<Instant>) -> bool {
+        self.asked_at.is_some() && echo >= self.asked_at
+    }
+
+    pub fn handle_reply(&mut self) {
+        (self.is_pinging, self.is_watch_ping, self.asked_at) = (false, false, None);
+    }
+
+    /// Abandons all probes and stops the watch timer.
+    pub fn stop(&mut self) {
+        (self.is_due, self.is_pinging) = (false, false);
+        (self.asked_at, self.watch_at) = (None, None);
+    }
+
+    pub fn poll_timeout(&self) -> Option<Instant> {
+        self.watch_at
+    }
+
+    /// Pings if the watch timer has expired. The ping is routine if the link awaits no other reply.
+    pub fn handle_timeout(&mut self, now: Instant, is_suspect: bool, is_routine: bool) {
+        if self.watch_at.take_if(|at| *at <= now).is_some() {
+            self.watch_pings += 1;
+            self.ping(is_suspect);
+            self.is_watch_ping = is_routine;
+        }
+    }
+}
+
+impl<I: Item> Link<I> {
+    /// Sends a probe to check whether the neighbour is still reachable.
+    pub fn ping(&mut self) {
+        self.prober.ping(self.is_suspect());
+    }
+
+    /// How long a watched neighbour may be silent before it is pinged.
+    ///
+    /// It waits for delayed acks from other nodes and then delays its own. The time doubles with
+    /// each ping, since one of those nodes may be down for good.
+    fn watch_delay(&self) -> Duration {
+        let delay = 3 * (self.round_trip.longest() + self.ack_delay);
+        delay * (1 << self.prober.watch_pings.min(MAX_WATCH_DOUBLINGS))
+    }
+
+    /// Updates the watch after a segment from the neighbour: restarts its timer if this node
+    /// `has_reason` to watch, and otherwise ends it.
+    pub fn watch(&mut self, now: Instant, segment: &Segment<I>, has_reason: bool) {
+        if has_reason {
+            self.prober.watch_at = Some(now + self.watch_delay());
+        } else if segment.ack >= self.outgoing.una {
+            // A late segment, from before the last ack, does not end the watch.
+            self.end_watch();
+        }
+    }
+
+    /// Stops watching the neighbour.
+    pub fn end_watch(&mut self) {
+        (self.prober.watch_at, self.prober.watch_pings) = (None, 0);
+    }
+
+    /// Starts the watch timer, unless it is already running.
+    pub fn begin_watch(&mut self, now: Instant) {
+        let ping_at = now + self.watch_delay();
+        self.prober.watch_at.get_or_insert(ping_at);
+    }
+
+    /// Whether this node is watching the neighbour, or awaiting the reply to a watch ping.
+    pub fn is_watching(&self) -> bool {
+        let prober = &self.prober;
+        prober.watch_at.is_some() || prober.watch_pings > 0 && prober.is_pinging
+    }
+}
