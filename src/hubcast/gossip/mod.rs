@@ -17,7 +17,8 @@
 //!
 //! Some items skip the schedule:
 //!
-//! - An item addressed to a single node, or on its way to the node that needs it first ([`Route`]).
+//! - An item addressed to a single node, or on its way to the node that needs it first
+//!   ([`Route`], `routes.rs`).
 //! - The root's first item, whose ack measures the network.
 //! - All items for a suspect neighbour that has just responded, or for one that requests a digest.
 //!
@@ -53,6 +54,7 @@ mod catch_up;
 mod handover;
 mod neighbours;
 mod recovery;
+mod routes;
 #[cfg(test)]
 mod tests;
 pub mod timetable;
@@ -66,8 +68,8 @@ use crate::event::{Event, Events, SyncCause};
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Came;
 use crate::item::{Item, Route};
-use crate::limits::{Limit, Limits};
-use crate::link::{self, Link, LinkError, Segment};
+use crate::limits::Limits;
+use crate::link::{Link, LinkError, Segment};
 use crate::time::Instant;
 use backup_hub::{BackupHubs, BackupLink, LinkKind};
 use batches::Batches;
@@ -209,28 +211,15 @@ impl<I: Item> Gossip<I> {
         first.map(|&index| self.neighbours[index].id.as_str())
     }
 
-    /// Sends a new item to the neighbours on its [route](Item::route): usually to all except the
-    /// one that it came from.
+    /// Sends a new item along its [route](Item::route): usually to every neighbour except the one
+    /// it came from.
     ///
-    /// `delivery` is how the item has reached this node, or `None` if this node has just made it.
-    /// On most links the item waits for its batch to depart.
+    /// `delivery` is `None` if this node created the item.
     pub fn spread(&mut self, now: Instant, item: &I, delivery: Option<Delivery>) {
-        let route = match (item.route(), delivery) {
-            // Such an item comes from a child or a backup hub only if this node's parent is not
-            // supplying it, and so may lack it too.
-            (Route::Down(_), Some(Delivery { from, .. })) if !self.is_parent(from) => Route::All,
-            (route, _) => route,
-        };
-        self.spread_on_route(now, item, route, delivery);
+        self.spread_on_route(now, item, item.route(), delivery);
     }
 
-    /// Whether this neighbour is the parent in the tree.
-    fn is_parent(&self, index: usize) -> bool {
-        self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
-    }
-
-    /// As [`spread`](Gossip::spread), on this route instead of the item's own.
-    #[allow(deprecated)]
+    /// Like [`spread`](Gossip::spread), but overrides the item's route.
     pub(crate) fn spread_on_route(
         &mut self,
         now: Instant,
@@ -238,84 +227,76 @@ impl<I: Item> Gossip<I> {
         route: Route,
         delivery: Option<Delivery>,
     ) {
-        let from = delivery.map(|delivery| delivery.from);
-        let delivery = delivery.unwrap_or_default();
-        let is_from_parent = from.is_some_and(|index| self.neighbours[index].is_parent);
-        let child_on_path = match route {
-            Route::To(node) => return self.forward(now, item, node, from),
-            Route::First(node) | Route::Down(node) => self.neighbours.child_towards(node),
-            _ => None,
-        };
-        let mut waiting_child = None;
+        match route {
+            Route::All => self.spread_to_all(now, item, delivery),
+            _ => self.spread_to_some(now, item, route, delivery),
+        }
+    }
+
+    /// Queues an item, such as a broadcast value, for all neighbours, and schedules its flush.
+    fn spread_to_all(&mut self, now: Instant, item: &I, delivery: Option<Delivery>) {
+        let mut first_child = None;
         for index in self.neighbours.indices() {
-            let neighbour = &mut self.neighbours[index];
-            let is_on_route = neighbour.is_on_route(route);
-            if Some(index) == from || !is_on_route || !neighbour.link.push(item.clone()) {
+            if !self.enqueue(index, item, delivery) {
                 continue;
             }
-            if neighbour.link.unacked() == 1 {
-                self.watch.mark_unsettled(index);
-            }
-            if neighbour.is_parent {
-                // Only the own hub announces its departures, and only while it answers.
-                let has_slots = neighbour.kind == LinkKind::Tree && !neighbour.link.is_suspect();
-                let may_wait = has_slots && route != Route::Up;
-                self.batches
-                    .add_for_parent(now, delivery.waited, may_wait, is_from_parent);
-            } else if child_on_path == Some(index) {
-                self.neighbours.touch(index).link.release();
+            if self.neighbours[index].is_parent {
+                self.batch_for_parent(now, index, delivery);
             } else {
-                waiting_child.get_or_insert(index);
+                first_child.get_or_insert(index);
             }
         }
-        let Some(child) = waiting_child else { return };
+        if let Some(child) = first_child {
+            // Items from the parent have already been batched there.
+            self.batch_for_children(now, child, delivery, self.is_from_parent(delivery));
+        }
+    }
+
+    /// Queues an item for a neighbour, unless it came from there. Returns whether it was queued.
+    fn enqueue(&mut self, index: usize, item: &I, delivery: Option<Delivery>) -> bool {
+        let neighbour = &mut self.neighbours[index];
+        let is_sender = delivery.is_some_and(|delivery| delivery.from == index);
+        let is_queued =
+            !is_sender && neighbour.accepts_items() && neighbour.link.push(item.clone());
+        if is_queued && neighbour.link.unacked() == 1 {
+            self.watch.mark_unsettled(index);
+        }
+        is_queued
+    }
+
+    fn batch_for_parent(&mut self, now: Instant, parent: usize, delivery: Option<Delivery>) {
+        let Neighbour { kind, link, .. } = &self.neighbours[parent];
+        // Only the parent in the tree announces flush times, and only while it is healthy.
+        let may_wait = *kind == LinkKind::Tree && !link.is_suspect();
+        let waited = delivery.unwrap_or_default().waited;
+        self.batches
+            .add_for_parent(now, waited, may_wait, self.is_from_parent(delivery));
+    }
+
+    fn batch_for_children(
+        &mut self,
+        now: Instant,
+        first_child: usize,
+        delivery: Option<Delivery>,
+        is_batched: bool,
+    ) {
         if self.batches.is_before_first_item() {
-            // The very first item goes to one child at once and elicits an ack (RFC 9000, 13.2).
-            // So the root soon has a first sample of the round trip.
-            self.neighbours.touch(child).link.elicit_ack();
+            // The very first item goes to one child at once and elicits an ack (RFC 9000, 13.2),
+            // which gives the root an early round-trip sample.
+            self.neighbours.touch(first_child).link.elicit_ack();
         }
-        // A parent batches its items, except those that it sends towards one node at once.
-        let is_batched = is_from_parent && child_on_path.is_none();
-        self.batches.add_for_children(now, delivery, is_batched);
+        self.batches
+            .add_for_children(now, delivery.unwrap_or_default(), is_batched);
     }
 
-    /// Sends an item one step further towards `node`, at once. Drops it if there is no way: the
-    /// sender repeats what matters.
-    fn forward(&mut self, now: Instant, item: &I, node: usize, from: Option<usize>) {
-        let next = self
-            .neighbours
-            .next_hop(node)
-            .filter(|next| Some(*next) != from);
-        let Some(next) = next.filter(|_| node != self.neighbours.own_position()) else {
-            return;
-        };
-        let neighbour = &mut self.neighbours[next];
-        if neighbour.link.push(item.clone()) {
-            neighbour.link.release();
-            if item.checks_route() {
-                // An unreachable neighbour is soon replaced by a backup hub.
-                neighbour.link.ping();
-            }
-            if neighbour.is_parent {
-                self.batches.flush_to_parent(now);
-            }
-            self.neighbours.touch(next);
-        } else {
-            let (delayed, limits) = (&mut neighbour.delayed, &self.limits);
-            if !limits.is_reached(Limit::DelayedItems, delayed.len())
-                && !limits.is_reached(Limit::DelayedBytes, delayed.iter().map(link::size).sum())
-            {
-                delayed.push(item.clone());
-            }
-        }
+    /// Whether an item came from upstream, in the tree or on a backup link.
+    fn is_from_parent(&self, delivery: Option<Delivery>) -> bool {
+        delivery.is_some_and(|delivery| self.neighbours[delivery.from].is_parent)
     }
 
-    /// Whether a link to the node at `position` would send an item now.
-    pub(crate) fn has_working_link(&self, position: usize) -> bool {
-        self.neighbours.at(position).is_some_and(|neighbour| {
-            let Neighbour { kind, link, .. } = neighbour;
-            kind.is_open() && !link.is_suspect() && !link.needs_digest()
-        })
+    /// Whether this neighbour is the parent in the tree.
+    fn is_parent(&self, index: usize) -> bool {
+        self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
     }
 
     /// The name of the node at `position`, if there is one.

@@ -14,7 +14,7 @@ use super::backup_hub::{BackupLink, LinkKind};
 use super::tree;
 use crate::config::Config;
 use crate::event::SyncCause;
-use crate::item::{Item, Route};
+use crate::item::Item;
 use crate::limits::Limits;
 use crate::link::{self, Link};
 use crate::time::Instant;
@@ -51,16 +51,8 @@ impl<I> Neighbour<I> {
         }
     }
 
-    /// Whether an item with this route goes to this neighbour.
-    #[allow(deprecated)]
-    pub(super) fn is_on_route(&self, route: Route) -> bool {
-        match route {
-            _ if !self.kind.is_open() => false,
-            Route::All | Route::First(_) => true,
-            Route::Up => self.is_parent,
-            Route::Down(_) => !self.is_parent,
-            Route::Journal | Route::To(_) => false,
-        }
+    pub(super) fn accepts_items(&self) -> bool {
+        self.kind.is_open()
     }
 }
 

@@ -68,8 +68,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "the first item does not sample the round trip",
         file: "src/hubcast/gossip/mod.rs",
-        right: "self.neighbours.touch(child).link.elicit_ack();",
-        wrong: "let _ = child;",
+        right: "self.neighbours.touch(first_child).link.elicit_ack();",
+        wrong: "let _ = first_child;",
     },
     Patch {
         mistake: "the receiver ignores where a stream begins",
