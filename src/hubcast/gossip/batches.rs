@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::backup_hub::LinkKind;
+use super::link_kind::LinkKind;
 use super::neighbours::{Neighbour, Neighbours};
 use super::timetable::{Announcement, ChildrenSchedule, Network, ParentSchedule};
 use super::{Delivery, as_millis};

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut, Range};
 use std::time::Duration;
 
-use super::backup_hub::{BackupLink, LinkKind};
+use super::link_kind::{BackupLink, LinkKind};
 use super::tree;
 use crate::config::Config;
 use crate::event::SyncCause;
