@@ -1,28 +1,29 @@
-//! Backup hubs: how values spread while a hub does not answer.
+//! Backup hubs: how values spread while a hub is unresponsive.
 //!
-//! A node whose hub does not answer uses another node as its *backup hub*. There is no
-//! election, because all nodes search in the same order: that of the node list in `init`.
-//! *Earlier* and *later* refer to this order.
+//! A node whose parent is unresponsive uses another node as its *backup hub*. There is no election,
+//! because all nodes search in the same order: that of the node list in `init`. *Earlier* and
+//! *later* refer to this order.
 //!
-//! 1. The node probes the earlier nodes: one, then two more, then four more. The first one that
-//!    answers is its backup hub until its own hub answers again.
-//! 2. If no earlier node answers, it probes all later nodes and becomes the backup hub of those
-//!    that answer. So each part of a partitioned network has a hub.
-//! 3. A node that becomes a backup hub alerts all later nodes with a probe. Otherwise a node
-//!    with nothing to send would not notice that its hub does not answer.
-//! 4. Meanwhile the node and its own hub probe each other as [suspects](super::recovery). When the
-//!    hub answers, the node leaves its backup hub. If the backup hub stops first, it searches again.
+//! 1. The node probes the earlier nodes: one, then two more, then four more. The first to reply is
+//!    its backup hub until its parent recovers.
+//! 2. If no earlier node replies, it probes all later nodes and becomes the backup hub of those
+//!    that reply. So each part of a partitioned network has a hub.
+//! 3. A node that becomes a backup hub alerts all later nodes with a probe. Otherwise a node with
+//!    nothing to send would not notice that its parent is down.
+//! 4. Meanwhile the node and its parent probe each other as [suspects](super::recovery). When the
+//!    parent replies, the node leaves its backup hub. If the backup hub fails first, the node
+//!    searches again.
 //!
-//! One timeout shows that a hub does not answer. If its round trip was never measured, that
-//! timeout is a long guess, which a ping or the [handover](super::handover) cuts short.
+//! One timeout marks a hub as unresponsive. If its round trip was never measured, that timeout is a
+//! long guess, which a ping or the [handover](super::handover) cuts short.
 //!
-//! For example, n0 is the hub of 25 nodes and does not answer. Then n5 probes n1, after that n2
-//! and n3, then n4, and at last n6 to n24.
+//! For example, if n0, the hub of 25 nodes, is down, n5 probes n1, then n2 and n3, then n4, and
+//! finally n6 to n24.
 //!
-//! **Backup links** connect nodes that are not neighbours in the tree. A probe costs one ack, not
-//! a digest. When the other node answers the probe, the link opens. Both ends exchange digests
-//! then, as after a restart. Every segment on the link states whether its sender needs the link
-//! (`need`). The link closes when neither end needs it, or when the neighbour becomes suspect.
+//! **Backup links** connect nodes that are not neighbours in the tree. A probe costs one ack, not a
+//! digest. When the other node replies, the link opens and both ends exchange digests, as after a
+//! restart. Every segment on the link states whether its sender needs the link (`need`). The link
+//! closes when neither end needs it, or when the neighbour becomes suspect.
 //!
 //! Items travel on a backup link as on any other: to all neighbours except the one they came
 //! from. Some items arrive twice, over two routes. That is harmless, because merging is
@@ -38,18 +39,18 @@ use crate::time::Instant;
 /// This node's search for a backup hub, and its role as one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct BackupHubs {
-    /// Whether this node needs a backup hub, because its own hub does not answer.
+    /// Whether this node's parent is unreachable.
     needs_backup: bool,
     /// Whether this node is the backup hub of a later node.
     is_backup_hub: bool,
-    /// When the search for a backup hub continues; `None` if there is no search.
+    /// When to probe the next group of candidates; `None` if not searching.
     search_at: Option<Instant>,
     /// The position up to which the search has probed all nodes.
     searched: usize,
 }
 
 impl BackupHubs {
-    /// Whether this node needs a backup hub, because its own hub does not answer.
+    /// Whether this node's parent is unreachable.
     pub(super) fn needs_backup(&self) -> bool {
         self.needs_backup
     }
@@ -59,7 +60,6 @@ impl BackupHubs {
         self.is_backup_hub && self.search_at.is_some()
     }
 
-    /// When the search for a backup hub continues.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.search_at
     }
@@ -91,7 +91,7 @@ impl BackupHubs {
             // Without a backup hub, this node needs every link that it can open.
             let is_useful = needs_backup && backup_hub.is_none_or(|hub| hub == index);
             if backup.is_open() && link.is_suspect() {
-                // The neighbour does not answer, so the link is of no use to either end.
+                // The neighbour is unresponsive, so neither end can use the link.
                 backup.release();
                 backup.peer_need.suspend();
                 link.close();
@@ -107,7 +107,7 @@ impl BackupHubs {
                     link.close();
                 }
                 if was_needed {
-                    // The ack carries the end of the need to the neighbour.
+                    // The ack tells the neighbour that the link is no longer needed.
                     link.ack_immediately();
                 }
             } else {
@@ -117,7 +117,7 @@ impl BackupHubs {
         }
 
         if let Some(hub) = backup_hub.filter(|_| needs_backup) {
-            // The link may be open only at this end, because the news of its end was lost.
+            // The link may be open at this end only, if the message that closed it was dropped.
             neighbours.touch(hub).link.begin_watch(now);
         }
 
@@ -134,8 +134,8 @@ impl BackupHubs {
         }
     }
 
-    /// Probes all later nodes until they answer, so that they check whether their own hub answers.
-    /// If this node needs a backup hub itself, it opens backup links to them.
+    /// Probes all later nodes until they reply, prompting each to check on its parent. If this node
+    /// needs a backup hub itself, it opens backup links to them.
     pub(super) fn alert_later_nodes(&self, neighbours: &mut Neighbours<impl Item>) {
         for position in neighbours.own_position() + 1..neighbours.ids().len() {
             if neighbours.at(position).is_none_or(|n| !n.kind.is_open()) {
@@ -147,14 +147,14 @@ impl BackupHubs {
     /// Probes the next group of nodes in the search for a backup hub, and schedules the group
     /// after that.
     ///
-    /// After the last group the search starts again, because a node that did not answer may be
+    /// After the last group the search starts again, because a node that did not reply may be
     /// reachable by then.
     fn continue_search(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
         let (own, nodes) = (neighbours.own_position(), neighbours.ids().len());
         let hub = neighbours[0].position;
         let is_new_search = self.search_at.is_none() || self.searched == nodes;
         let start = if is_new_search {
-            // The hub itself is no candidate, and mostly it is the first node.
+            // Skip the parent, which is usually the first node.
             usize::from(hub == 0)
         } else {
             self.searched
@@ -177,8 +177,8 @@ impl BackupHubs {
         self.search_at = Some(now + pause);
     }
 
-    /// Opens a backup link to the node at `position`: at once if that node needs the link
-    /// already, or else when it answers a probe.
+    /// Opens a backup link to the node at `position`: immediately if that node already needs it, or
+    /// else when it replies to a probe.
     fn open_link(&self, position: usize, neighbours: &mut Neighbours<impl Item>) {
         let name = neighbours.ids()[position].clone();
         let Ok(index) = neighbours.find_or_add(&name) else {
@@ -192,9 +192,9 @@ impl BackupHubs {
             return;
         }
         if backup.is_open() {
-            backup.own_need.begin();
+            backup.own_need.start();
         } else {
-            // This sends only a probe. The digest follows when the node answers.
+            // This sends only a probe. The digest follows when the node replies.
             backup.is_opening = self.needs_backup;
             backup.is_alerting = !self.needs_backup;
             neighbour.link.probe_before_sync();
@@ -206,8 +206,8 @@ impl BackupHubs {
 /// Opens or closes a backup link after a segment has arrived on it. Does nothing on a tree
 /// link.
 ///
-/// A neighbour that begins to need the link, or an earlier node that probes, may have lost the
-/// same hub. So this node then pings its own hub.
+/// A neighbour that now needs the link, or an earlier node that probes, may have lost the same hub.
+/// In that case this node pings its parent.
 pub(super) fn update_link<I: Item>(
     neighbours: &mut Neighbours<I>,
     from: usize,
@@ -227,12 +227,12 @@ pub(super) fn update_link<I: Item>(
         backup.peer_need = Need::default();
     }
     let is_new_need = backup.peer_need.update(segment.need);
-    // Only a segment for this incarnation can answer its probe.
-    let is_answer = link.is_for_this_incarnation(segment);
-    backup.is_alerting &= !is_answer;
-    if backup.is_opening && is_answer {
+    // Only a segment for this incarnation can be a reply to its probe.
+    let is_reply = link.is_for_this_incarnation(segment);
+    backup.is_alerting &= !is_reply;
+    if backup.is_opening && is_reply {
         backup.is_opening = false;
-        backup.own_need.begin();
+        backup.own_need.start();
         events.push(Event::StandIn(neighbour.id.clone()));
     }
     let is_open = backup.is_open();
@@ -243,14 +243,14 @@ pub(super) fn update_link<I: Item>(
     } else if was_open && !is_open {
         link.close();
     } else if !is_open && !backup.is_opening && !backup.is_alerting {
-        // A closed link answers probes, and keeps no state for anything else.
+        // A closed link replies to probes but keeps no other state.
         link.close();
         if !segment.missing.is_empty() {
-            // At the neighbour's end the link is still open, and waits for items.
+            // The neighbour's end is still open and waiting for items.
             link.ack_immediately();
         }
     } else if !is_open && !link.is_suspect() {
-        // A late segment for an earlier incarnation has replaced the probe by a digest, which a
+        // A late segment for an earlier incarnation has replaced the probe with a digest, which a
         // closed link does not send.
         link.probe_before_sync();
     }
@@ -260,8 +260,8 @@ pub(super) fn update_link<I: Item>(
     }
 }
 
-/// The neighbour that serves as this node's backup hub: an earlier node that answers on an
-/// open link.
+/// The neighbour that serves as this node's backup hub: a responsive earlier node with an open
+/// link.
 fn find_backup_hub(neighbours: &Neighbours<impl Item>) -> Option<usize> {
     neighbours.backup_indices().find(|&index| {
         let neighbour = &neighbours[index];
@@ -288,14 +288,14 @@ mod tests {
     use crate::gossip::Gossip;
 
     #[test]
-    fn a_late_segment_for_an_earlier_incarnation_does_not_end_the_probes() {
+    fn late_segment_for_an_old_incarnation_does_not_stop_probing() {
         for digest in [false, true] {
             assert_eq!(probes_around_a_late_segment(digest), [0, 100]);
         }
     }
 
-    /// When a root probes the leaf of a hub that does not answer. After 100 ms a late segment of
-    /// the leaf arrives, which may have a `digest`.
+    /// Returns the times at which a root probes the leaf of an unresponsive hub. A late segment
+    /// from the leaf, optionally with a `digest`, arrives at 100 ms.
     fn probes_around_a_late_segment(digest: bool) -> Vec<u64> {
         let config = Config {
             epoch: 10,
@@ -305,7 +305,7 @@ mod tests {
         let ids = ["n0", "n1", "n2", "n3"].map(String::from);
         let mut gossip = Gossip::<i64>::new(&config, Instant::ZERO, "n0", &ids).unwrap();
         let events = &mut Events::new(Level::Error);
-        // The root is no neighbour of the other hub's leaf, n3.
+        // The root is not a neighbour of the other hub's leaf, n3.
         gossip.backup_hubs.alert_later_nodes(&mut gossip.neighbours);
         let late = Segment {
             epoch: 3,

@@ -1,7 +1,7 @@
 //! A node's two batches: one for its parent, and one for all its children.
 //!
-//! The items wait in the queues of the links. When the [timetable](super::timetable) says that a
-//! batch departs, its links are released and may send them.
+//! Items wait in the link queues. When the [schedule](super::timetable) flushes a batch, its links
+//! are released to send them.
 
 use std::time::Duration;
 
@@ -15,12 +15,11 @@ use crate::item::Item;
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
 
-/// The `waited` field of items that are sent again.
-///
-/// Unit: milliseconds. It is longer than any promise, so these items count as late.
+/// The `waited` field of retransmitted items, in milliseconds. It exceeds any latency target, so
+/// they count as late.
 const WAITED_IF_RESENT: u64 = 1 << 32;
 
-/// When the batches for the parent and for the children depart.
+/// The flush schedules for the parent and for the children.
 #[derive(Clone, Debug)]
 pub(super) struct Batches {
     parent_schedule: ParentSchedule,
@@ -35,7 +34,7 @@ impl Batches {
         let (mode, descendants) = if is_root {
             (config.pace, neighbours.ids().len() - 1)
         } else {
-            // The children of this hub follow the departures that its parent announces.
+            // This hub's children follow the flush times that its parent announces.
             (BatchMode::Lazy, children)
         };
         Batches {
@@ -45,8 +44,8 @@ impl Batches {
         }
     }
 
-    /// Adds an item for the parent. It waits for the parent's next slot if it `may_wait`, and
-    /// otherwise departs at once.
+    /// Adds an item for the parent. It waits for the parent's next slot if it `may_wait`, and is
+    /// otherwise flushed immediately.
     pub(super) fn add_for_parent(
         &mut self,
         now: Instant,
@@ -54,7 +53,7 @@ impl Batches {
         may_wait: bool,
         is_from_parent: bool,
     ) {
-        let departs_at = if may_wait {
+        let flush_at = if may_wait {
             self.parent_schedule.next_departure(now, waited)
         } else {
             now
@@ -66,15 +65,14 @@ impl Batches {
         } else {
             waited
         };
-        self.parent_schedule.add_item(departs_at, now - waited);
+        self.parent_schedule.add_item(flush_at, now - waited);
     }
 
-    /// Makes the batch for the parent depart at once.
     pub(super) fn flush_to_parent(&mut self, now: Instant) {
         self.parent_schedule.add_item(now, now);
     }
 
-    /// Adds an item for the children. It departs at once if a parent has batched it already.
+    /// Adds an item for the children. It is flushed immediately if a parent already batched it.
     pub(super) fn add_for_children(&mut self, now: Instant, delivery: Delivery, is_batched: bool) {
         if is_batched {
             self.children_schedule.add_batched_item();
@@ -89,15 +87,14 @@ impl Batches {
         self.is_root && self.children_schedule.is_new()
     }
 
-    /// Lets the items that a partition has delayed wait for one another, because a suspect has
-    /// just answered.
+    /// Called when a suspect replies, so that items delayed by a partition are batched together.
     pub(super) fn handle_recovery(&mut self, now: Instant) {
         self.children_schedule.handle_recovery(now);
     }
 
-    /// Adapts this node's departures to those of its parent, whose delta has just arrived. `trip`
-    /// is the round trip to the parent.
-    pub(super) fn handle_departure<I>(
+    /// Aligns this node's flushes with those of its parent, whose delta has just arrived. `trip` is
+    /// the round trip to the parent.
+    pub(super) fn handle_parent_flush<I>(
         &mut self,
         now: Instant,
         segment: &Segment<I>,
@@ -108,17 +105,17 @@ impl Batches {
             .handle_departure(now, announcement, trip);
     }
 
-    /// When the next batch departs.
+    /// When the next flush is due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
-        let departures = [
+        let flushes = [
             self.parent_schedule.departs_at(),
             self.children_schedule.departs_at(),
         ];
-        departures.into_iter().flatten().min()
+        flushes.into_iter().flatten().min()
     }
 
     /// Releases the batches that are due at `now`.
-    pub(super) fn depart(
+    pub(super) fn flush(
         &mut self,
         now: Instant,
         neighbours: &mut Neighbours<impl Item>,
@@ -129,8 +126,8 @@ impl Batches {
         }
         let network = || Network::of(neighbours.all().iter().map(|n| n.link.round_trip()));
         self.children_schedule.init_network(network);
-        let departs_at = self.children_schedule.departs_at();
-        if departs_at.is_some_and(|at| at <= now) {
+        let flush_at = self.children_schedule.departs_at();
+        if flush_at.is_some_and(|at| at <= now) {
             self.children_schedule.depart(now, network());
             if let Some(event) = self.children_schedule.poll_promise_event() {
                 events.push(event);

@@ -1,4 +1,4 @@
-//! Catching up: how a node gets the items that it lacks after a start.
+//! Catching up: how a node fetches missing items after it starts.
 //!
 //! A *digest* is a summary of the items that a node holds. A neighbour that receives it sends the
 //! missing items.
@@ -7,8 +7,8 @@
 //! once.
 //!
 //! **Without them**, a node first exchanges digests with one neighbour, its *source*. When it has
-//! caught up with the source, it sends its digest to all others. So they send only the items that
-//! the source did not have.
+//! caught up with the source, it sends its digest to all others. They then send only what the
+//! source did not have.
 //!
 //! Such a node cannot tell a restart from its first start. It begins to catch up when a neighbour
 //! sends a digest, or a segment for an earlier incarnation. If a neighbour sends nothing during the
@@ -22,17 +22,14 @@ use crate::item::Item;
 use crate::link::Link;
 use crate::time::Instant;
 
-/// The minimum time between the start of a node and its greetings.
-///
-/// Unit: time. In a loaded cluster, all links have had traffic by then. In an idle cluster, a node
-/// that has restarted gets its items back soon after.
+/// The minimum delay before a node sends its greetings. In a busy cluster, every link has had
+/// traffic by then. In an idle one, a restarted node gets its items back soon after.
 const GREETING_DELAY: Duration = Duration::from_secs(1);
 
-/// The time between the start of a node and its greetings, in a cluster where a value must reach
-/// all nodes `within` this time. The first departure may take that long, so the delay is at least
-/// twice as long.
-fn greeting_delay(within: Duration) -> Duration {
-    GREETING_DELAY.max(within * 2)
+/// The delay before the greetings. The first flush may take a whole latency target, so it is at
+/// least twice that.
+fn greeting_delay(target: Duration) -> Duration {
+    GREETING_DELAY.max(target * 2)
 }
 
 /// How far this incarnation has caught up with its neighbours.
@@ -40,18 +37,16 @@ fn greeting_delay(within: Duration) -> Duration {
 pub(super) struct CatchUp {
     /// When to send the greetings; `None` once they are sent.
     greet_at: Option<Instant>,
-    /// Whether this incarnation holds all items that one of its neighbours held, or the items of
-    /// its journal.
+    /// Whether this incarnation holds everything from one neighbour, or from its journal.
     has_caught_up: bool,
     /// The neighbour with which this node is catching up.
     source: Option<usize>,
 }
 
 impl CatchUp {
-    /// The state of an incarnation that begins at `now`. `within` is the latency target.
-    pub(super) fn new(now: Instant, within: Duration, has_caught_up: bool) -> CatchUp {
+    pub(super) fn new(now: Instant, target: Duration, has_caught_up: bool) -> CatchUp {
         CatchUp {
-            greet_at: Some(now + greeting_delay(within)),
+            greet_at: Some(now + greeting_delay(target)),
             has_caught_up,
             source: None,
         }
@@ -62,8 +57,8 @@ impl CatchUp {
         self.greet_at = None;
     }
 
-    /// Whether this node exchanges digests with this neighbour in the tree. Until it has caught
-    /// up it lacks most items itself, so it does that only with its source.
+    /// Whether to exchange digests with this tree neighbour. A node that is still catching up lacks
+    /// most items, so it syncs only with its source.
     pub(super) fn may_sync_with(&self, index: usize) -> bool {
         self.has_caught_up || self.source == Some(index)
     }
@@ -78,8 +73,8 @@ impl CatchUp {
         }
     }
 
-    /// Handles the news that this node had an earlier incarnation. Its neighbours in the tree hold
-    /// items that it had, so it requests the digests of those that have sent nothing yet.
+    /// Called on learning that this node had an earlier incarnation. Its tree neighbours hold items
+    /// it once had, so it requests digests from those that have sent nothing yet.
     pub(super) fn handle_earlier_incarnation(&self, neighbours: &mut Neighbours<impl Item>) {
         if self.has_caught_up {
             return;
@@ -92,8 +87,8 @@ impl CatchUp {
         }
     }
 
-    /// Checks whether this node has caught up with its source, and replaces a source that does
-    /// not answer. Runs at the end of each turn.
+    /// Checks whether this node has caught up with its source, and replaces an unresponsive source.
+    /// Runs at the end of each turn.
     pub(super) fn update(&mut self, neighbours: &mut Neighbours<impl Item>) {
         if self.has_caught_up {
             return;
@@ -126,7 +121,6 @@ impl CatchUp {
         }
     }
 
-    /// When the greetings are due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.greet_at
     }
@@ -134,8 +128,8 @@ impl CatchUp {
     /// Sends the greetings if they are due at `now`: this node's digest, to each neighbour in the
     /// tree with which it has exchanged nothing.
     ///
-    /// If this node has sent items to its own hub and has heard nothing back, it pings the hub, so
-    /// that it soon finds out if it was cut off from the start.
+    /// If this node has sent items to its parent and has heard nothing back, it pings the parent to
+    /// find out quickly whether it was cut off from the start.
     pub(super) fn handle_timeout(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
         if self.greet_at.take_if(|at| *at <= now).is_none() {
             return;
@@ -154,8 +148,8 @@ impl CatchUp {
             neighbours.touch(index);
         }
         if neighbours.tree().iter().all(|n| !n.link.needs_sync()) {
-            // All links have had traffic, and no neighbour has seen an earlier incarnation. So
-            // this is the first one, and has nothing to catch up with.
+            // All links have had traffic, and no neighbour has seen an earlier incarnation. So this
+            // is the first, and it has nothing to catch up with.
             self.finish(neighbours);
         }
     }

@@ -1,4 +1,4 @@
-//! Handover: how a node soon notices that its parent has died with items it has not forwarded.
+//! Handover: how a node quickly notices that its parent has died with items it has not forwarded.
 //!
 //! Normally the retransmission timer shows that, about one ack delay after the items were sent. In
 //! two cases it does not:
@@ -15,33 +15,32 @@ use crate::item::Item;
 use crate::link::{self, Link, Segment};
 use crate::time::Instant;
 
-/// How much less than the latency target an unmeasured round trip may take. With the default target,
-/// waiting for all of it would leave no margin for a failover within 3 s.
-const HASTE: Duration = Duration::from_millis(150);
+/// An unmeasured round trip may take the latency target minus this. With the default target,
+/// waiting any longer would leave no margin for a failover within 3 s.
+const FAILOVER_MARGIN: Duration = Duration::from_millis(150);
 
 /// The items that this node has most recently handed over to its parent in the tree.
 #[derive(Clone, Debug)]
 pub(super) struct Handover {
-    /// The latency target.
-    within: Duration,
+    target: Duration,
     /// When they were first sent; `None` once the parent must have forwarded them.
     sent_at: Option<Instant>,
 }
 
 impl Handover {
-    pub(super) fn new(within: Duration) -> Handover {
+    pub(super) fn new(target: Duration) -> Handover {
         Handover {
-            within,
+            target,
             sent_at: None,
         }
     }
 
-    /// Records that new items have left for the parent.
-    pub(super) fn begin(&mut self, now: Instant) {
+    /// Records that new items were sent to the parent.
+    pub(super) fn start(&mut self, now: Instant) {
         self.sent_at = Some(now);
     }
 
-    /// Handles a segment from the parent, after its `link` has.
+    /// Handles a segment from the parent, after `link` has processed it.
     pub(super) fn handle_segment<I: Item>(
         &mut self,
         now: Instant,
@@ -51,13 +50,13 @@ impl Handover {
         // A delta is part of a flush, and without `watch` no other neighbour lacks anything.
         let has_flushed = !segment.items.is_empty() || !segment.watch;
         self.sent_at
-            .take_if(|at| link.unacked() == 0 && (has_flushed || now >= *at + self.within));
+            .take_if(|at| link.unacked() == 0 && (has_flushed || now >= *at + self.target));
     }
 
     /// When to stop waiting for the parent's ack, or to ping the parent after an early one.
     pub(super) fn poll_timeout(&self, neighbours: &Neighbours<impl Item>) -> Option<Instant> {
         let link = &neighbours.parent()?.link;
-        let ack_delay = link::ack_delay(self.within);
+        let ack_delay = link::ack_delay(self.target);
         if link.is_suspect() || link.has_open_request() {
             None
         } else if link.unacked() == 0 {
@@ -65,12 +64,14 @@ impl Handover {
         } else if link.round_trip().is_measured() {
             None
         } else {
-            let round_trip = link.loss_delay().max(self.within.saturating_sub(HASTE));
+            let round_trip = link
+                .loss_delay()
+                .max(self.target.saturating_sub(FAILOVER_MARGIN));
             Some(link.in_flight_since()? + ack_delay + round_trip)
         }
     }
 
-    /// Does what is due at `now`. The link's own timers must be handled afterwards.
+    /// Pings the parent if that is due. The link's own timers must be handled afterwards.
     pub(super) fn handle_timeout(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
         if self.poll_timeout(neighbours).is_some_and(|at| at <= now) {
             let link = &mut neighbours.touch(0).link;

@@ -1,6 +1,5 @@
 //! Tree links and [backup](super::backup_hub) links.
 
-/// The purpose of the link to a neighbour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkKind {
     /// An edge of the tree, which is always open.
@@ -18,18 +17,16 @@ impl LinkKind {
         }
     }
 
-    /// Whether items travel on the link, or will do so when the neighbour answers.
+    /// Whether items travel on the link, or will do so when the neighbour replies.
     pub fn is_wanted(self) -> bool {
         let is_probed = |backup: BackupLink| backup.is_opening || backup.is_alerting;
         self.is_open() || matches!(self, LinkKind::Backup(backup) if is_probed(backup))
     }
 
-    /// Whether this node needs the link.
     pub fn is_needed(self) -> bool {
         matches!(self, LinkKind::Backup(backup) if backup.own_need.is_active())
     }
 
-    /// Whether the neighbour needs the link.
     pub fn is_needed_by_peer(self) -> bool {
         matches!(self, LinkKind::Backup(backup) if backup.peer_need.is_active())
     }
@@ -46,18 +43,15 @@ impl LinkKind {
 /// The state of a backup link. It is closed by default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BackupLink {
-    /// Whether this node has probed the neighbour, and opens the link when it answers.
+    /// Whether this node has probed the neighbour and will open the link on a reply.
     pub is_opening: bool,
-    /// Whether this node probes the neighbour until it answers, only to alert it.
+    /// Whether this node is probing the neighbour only to alert it.
     pub is_alerting: bool,
-    /// Whether this node needs the link.
     pub own_need: Need,
-    /// Whether the neighbour needs the link.
     pub peer_need: Need,
 }
 
 impl BackupLink {
-    /// Whether one of the two ends needs the link.
     pub fn is_open(self) -> bool {
         self.own_need.is_active() || self.peer_need.is_active()
     }
@@ -67,7 +61,7 @@ impl BackupLink {
         self.is_opening || self.own_need.is_active()
     }
 
-    /// Gives up the link at this end. It stays open while the neighbour needs it.
+    /// Releases this end of the link. It stays open while the neighbour needs it.
     pub fn release(&mut self) {
         self.is_opening = false;
         self.own_need.end();
@@ -76,8 +70,8 @@ impl BackupLink {
 
 /// Whether one end needs a backup link, as a version number.
 ///
-/// The version grows by one when the need begins and when it ends, so it is odd while the need
-/// is active. A segment with an older version is late, and does not change the need.
+/// The version is incremented whenever the need starts or ends, so it is odd while the need is
+/// active. A segment with an older version is late and has no effect.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Need(u64);
 
@@ -86,7 +80,7 @@ impl Need {
         self.0 % 2 == 1
     }
 
-    pub fn begin(&mut self) {
+    pub fn start(&mut self) {
         self.0 += u64::from(!self.is_active());
     }
 
@@ -94,13 +88,13 @@ impl Need {
         self.0 += u64::from(self.is_active());
     }
 
-    /// Ends the neighbour's need until the next segment states it again. The version goes back by
-    /// one, so that the same version counts as newer then.
+    /// Suspends the neighbour's need until its next segment. Decrementing makes the same version
+    /// count as newer again.
     pub fn suspend(&mut self) {
         self.0 -= u64::from(self.is_active());
     }
 
-    /// Adopts the version in a segment if it is newer. Returns whether a need begins with it.
+    /// Adopts `version` if it is newer. Returns whether that starts a need.
     pub fn update(&mut self, version: u64) -> bool {
         let is_newer = version > self.0;
         self.0 = self.0.max(version);

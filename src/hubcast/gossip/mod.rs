@@ -1,14 +1,14 @@
 //! Gossip: which items a node sends to which neighbours, and when.
 //!
 //! An [item](Item) is a change that must reach other nodes, such as a broadcast value. A node's
-//! neighbours are its parent and its children in the [tree]. A node with children is a *hub*, and a
-//! node's parent is its *own hub*. A [link](crate::link) to each neighbour delivers items despite message loss.
+//! neighbours are its parent and its children in the [tree]. A node with children is a *hub*. A
+//! [link](crate::link) to each neighbour delivers items despite message loss.
 //!
 //! **Split horizon.** A node sends each new item to every neighbour except the one it came from.
 //!
 //! **Batches.** A node keeps two batches: one for its parent and one for all its children. Items
-//! wait until their batch is flushed (*departs*, in the code). Each link then sends its pending
-//! items in one message, a *delta*.
+//! wait until their batch is flushed. Each link then sends its pending items in one message, a
+//! *delta*.
 //!
 //! The [`timetable`] schedules each flush as late as possible within the *latency target*, the time
 //! allowed for a value to reach every node. Items from the parent have already been batched, so
@@ -26,7 +26,7 @@
 //! immediately probes all the others, since the whole network may have healed (`recovery.rs`).
 //!
 //! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
-//! node whose own hub stops responding probes the nodes ahead of it in that list, and the first to
+//! node whose parent stops responding probes the nodes ahead of it in that list, and the first to
 //! respond becomes its backup hub (`backup_hub.rs`). A hub that dies with items it has not
 //! forwarded is noticed within about two seconds (`handover.rs`).
 //!
@@ -40,7 +40,7 @@
 //!
 //! **Greetings.** One second after starting, a node sends its digest to every neighbour it has
 //! exchanged nothing with. A link with traffic needs no greeting. However, a node that has sent
-//! items to its own hub and heard nothing back pings it, so a node that starts out partitioned soon
+//! items to its parent and heard nothing back pings it, so a node that starts out partitioned soon
 //! looks for a backup hub.
 //!
 //! The [lesson](crate::lesson) shows all of this in action, and [the full
@@ -82,12 +82,12 @@ pub use recovery::PROBE_INTERVAL;
 use recovery::Suspects;
 use watch::Watch;
 
-/// A time in whole milliseconds, as on the wire.
+/// Rounds down to whole milliseconds, as on the wire.
 fn as_millis(time: Duration) -> u64 {
     time.as_millis() as u64
 }
 
-/// A node's neighbours, its links to them, and the batches that wait for them.
+/// A node's neighbours, its links to them, and the pending batches.
 #[derive(Clone, Debug)]
 pub struct Gossip<I> {
     neighbours: Neighbours<I>,
@@ -98,35 +98,34 @@ pub struct Gossip<I> {
     handover: Handover,
     backup_hubs: BackupHubs,
     /// The latency target: how long a value may take to reach all nodes.
-    within: Duration,
+    target: Duration,
     limits: Limits,
     /// When the last turn ended.
     now: Instant,
 }
 
-/// How a segment's items have reached this node.
+/// How a segment's items reached this node.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Delivery {
     /// The index of the neighbour that sent them.
     pub from: usize,
-    /// The neighbour's position in the list of all nodes, if the segment is the first one since its
-    /// restart.
+    /// The neighbour's position in the node list, if this is its first segment since it restarted.
     pub restarted: Option<usize>,
-    /// The same, if the segment is the first one since the start of this node.
+    /// Likewise, if this is its first segment since this node started.
     pub first_contact: Option<usize>,
     /// How long the oldest item had waited when the neighbour sent it.
     waited: Duration,
-    /// The round trip that the segment has completed; zero if it has completed none.
+    /// The round-trip sample from this segment, or zero.
     trip: Duration,
 }
 
 impl<I: Item> Gossip<I> {
-    /// Creates the links of node `id` to its neighbours in the tree of the nodes `ids`. `now` is
-    /// the time of `init`.
+    /// Creates node `id`'s links to its neighbours in the tree over `ids`. `now` is the time of
+    /// `init`.
     ///
     /// # Errors
     ///
-    /// A sentence that says what is wrong with the list.
+    /// If `ids` contains a duplicate or lacks `id`.
     pub fn new(
         config: &Config,
         now: Instant,
@@ -136,7 +135,7 @@ impl<I: Item> Gossip<I> {
         Gossip::with_limits(config, Limits::default(), now, id, ids)
     }
 
-    /// As [`new`](Gossip::new), with other limits.
+    /// Like [`new`](Gossip::new), with custom limits.
     pub(crate) fn with_limits(
         config: &Config,
         limits: Limits,
@@ -157,17 +156,17 @@ impl<I: Item> Gossip<I> {
             handover: Handover::new(config.within),
             backup_hubs: BackupHubs::default(),
             neighbours,
-            within: config.within,
+            target: config.within,
             limits,
             now: Instant::ZERO,
         })
     }
 
     /// Continues as incarnation `epoch`, because the node has read its journal, or because a
-    /// neighbour has seen a later incarnation than the present one.
+    /// neighbour has seen a later incarnation than this one.
     ///
-    /// `has_caught_up` is whether the node has restored items from its journal. Then it lacks
-    /// little, and can exchange digests with all neighbours at once.
+    /// `has_caught_up` says whether items were restored from the journal. If so, the node lacks
+    /// little and can exchange digests with all neighbours at once.
     pub fn restart(&mut self, now: Instant, epoch: u64, has_caught_up: bool) {
         for index in self.neighbours.indices() {
             let neighbour = self.neighbours.touch(index);
@@ -181,11 +180,10 @@ impl<I: Item> Gossip<I> {
             }
         }
         self.watch = Watch::new(&self.neighbours);
-        self.catch_up = CatchUp::new(now, self.within, has_caught_up);
+        self.catch_up = CatchUp::new(now, self.target, has_caught_up);
     }
 
-    /// The neighbours and their links, the parent first, in the order of the tree. Neighbours
-    /// with backup links are last.
+    /// The neighbours and their links: the parent, the children, then any backup links.
     pub fn links(&self) -> impl Iterator<Item = (&str, &Link<I>)> {
         self.neighbours
             .all()
@@ -205,12 +203,11 @@ impl<I: Item> Gossip<I> {
 
     /// The name of a suspect neighbour, if there is one in the tree.
     pub fn suspect(&self) -> Option<&str> {
-        let first = self
-            .suspects
+        self.suspects
             .indices()
             .range(self.neighbours.tree_indices())
-            .next();
-        first.map(|&index| self.neighbours[index].id.as_str())
+            .next()
+            .map(|&index| self.neighbours[index].id.as_str())
     }
 
     /// Sends a new item along its [route](Item::route): usually to every neighbour except the one
@@ -283,8 +280,8 @@ impl<I: Item> Gossip<I> {
         is_batched: bool,
     ) {
         if self.batches.is_before_first_item() {
-            // The very first item goes to one child at once and elicits an ack (RFC 9000, 13.2),
-            // which gives the root an early round-trip sample.
+            // The very first item goes to one child immediately and elicits an ack (RFC 9000,
+            // 13.2), which gives the root an early round-trip sample.
             self.neighbours.touch(first_child).link.elicit_ack();
         }
         self.batches
@@ -311,7 +308,7 @@ impl<I: Item> Gossip<I> {
         self.neighbours.position(name).is_some()
     }
 
-    /// The position of the node with this name in the list of all nodes.
+    /// The named node's position in the node list.
     pub(crate) fn position_of(&self, name: &str) -> Option<usize> {
         self.neighbours.position(name)
     }
@@ -320,12 +317,12 @@ impl<I: Item> Gossip<I> {
     /// passes the new ones to [`spread`](Gossip::spread) with the returned [`Delivery`].
     ///
     /// Returns `None` for a stale segment, which comes from an earlier incarnation of its sender.
-    /// Its items must not be merged. One ack answers it.
+    /// Its items must not be merged. It triggers one ack.
     ///
     /// # Errors
     ///
-    /// A sentence, if `src` is not another node or the segment is invalid. Its items must not be
-    /// merged, and nothing has changed.
+    /// If `src` is not another node or the segment is invalid. Its items must not be merged, and
+    /// nothing has changed.
     pub fn handle_segment(
         &mut self,
         now: Instant,
@@ -347,9 +344,9 @@ impl<I: Item> Gossip<I> {
             }
             Err(LinkError::Wrong(text)) => return Err(text),
         };
-        // A neighbour in the tree that holds more items has them from an earlier incarnation of
-        // this node. On a backup link they may come from other nodes, so there only the epoch in the
-        // segment counts.
+        // If a tree neighbour holds extra items, they came from an earlier incarnation of this
+        // node. On a backup link they may have come from other nodes, so only the segment's epoch
+        // counts.
         let had_earlier_incarnation =
             effects.former_life && (is_in_tree || !link.is_for_this_incarnation(segment));
         let sync_cause = if effects.restarted {
@@ -381,7 +378,7 @@ impl<I: Item> Gossip<I> {
             self.handover.handle_segment(now, segment, link);
             if !segment.items.is_empty() {
                 self.batches
-                    .handle_departure(now, segment, link.round_trip());
+                    .handle_parent_flush(now, segment, link.round_trip());
             }
         }
         if is_in_tree && segment.digest {
@@ -394,14 +391,14 @@ impl<I: Item> Gossip<I> {
             effects.restarted,
             events,
         );
-        let has_reason = watch::has_reason(
+        let should_watch = watch::should_watch(
             from,
             segment,
             &self.neighbours,
             &self.suspects,
             &self.backup_hubs,
         );
-        self.neighbours[from].link.watch(now, segment, has_reason);
+        self.neighbours[from].link.watch(now, segment, should_watch);
         Ok(Some(Delivery {
             from,
             restarted: (effects.restarted).then(|| self.neighbours[from].position),
@@ -411,8 +408,8 @@ impl<I: Item> Gossip<I> {
         }))
     }
 
-    /// Whether the link to neighbour `from` needs the digest that has just arrived. Then the
-    /// caller must pass the items that the digest lacks to
+    /// Whether the link to neighbour `from` needs the digest that just arrived. If so, the caller
+    /// must pass the items that the digest lacks to
     /// [`queue_missing_items`](Gossip::queue_missing_items).
     pub fn needs_digest(&self, from: usize) -> bool {
         let is_ready = !self.neighbours.is_in_tree(from) || self.catch_up.may_sync_with(from);
@@ -421,10 +418,10 @@ impl<I: Item> Gossip<I> {
         is_ready && kind.is_open() && link.needs_digest()
     }
 
-    /// Queues the items that neighbour `to` lacks. From now on its link accepts new items, too.
+    /// Queues the items that neighbour `to` lacks. From now on its link accepts new items too.
     ///
-    /// An item that spreads only downwards goes up here: a hub without its memory gets it back from
-    /// the nodes below it.
+    /// Items that normally only spread downwards may go up here, so a hub that lost its state
+    /// recovers them from below.
     pub fn queue_missing_items(&mut self, now: Instant, to: usize, mut items: Vec<I>) {
         let neighbour = &mut self.neighbours[to];
         items.retain(|item| match item.route() {
@@ -438,8 +435,8 @@ impl<I: Item> Gossip<I> {
         neighbour.link.release();
     }
 
-    /// Makes this node wait for the items of all its neighbours, and not only of one of them: see
-    /// [`is_synced`](Gossip::is_synced). Call it before anything was sent or received.
+    /// Makes this node wait for items from all its neighbours, not just one: see
+    /// [`is_synced`](Gossip::is_synced). Call it before anything is sent or received.
     #[deprecated(note = "no node decides alone: `consensus::Replica` asks a majority")]
     pub fn gather(&mut self) {
         for index in self.neighbours.tree_indices() {
@@ -447,14 +444,13 @@ impl<I: Item> Gossip<I> {
         }
     }
 
-    /// Whether all items have arrived that the neighbours in the tree held when this node
-    /// exchanged digests with them.
+    /// Whether everything that the tree neighbours held at the digest exchange has arrived.
     #[deprecated(note = "no node decides alone: `consensus::Replica` asks a majority")]
     pub fn is_synced(&self) -> bool {
         self.neighbours.tree().iter().all(|n| n.link.is_synced())
     }
 
-    /// Ends a turn, in which the caller has handled all messages at hand. Everything that is due at
+    /// Ends a turn, after the caller has handled all available messages. Everything that is due at
     /// `now` becomes ready for [`poll_transmit`](Gossip::poll_transmit).
     pub fn end_turn(&mut self, now: Instant, events: &mut Events) {
         if self.neighbours.touched().is_empty() && self.poll_timeout().is_none_or(|at| at > now) {
@@ -463,7 +459,7 @@ impl<I: Item> Gossip<I> {
         self.now = now;
         let neighbours = &mut self.neighbours;
         self.catch_up.handle_timeout(now, neighbours);
-        self.batches.depart(now, neighbours, events);
+        self.batches.flush(now, neighbours, events);
         self.suspects.handle_timeout(now, neighbours);
         self.handover.handle_timeout(now, neighbours);
         neighbours.handle_timeouts(now);
@@ -471,14 +467,14 @@ impl<I: Item> Gossip<I> {
         self.catch_up.update(neighbours);
         self.backup_hubs.update(now, neighbours);
         if has_lost_hub_below {
-            // The leaves of that hub may not have noticed that it does not answer.
+            // That hub's leaves may not have noticed that it is unresponsive.
             self.backup_hubs.alert_later_nodes(neighbours);
         }
         self.watch.update(now, neighbours, &self.suspects);
         neighbours.end_turn();
     }
 
-    /// The next segment to send, and the neighbour to which it goes.
+    /// The next segment to send, and its destination.
     pub fn poll_transmit(&mut self, events: &mut Events) -> Option<(&str, Segment<I>)> {
         let announcement = self.batches.announcement(self.now);
         while let Some(index) = self.neighbours.next_to_poll() {
@@ -489,7 +485,7 @@ impl<I: Item> Gossip<I> {
                 kind => kind.is_open(),
             };
             let retransmitted = link.stats().retransmitted;
-            let has_taken_over = link.has_new_items();
+            let has_new_items = link.has_new_items();
             let nxt = link.nxt();
             let Some(mut segment) = link.poll_transmit(self.now, may_send_digest) else {
                 self.finish_polling(index);
@@ -505,7 +501,7 @@ impl<I: Item> Gossip<I> {
             }
             if neighbour.is_parent && neighbour.kind == LinkKind::Tree && segment.items_end() > nxt
             {
-                self.handover.begin(self.now);
+                self.handover.start(self.now);
             }
             segment.need = neighbour.kind.need();
             let peer = neighbour.id.clone();
@@ -522,27 +518,28 @@ impl<I: Item> Gossip<I> {
             if let Some((missing, _)) = segment.missing.first() {
                 events.push(Event::Hole(peer, *missing, segment.missing.len()));
             }
-            let is_ack_alone = has_taken_over && segment.items.is_empty();
-            segment.watch = self.watch.ask(index, is_ack_alone);
+            let is_standalone_ack = has_new_items && segment.items.is_empty();
+            segment.watch = self.watch.ask(index, is_standalone_ack);
             return Some((&self.neighbours[index].id, segment));
         }
         None
     }
 
-    /// Records the length in bytes of the digest that goes with the segment which
+    /// Records the length in bytes of the digest attached to the segment that
     /// [`poll_transmit`](Gossip::poll_transmit) has just returned.
     pub(crate) fn record_digest(&mut self, bytes: usize) {
         if let Some(index) = self.neighbours.next_to_poll() {
             self.neighbours[index].link.record_digest(bytes);
             if !self.neighbours.is_in_tree(index) && self.neighbours.parent().is_some() {
-                // Otherwise these digests could make the parent look dead, which causes more of them.
+                // Otherwise these digests could make the parent look dead, which causes more of
+                // them.
                 self.neighbours[0].link.expect_congestion(self.now, bytes);
             }
         }
     }
 
-    /// Updates the timer of a link that has sent all its segments, and removes the link from the
-    /// suspects if its neighbour has answered.
+    /// Updates the timer of a link with nothing more to send, and clears its suspect status if the
+    /// neighbour has replied.
     fn finish_polling(&mut self, index: usize) {
         self.neighbours.finish_polling(index);
         if !self.neighbours[index].link.is_suspect() {
@@ -552,7 +549,7 @@ impl<I: Item> Gossip<I> {
         self.suspects.schedule_probe(self.now, is_hub);
     }
 
-    /// When [`end_turn`](Gossip::end_turn) is due; `None` if only a message can make it due.
+    /// When [`end_turn`](Gossip::end_turn) is next due, or `None` if no timer is running.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let timers = [
             self.neighbours.poll_timeout(),

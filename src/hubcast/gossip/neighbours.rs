@@ -1,9 +1,9 @@
-//! The table of a node's neighbours, which all gossip mechanisms work on.
+//! The neighbour table, shared by all gossip mechanisms.
 //!
 //! A neighbour is known by its *index* in this table, and any node by its *position* in the node
 //! list of `init`.
 //!
-//! Whoever changes a link must [touch](Neighbours::touch) it. A turn looks only at touched links
+//! Code that changes a link must [touch](Neighbours::touch) it. A turn looks only at touched links
 //! and expired timers, so a message costs the same with thousands of neighbours as with ten.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,7 @@ use crate::time::Instant;
 #[derive(Clone, Debug)]
 pub(super) struct Neighbour<I> {
     pub(super) id: String,
-    /// Its position in the list of all nodes.
+    /// Its position in the node list.
     pub(super) position: usize,
     /// Whether it is the parent in the tree or, on a backup link, the earlier of the two nodes.
     pub(super) is_parent: bool,
@@ -31,7 +31,7 @@ pub(super) struct Neighbour<I> {
     pub(super) link: Link<I>,
     /// Items for a single node that arrived while the link waited for the neighbour's digest.
     pub(super) delayed: Vec<I>,
-    /// Why the next digest is sent, for the log; `None` if it only repeats the last one.
+    /// The reason to log for the next digest; `None` for a retry.
     pub(super) sync_cause: Option<SyncCause>,
     /// The time of the link's entry in [`Neighbours::timers`], if it has one.
     timer: Option<Instant>,
@@ -66,7 +66,6 @@ pub(super) struct Neighbours<I> {
     in_tree: usize,
     /// The index in `list`, by name.
     index: BTreeMap<String, usize>,
-    /// The ack delay of every link.
     ack_delay: Duration,
     limits: Limits,
 
@@ -77,7 +76,7 @@ pub(super) struct Neighbours<I> {
     /// How many nodes are hubs. They come first in `ids`.
     hubs: usize,
 
-    /// The timers of all links.
+    /// Each link's next timeout, with its index.
     timers: BTreeSet<(Instant, usize)>,
     /// The neighbours to handle at the end of this turn.
     touched: BTreeSet<usize>,
@@ -100,8 +99,7 @@ impl<I> IndexMut<usize> for Neighbours<I> {
 }
 
 impl<I: Item> Neighbours<I> {
-    /// Creates the links of node `id` to its neighbours in the tree of the nodes `ids`. Fails if
-    /// the list has a duplicate or lacks `id`.
+    /// Creates node `id`'s tree links. Fails if `ids` contains a duplicate or lacks `id`.
     pub(super) fn new(
         config: &Config,
         limits: &Limits,
@@ -153,10 +151,11 @@ impl<I: Item> Neighbours<I> {
         if let Some(&index) = self.index.get(name) {
             return Ok(index);
         }
-        let position = self.position(name);
-        let position = position.ok_or("not a peer in this cluster")?;
-        let first = self.list.first();
-        let first = first.ok_or("this node has no neighbours in the tree")?;
+        let position = self.position(name).ok_or("not a peer in this cluster")?;
+        let first = self
+            .list
+            .first()
+            .ok_or("this node has no neighbours in the tree")?;
         let mut link =
             Link::new(first.link.epochs().0, self.ack_delay).with_limits(self.limits.clone());
         // The round trip to another neighbour is the best estimate before the first sample.
@@ -180,17 +179,14 @@ impl<I: Item> Neighbours<I> {
         &self.list[..self.in_tree]
     }
 
-    /// The indices of all neighbours.
     pub(super) fn indices(&self) -> Range<usize> {
         0..self.list.len()
     }
 
-    /// The indices of the neighbours in the tree.
     pub(super) fn tree_indices(&self) -> Range<usize> {
         0..self.in_tree
     }
 
-    /// The indices of the neighbours with backup links.
     pub(super) fn backup_indices(&self) -> Range<usize> {
         self.in_tree..self.list.len()
     }
@@ -215,18 +211,16 @@ impl<I: Item> Neighbours<I> {
         &self.ids
     }
 
-    /// This node's position.
     pub(super) fn own_position(&self) -> usize {
         self.own_position
     }
 
-    /// How many nodes are hubs. They have the first positions.
     pub(super) fn hubs(&self) -> usize {
         self.hubs
     }
 
-    /// The position of the parent of the node at `position`; `None` for the root.
-    pub(super) fn hub_of(&self, position: usize) -> Option<usize> {
+    /// The position of a node's parent; `None` for the root.
+    pub(super) fn parent_of(&self, position: usize) -> Option<usize> {
         tree::place(self.ids.len(), self.hubs, position).parent
     }
 
@@ -237,34 +231,34 @@ impl<I: Item> Neighbours<I> {
             .map(|&index| &self.list[index])
     }
 
-    /// The neighbour through which `node` is reached: the node itself, its hub, or the hub or the
-    /// backup hub of this node. A suspect neighbour leads nowhere.
+    /// The next hop towards `node`: the node itself, its parent, or this node's parent or backup
+    /// hub. Suspects are skipped.
     pub(super) fn next_hop(&self, node: usize) -> Option<usize> {
         let is_usable =
             |neighbour: &Neighbour<I>| neighbour.kind.is_open() && !neighbour.link.is_suspect();
-        let mut neighbours = self.list.iter();
-        let direct = neighbours.position(|n| n.position == node && is_usable(n));
-        let up = || {
-            let mut neighbours = self.list.iter();
-            neighbours.position(|n| n.is_parent && is_usable(n))
-        };
+        let direct = self
+            .list
+            .iter()
+            .position(|n| n.position == node && is_usable(n));
+        let up = || self.list.iter().position(|n| n.is_parent && is_usable(n));
         direct.or_else(|| self.child_towards(node)).or_else(up)
     }
 
-    /// The child that is `node` itself, or the hub of `node`, unless it is suspect.
+    /// The child on the path to `node`, unless it is suspect.
     pub(super) fn child_towards(&self, node: usize) -> Option<usize> {
-        let hub = (node < self.ids.len()).then(|| self.hub_of(node))?;
-        let mut tree = self.tree().iter();
-        tree.position(|n| {
+        let hub = (node < self.ids.len()).then(|| self.parent_of(node))?;
+        self.tree().iter().position(|n| {
             let leads_there = n.position == node || Some(n.position) == hub;
             leads_there && !n.is_parent && !n.link.is_suspect()
         })
     }
 
-    /// The position of node `name` in the list of all nodes; `None` for this node.
+    /// The position of node `name` in the node list; `None` for this node.
     pub(super) fn position(&self, name: &str) -> Option<usize> {
-        let position = self.ids.iter().position(|id| id == name);
-        position.filter(|position| *position != self.own_position)
+        self.ids
+            .iter()
+            .position(|id| id == name)
+            .filter(|position| *position != self.own_position)
     }
 
     /// Marks a neighbour to be handled at the end of this turn, and returns it.
@@ -273,7 +267,6 @@ impl<I: Item> Neighbours<I> {
         &mut self.list[index]
     }
 
-    /// The indices of the neighbours that were touched in this turn.
     pub(super) fn touched(&self) -> &BTreeSet<usize> {
         &self.touched
     }

@@ -1,16 +1,15 @@
-//! Suspects: how a node notices soon that a suspect neighbour answers again.
+//! Suspects: how a node quickly notices that a neighbour has recovered.
 //!
-//! A suspect neighbour gets only probes, at growing intervals. So a long partition costs next to
-//! nothing. But with these probes alone, a node would notice the end of the partition late. Two
-//! rules make up for that:
+//! A suspect neighbour gets only probes, at growing intervals. That makes a long partition nearly
+//! free, but slows the discovery that it has healed. Two rules make up for that:
 //!
-//! - **One recovery triggers probes to all suspects.** When one suspect answers, this node probes
-//!   all others at once. An answer proves that both directions of a link work again, and the
-//!   network may have healed elsewhere, too. Any other message proves one direction only, so it
+//! - **One recovery triggers probes to all suspects.** When one suspect replies, this node probes
+//!   all others immediately. A reply proves that both directions of a link work again, and the
+//!   network may have healed elsewhere too. Any other message proves one direction only, so it
 //!   triggers a probe on its own link and nowhere else.
 //! - **Round-robin probes.** A hub, or a backup hub, also probes one of its suspects every
-//!   [`PROBE_INTERVAL`]. So it soon gets the first answer. If there is none for long, the interval
-//!   grows with the outage.
+//!   [`PROBE_INTERVAL`]. That gets the first reply quickly. The interval grows during a long
+//!   outage.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,29 +21,27 @@ use crate::item::Item;
 use crate::link::{self, ResendCause};
 use crate::time::Instant;
 
-/// The shortest interval at which a hub with suspect neighbours probes one of them.
+/// The shortest interval between a hub's round-robin probes.
 ///
-/// Unit: time. A hub notices the end of a short partition after this time at the latest. The price
-/// is four messages a second, however many neighbours are suspect.
+/// A hub notices within this time that a short partition has healed. It costs four messages a
+/// second, however many neighbours are suspect.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The ratio of an outage to the interval of the round-robin probes.
+/// The round-robin interval is the time since the set of suspects last changed, divided by this.
 ///
-/// Unit: times. The outage lasts since the last change among the suspects. After 8 s the interval
-/// begins to grow, up to [`BACKOFF_CAP`](link::BACKOFF_CAP) after 96 s. So a node that is down for
-/// good costs few messages.
+/// It starts growing after 8 s and reaches [`BACKOFF_CAP`](link::BACKOFF_CAP) after 96 s, so a node
+/// that is down for good costs few messages.
 const MAX_OUTAGE_RATIO: u32 = 32;
 
-/// The neighbours that do not answer, and the round-robin probes to them.
+/// The unresponsive neighbours, and the round-robin probes sent to them.
 #[derive(Clone, Debug)]
 pub(super) struct Suspects {
-    /// The indices of the suspect neighbours.
     indices: BTreeSet<usize>,
     /// When a neighbour was last added or removed.
     changed_at: Instant,
     /// When to send the next round-robin probe.
     probe_at: Option<Instant>,
-    /// The index at which the search for the next suspect to probe starts.
+    /// The round-robin cursor.
     next: usize,
 }
 
@@ -58,7 +55,7 @@ impl Suspects {
         }
     }
 
-    /// The indices of the suspects. One that has answered stays until its link has been polled.
+    /// The indices of the suspects. One that has replied stays until its link has been polled.
     pub(super) fn indices(&self) -> &BTreeSet<usize> {
         &self.indices
     }
@@ -95,14 +92,14 @@ impl Suspects {
         has_lost_hub_below
     }
 
-    /// Removes a neighbour that answers, if it was a suspect.
+    /// Removes a neighbour that has replied, if it was a suspect.
     pub(super) fn remove(&mut self, now: Instant, index: usize) {
         if self.indices.remove(&index) {
             self.changed_at = now;
         }
     }
 
-    /// Probes all suspects, because one of them has just answered.
+    /// Probes all suspects, because one of them has just replied.
     pub(super) fn probe_all(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
         for &suspect in &self.indices {
             let link = &mut neighbours.touch(suspect).link;
@@ -122,7 +119,6 @@ impl Suspects {
         }
     }
 
-    /// When the next round-robin probe is due.
     pub(super) fn poll_timeout(&self) -> Option<Instant> {
         self.probe_at
     }

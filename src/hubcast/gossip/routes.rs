@@ -63,8 +63,8 @@ impl<I: Item> Gossip<I> {
         }
     }
 
-    /// Sends an item one step further towards `node`, at once. Drops it if there is no way: the
-    /// sender repeats what matters.
+    /// Immediately sends an item one hop towards `node`. Drops it if there is no route; the sender
+    /// retries anything that matters.
     fn forward(&mut self, now: Instant, item: &I, node: usize, from: Option<usize>) {
         let next = self
             .neighbours

@@ -17,11 +17,12 @@
 //!       25 nodes, one hub                 ...    ...         level two: leaves
 //! ```
 //!
-//! **Why not several hubs?** A hub's work grows with its leaves. With the default promise and a
-//! value now and then, it sends about 5 messages a second to each of them. With several hubs, each
-//! has less to do, but that is the only gain. A value then takes two more hops. So a second round
-//! trip comes off the promise, and less of it is left for batching. `./run.sh scale` compares the
-//! two, and [measurements](crate::lesson::measurements) has its table.
+//! **Why not several hubs?** A hub's work grows with its leaves. With the default latency target
+//! and occasional values, it sends about 5 messages a second to each of them. With several hubs,
+//! each has less to do, but that is the only gain. A value then takes two more hops. So a second
+//! round trip comes out of the latency target, and less of it is left for batching.
+//! `./run.sh scale` compares the two, and [measurements](crate::lesson::measurements) has its
+//! table.
 //!
 //! So there is one hub for up to [`ONE_HUB_LIMIT`] nodes. Beyond that there are about sqrt(n) hubs
 //! with about sqrt(n) leaves each. The first hub is the root, and has leaves of its own like every
@@ -29,19 +30,19 @@
 //!
 //! **No agreement is needed.** The tree is a pure function of the node list, which Maelstrom sends
 //! to all nodes in the same order. The same order also determines the [backup hub](crate::gossip)
-//! while a hub does not answer. Maelstrom's own `topology` message is only advice, and its tree is
+//! while a hub is unresponsive. Maelstrom's own `topology` message is only advice, and its tree is
 //! worse.
 
-/// The maximum number of nodes with a single hub.
+/// The largest cluster that uses a single hub.
 ///
-/// Unit: nodes. With the default promise, 2000 nodes mean about 11 000 messages a second for the
-/// hub (`./run.sh scale`). `./run.sh bench` shows that it can handle more than a million of the
-/// simplest ones. A message costs as much among 2000 neighbours as among 25. With several hubs and
-/// 100 ms per message, nothing of the promise would be left for batching. All nodes together would
-/// send nine times as many messages.
+/// With the default latency target, 2000 nodes mean about 11 000 messages a second for the hub
+/// (`./run.sh scale`), and it can handle over a million of the simplest ones (`./run.sh bench`). A
+/// message costs the same with 2000 neighbours as with 25. With several hubs and 100 ms per
+/// message, no time would be left for batching, and the cluster would send nine times as many
+/// messages.
 pub const ONE_HUB_LIMIT: usize = 2000;
 
-/// The place of a node in the tree.
+/// A node's place in the tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
     /// The parent's index in the node list; `None` for the root.
@@ -50,8 +51,7 @@ pub struct Place {
     pub children: Vec<usize>,
 }
 
-/// The number of hubs in a cluster of `nodes`, if the option `--hubs` does not set it: 1 up to
-/// [`ONE_HUB_LIMIT`], then the rounded square root.
+/// The default for `--hubs`: 1 up to [`ONE_HUB_LIMIT`] nodes, then the rounded square root.
 pub fn default_hubs(nodes: usize) -> usize {
     if nodes <= ONE_HUB_LIMIT {
         1
@@ -60,10 +60,10 @@ pub fn default_hubs(nodes: usize) -> usize {
     }
 }
 
-/// The place of node `index` in the tree of `nodes` nodes under `hubs` hubs.
+/// Node `index`'s place in a tree with `nodes` nodes and `hubs` hubs.
 ///
-/// Nodes 0 to hubs - 1 are the hubs, and node 0 is the root. The leaves are assigned to the hubs in
-/// turn, so the hubs differ by one leaf at most. `hubs` is clamped to 1 ..= nodes.
+/// Nodes 0 to hubs - 1 are the hubs, and node 0 is the root. The leaves are assigned to the hubs
+/// round-robin, so hubs differ by at most one leaf. `hubs` is clamped to 1 ..= nodes.
 ///
 /// # Panics
 ///
@@ -89,7 +89,7 @@ pub fn place(nodes: usize, hubs: usize, index: usize) -> Place {
 mod tests {
     use super::*;
 
-    /// The numbers of hubs to test for `nodes` nodes: the defaults and the extremes.
+    /// The hub counts to test for `nodes` nodes: the defaults and the extremes.
     fn hub_counts(nodes: usize) -> [usize; 5] {
         let root = (nodes as f64).sqrt().round() as usize;
         [1, 2, root, nodes / 2, nodes]
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn every_tree_of_1_to_2000_nodes_is_a_spanning_tree_of_at_most_two_levels() {
+    fn trees_up_to_2000_nodes_span_all_nodes_in_two_levels() {
         for nodes in 1..=2000 {
             for hubs in hub_counts(nodes) {
                 let places: Vec<Place> = (0..nodes).map(|i| place(nodes, hubs, i)).collect();
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn hubs_differ_by_one_leaf_at_most() {
+    fn hubs_differ_by_at_most_one_leaf() {
         for nodes in 1..=500 {
             for hubs in hub_counts(nodes) {
                 let hubs = hubs.clamp(1, nodes);
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn up_to_2000_nodes_all_others_are_leaves_of_the_first() {
+    fn default_is_a_star_up_to_2000_nodes() {
         for nodes in 1..=2000 {
             assert_eq!(default_hubs(nodes), 1);
             let root = place(nodes, default_hubs(nodes), 0);
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn all_hubs_have_leaves_and_the_first_is_the_parent_of_the_others() {
+    fn every_hub_has_leaves_and_the_first_is_the_root() {
         let root = place(100, 10, 0);
         assert_eq!(
             root.children.len(),
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_of_hubs_that_is_out_of_range_is_clamped() {
+    fn out_of_range_hub_count_is_clamped() {
         assert_eq!(place(5, 0, 0), place(5, 1, 0));
         assert_eq!(place(5, 99, 0), place(5, 5, 0));
         assert_eq!(place(1, 7, 0).children, []);

@@ -1,20 +1,20 @@
-//! Watch: how an item reaches all nodes although a hub dies before it has noticed a loss.
+//! Watch: how an item reaches all nodes even if a hub dies before noticing a loss.
 //!
-//! With its ack a hub takes over an item, and with it the promise to the client. If the hub dies
-//! then, and its message to one neighbour was lost, an idle cluster would not notice. So a few
-//! neighbours watch over the hub until all of them have the item. These *guards* are the first
-//! ones that answer: the next in line when the hub has to be replaced.
+//! By acknowledging an item, a hub takes responsibility for it, and for the promise made to the
+//! client. If its message to one neighbour is dropped and it then dies, an idle cluster would never
+//! notice. So a few neighbours watch the hub until all of them have the item. These *guards* are
+//! its first responsive neighbours, which are next in line to replace it.
 //!
 //! 1. While a neighbour is *unsettled*, because it has not acknowledged everything, each segment to
 //!    a guard says so (`watch`).
 //! 2. Under load there is always a next segment. After the last one, an ack without `watch` ends
 //!    the watch.
-//! 3. A guard that gets no such ack pings the hub. If the hub does not answer, the guard searches
+//! 3. A guard that gets no such ack pings the hub. If the hub does not reply, the guard searches
 //!    for a [backup hub](super::backup_hub), and digests show which node lacks what.
 //!
-//! Some nodes watch without being asked, as long as the reason lasts: over their backup hub, and a
-//! root over the leaves of a hub that does not answer. A node that watches over a neighbour in the
-//! tree asks for guards, too. So two deaths in a row are noticed.
+//! Some nodes watch without being asked: a node watches its backup hub, and the root watches the
+//! leaves of an unresponsive hub. A node that watches a tree neighbour asks for guards of its own,
+//! so two deaths in a row are noticed.
 
 use std::collections::BTreeSet;
 
@@ -25,22 +25,21 @@ use crate::item::Item;
 use crate::link::Segment;
 use crate::time::Instant;
 
-/// The maximum number of neighbours that watch over a node.
+/// The maximum number of guards. Each costs one ack when the load stops.
 ///
-/// Unit: nodes. Each costs one ack at the end of the load. Of 21 000 random runs with dead hubs and
-/// lost messages, 32 ended with different nodes with one guard, 4 with two, and none with three. Of
-/// 41 000 more with three, 3 did: the messages to all guards were lost, and the hub died before it
-/// could repeat them.
+/// Of 21 000 random runs with dead hubs and dropped messages, 32 diverged with one guard, 4 with
+/// two, and none with three. Of 41 000 more with three, 3 did: the messages to all guards were
+/// dropped, and the hub died before retransmitting.
 const MAX_GUARDS: usize = 3;
 
-/// Which neighbours watch over this node, and why.
+/// Which neighbours watch this node, and why.
 #[derive(Clone, Debug)]
 pub(super) struct Watch {
     /// The neighbours that may lack an item.
     unsettled: BTreeSet<usize>,
-    /// The neighbours that this node asks to watch over it while another one is unsettled.
+    /// The neighbours that this node asks to watch it while another one is unsettled.
     guards: BTreeSet<usize>,
-    /// The neighbours that watch over this node, according to the last segment to each.
+    /// The neighbours that watch this node, according to the last segment to each.
     watching: BTreeSet<usize>,
 }
 
@@ -61,8 +60,8 @@ impl Watch {
 
     /// Decides whether the segment that is about to go to a neighbour asks it to watch, and
     /// records the decision.
-    pub(super) fn ask(&mut self, index: usize, is_ack_alone: bool) -> bool {
-        let is_asked = self.needs_watch(index, is_ack_alone);
+    pub(super) fn ask(&mut self, index: usize, is_standalone_ack: bool) -> bool {
+        let is_asked = self.needs_watch(index, is_standalone_ack);
         if is_asked {
             self.watching.insert(index);
         } else {
@@ -71,19 +70,19 @@ impl Watch {
         is_asked
     }
 
-    /// Whether the next segment to a neighbour asks it to watch over this node, because another
+    /// Whether the next segment to a neighbour asks it to watch this node, because another
     /// neighbour is unsettled.
     ///
-    /// These are asked: the guards, those that watch already, and a neighbour whose items are
-    /// acknowledged by an ack alone. It hands over its promise with them, and knows for sure that
-    /// there are any.
-    fn needs_watch(&self, index: usize, is_ack_alone: bool) -> bool {
+    /// This applies to the guards, to neighbours already watching, and to a neighbour whose items
+    /// get a standalone ack: it is handing over responsibility for them, and is the one node sure
+    /// to know that they exist.
+    fn needs_watch(&self, index: usize, is_standalone_ack: bool) -> bool {
         let watches = self.watching.contains(&index) || self.guards.contains(&index);
-        (watches || is_ack_alone) && self.unsettled.iter().any(|other| *other != index)
+        (watches || is_standalone_ack) && self.unsettled.iter().any(|other| *other != index)
     }
 
-    /// Finds out which neighbours are unsettled, and tells the others whether to watch. Runs at the
-    /// end of each turn.
+    /// Determines which neighbours are unsettled, and tells the others whether to watch. Runs at
+    /// the end of each turn.
     pub(super) fn update(
         &mut self,
         now: Instant,
@@ -95,14 +94,14 @@ impl Watch {
         for &index in neighbours.touched() {
             let neighbour = &neighbours[index];
             let is_suspect = neighbour.link.is_suspect();
-            // An earlier node that does not answer has its items from others, or gets them when it
-            // answers again. But until a hub has replaced its parent, only its children may have
-            // its items, so they keep watching.
+            // An unresponsive earlier node gets its items from others, or when it recovers. But
+            // until a hub has replaced its parent, only its children may have its items, so they
+            // keep watching.
             let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
             let is_lost_parent = neighbour.is_parent && is_suspect && !is_parent_of_hub;
             let is_ignored = !neighbour.kind.is_wanted() || is_lost_parent;
-            // This node may be the only one that watches over the neighbour, so it needs guards itself.
-            // On backup links two nodes would watch over each other for good.
+            // This node may be the neighbour's only watcher, so it needs guards itself. On backup
+            // links, two nodes would then watch each other forever.
             let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
             if is_ignored || neighbour.link.is_settled() && !is_watching {
                 self.unsettled.remove(&index);
@@ -128,21 +127,24 @@ impl Watch {
             self.guards = choose_guards(neighbours);
         }
 
-        // Normally the next segment says whether the watch begins, goes on or ends. If there may be
-        // none for long, an ack does so.
-        let is_long = !self.unsettled.is_disjoint(suspects.indices());
+        // Normally the next segment starts, continues or ends the watch. If there may be none for a
+        // while, send an ack instead.
+        let is_stalled = !self.unsettled.is_disjoint(suspects.indices());
         let asked = self.guards.union(&self.watching).copied();
-        let is_wrong = |index: &usize| match self.watching.contains(index) {
-            true => !self.needs_watch(*index, false),
-            false => is_long && self.needs_watch(*index, false),
+        let needs_update = |index: &usize| {
+            if self.watching.contains(index) {
+                !self.needs_watch(*index, false)
+            } else {
+                is_stalled && self.needs_watch(*index, false)
+            }
         };
-        for index in asked.filter(is_wrong).collect::<Vec<_>>() {
+        for index in asked.filter(needs_update).collect::<Vec<_>>() {
             neighbours.touch(index).link.ack_soon(now);
         }
     }
 }
 
-/// Chooses the guards: the first neighbours that answer.
+/// Chooses the guards: the first responsive neighbours.
 fn choose_guards(neighbours: &Neighbours<impl Item>) -> BTreeSet<usize> {
     let can_watch = |n: &Neighbour<_>| n.kind.is_open() && !n.link.is_suspect();
     neighbours
@@ -152,13 +154,13 @@ fn choose_guards(neighbours: &Neighbours<impl Item>) -> BTreeSet<usize> {
         .collect()
 }
 
-/// Whether this node has to watch over a neighbour after this segment from it.
+/// Whether to watch a neighbour after this segment from it, which is the case if:
 ///
-/// - The segment asks for it, on a link on which items travel.
-/// - The neighbour is the backup hub of this node, whichever of the two has opened the link.
-/// - The neighbour is a leaf whose hub does not answer this node. That hub may still answer the
-///   leaf, and die later. Each ping makes the leaf ping its hub.
-pub(super) fn has_reason<I: Item>(
+/// - The segment asks for it, on an open link.
+/// - The neighbour is this node's backup hub, whichever of them opened the link.
+/// - The neighbour is a leaf whose hub this node cannot reach. The leaf may still reach that hub,
+///   which could die later. Each ping makes the leaf ping its hub.
+pub(super) fn should_watch<I: Item>(
     index: usize,
     segment: &Segment<I>,
     neighbours: &Neighbours<I>,
@@ -173,15 +175,15 @@ pub(super) fn has_reason<I: Item>(
     let is_backup_hub =
         backup_hubs.needs_backup() && kind.is_open() && *position < neighbours.own_position();
     let has_lost_hub = || {
-        let hub = neighbours.hub_of(*position);
+        let hub = neighbours.parent_of(*position);
         let mut suspects = suspects.indices().range(neighbours.tree_indices());
         suspects.any(|&suspect| Some(neighbours[suspect].position) == hub)
     };
     is_asked || is_backup_hub || kind.is_needed() || neighbours.children() > 0 && has_lost_hub()
 }
 
-/// Stops watching over the children of each suspect hub that has just answered. After a long
-/// outage the next ping, which would also end the watch, is minutes away.
+/// Stops watching the children of each suspect hub that has just replied. After a long outage the
+/// next ping, which would also end the watch, is minutes away.
 fn end_watch_below_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspects: &Suspects) {
     let recovered: Vec<usize> = neighbours
         .touched()
@@ -195,7 +197,7 @@ fn end_watch_below_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspec
         return;
     }
     for index in neighbours.backup_indices() {
-        let hub = neighbours.hub_of(neighbours[index].position);
+        let hub = neighbours.parent_of(neighbours[index].position);
         // An open link has other reasons for a watch, which ends when the link closes.
         if !neighbours[index].kind.is_open() && hub.is_some_and(|hub| recovered.contains(&hub)) {
             neighbours.touch(index).link.end_watch();

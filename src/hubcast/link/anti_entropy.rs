@@ -5,44 +5,41 @@
 //! 1. The restarted node sends a sync request with its digest
 //!    ([`request_stream_end`](Link::request_stream_end), or
 //!    [`request_digest`](Link::request_digest) if it also needs the neighbour's digest).
-//! 2. The neighbour notices the higher epoch, and drops its old queue
+//! 2. The neighbour notices the higher epoch and drops its old queue
 //!    ([`update_peer_epoch`](Link::update_peer_epoch)).
-//! 3. The neighbour queues the items that are missing in the digest
-//!    ([`queue_missing_items`](Link::queue_missing_items)), and answers with the end of its
-//!    stream.
+//! 3. The neighbour queues the items missing from the digest
+//!    ([`queue_missing_items`](Link::queue_missing_items)), and replies with the end of its stream.
 //! 4. The restarted node is synced when all items up to this end have arrived
 //!    ([`is_synced`](Link::is_synced)).
 //!
-//! A digest may be megabytes long, and so may the one that answers it. So no timer repeats one.
-//! The link probes instead, and repeats the request only if the reply to the probe arrives first
+//! A digest and its reply may each be megabytes long, so no timer retransmits one. The link probes
+//! instead, and retries the request only if the probe's reply arrives first
 //! ([`resume_sync`](Link::resume_sync)).
 
 use super::*;
 
-/// The information that a node requests when it sends its own digest. The request stays open until
-/// the neighbour answers it.
+/// What a node asks for when it sends its digest. The request stays open until the neighbour
+/// replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SyncRequest {
     /// The end of the neighbour's stream, with all items that this node lacks.
     StreamEnd,
-    /// The neighbour's digest as well, because the items of the neighbour are unknown. This node
-    /// queues no items before the answer.
+    /// The neighbour's digest as well, because its contents are unknown. No items are queued until
+    /// it arrives.
     Digest,
 }
 
-/// The incarnation of this node that a segment is for.
+/// Which incarnation of this node a segment is addressed to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Addressee {
     /// Any incarnation: the neighbour has not received a segment from this node yet.
     Any,
-    /// The present incarnation.
     Current,
     /// Another incarnation, normally an earlier one.
     Other,
 }
 
 impl<I: Item> Link<I> {
-    /// The incarnation of this node that `segment` is for.
     pub(super) fn addressee(&self, segment: &Segment<I>) -> Addressee {
         if segment.peer == 0 {
             Addressee::Any
@@ -53,12 +50,12 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Whether `segment` is for the present incarnation of this node.
+    /// Whether `segment` is addressed to this node's current incarnation.
     pub fn is_for_this_incarnation(&self, segment: &Segment<I>) -> bool {
         self.addressee(segment) == Addressee::Current
     }
 
-    /// Closes the link, because neither end needs it. From now on it only answers the neighbour.
+    /// Closes a link that neither end needs. From now on it only replies.
     pub fn close(&mut self) {
         self.stop_sending();
         self.incoming.stop_reports();
@@ -78,16 +75,14 @@ impl<I: Item> Link<I> {
         self.sync_end = None;
     }
 
-    /// Requests the neighbour's digest, because the items of the neighbour are unknown. The queue
-    /// is dropped, since the digest will show which items the neighbour lacks.
+    /// Drops the queue and requests the neighbour's digest, which will show what it lacks.
     pub fn request_digest(&mut self) {
         self.stop_sending();
         self.open_request(SyncRequest::Digest);
     }
 
-    /// Requests the neighbour's digest as [`request_digest`](Link::request_digest) does, but from
-    /// a node that may be unreachable. So a short probe comes first, and this node's digest
-    /// follows when the neighbour answers.
+    /// Like [`request_digest`](Link::request_digest), for a neighbour that may be unreachable:
+    /// sends a small probe first, and the digest only after a reply.
     pub fn probe_before_sync(&mut self) {
         self.stop_sending();
         self.sync_request = Some(SyncRequest::Digest);
@@ -95,8 +90,7 @@ impl<I: Item> Link<I> {
         self.prober.is_due = true;
     }
 
-    /// Replaces the round-trip estimate by that of another link. The samples of this link then
-    /// refine it.
+    /// Seeds the round-trip estimate from another link. Later samples refine it.
     pub fn set_round_trip_estimate(&mut self, estimate: &RoundTrip) {
         self.round_trip = estimate.clone();
     }
@@ -104,23 +98,22 @@ impl<I: Item> Link<I> {
     /// Sends this node's digest, and requests the end of the neighbour's stream with all items
     /// that this node lacks (see [`is_synced`](Link::is_synced)).
     ///
-    /// Does nothing while a sync request is open or its items are still arriving. The link
-    /// repeats such a request by itself.
+    /// Does nothing while a sync request is open or its items are still arriving. The link retries
+    /// such a request itself.
     pub fn request_stream_end(&mut self) {
         if self.sync_request.is_none() && !self.is_syncing() {
             self.open_request(SyncRequest::StreamEnd);
         }
     }
 
-    /// Opens a sync request, and makes this node's digest due.
     pub(super) fn open_request(&mut self, request: SyncRequest) {
         self.sync_request = Some(request);
         self.sync_end = None;
         self.is_digest_due = true;
     }
 
-    /// Repeats the sync request after the neighbour has answered a later probe, which shows that
-    /// the request or its answer was lost. Returns whether there is a request.
+    /// Retries the sync request after a later probe was acknowledged, which shows that the request
+    /// or its reply was dropped. Returns whether a request is open.
     pub(super) fn resume_sync(&mut self) -> bool {
         self.is_digest_due |= self.sync_request.is_some();
         self.sync_request.is_some()
@@ -132,29 +125,28 @@ impl<I: Item> Link<I> {
         self.sync_bytes = self.sync_bytes.max(2 * bytes);
     }
 
-    /// Whether the link is unused: no segment has arrived, and no item or request is to be sent.
+    /// Whether the link is unused: nothing has been received, queued or requested.
     pub fn is_untouched(&self) -> bool {
         !self.has_contact() && self.outgoing.end() == 0 && self.sync_request.is_none()
     }
 
-    /// Whether all items have arrived that this node lacked according to its last sync request.
+    /// Whether everything this node lacked at its last sync request has arrived.
     pub fn is_synced(&self) -> bool {
         self.sync_end.is_some_and(|end| self.received() >= end)
     }
 
-    /// Whether the neighbour has answered the sync request, and some of the items are still
-    /// missing.
+    /// Whether the sync request got a reply, but some of the items are still missing.
     pub(super) fn is_syncing(&self) -> bool {
         self.sync_end.is_some_and(|end| self.received() < end)
     }
 
-    /// Whether this node has a digest to send, or waits for the answer to one or for the items
-    /// that the answer has announced.
+    /// Whether this node has a digest to send, or is awaiting the reply or the items it announced.
     pub fn needs_sync(&self) -> bool {
         self.is_digest_due || self.sync_request.is_some() || self.is_syncing()
     }
 
-    /// Handles a digest from the neighbour. Returns whether it answers this node's sync request.
+    /// Handles a digest from the neighbour. Returns whether it is the reply to this node's sync
+    /// request.
     ///
     /// If the link [needs](Link::needs_digest) the digest, the caller must then
     /// [queue](Link::queue_missing_items) the items that the neighbour lacks.
@@ -167,53 +159,48 @@ impl<I: Item> Link<I> {
         if segment.probe {
             self.is_digest_due = true;
             self.owes_digest = true;
-            // The neighbour can serve other nodes only when it has all items, so the present
-            // batch departs early.
+            // The neighbour cannot serve other nodes until it has all items, so flush early.
             self.release();
         }
         if segment.end.is_none() && self.is_syncing() {
-            // The neighbour has dropped its queue, so the old end is not valid any more.
+            // The neighbour has dropped its queue, so the old end is no longer valid.
             self.open_request(SyncRequest::StreamEnd);
         }
         // A neighbour that has received nothing from this node has queued all its items, so its
         // stream end is valid.
-        let is_answer = addressee != Addressee::Other && segment.end.is_some();
-        if is_answer {
+        let is_reply = addressee != Addressee::Other && segment.end.is_some();
+        if is_reply {
             self.sync_end = segment.end;
-            // If the neighbour has more items, an earlier incarnation of this node had them, too.
+            // If the neighbour has more items, an earlier incarnation of this node had them too.
             effects.former_life |= self.is_syncing();
             self.sync_request
                 .take_if(|request| *request == SyncRequest::StreamEnd);
         }
-        is_answer
+        is_reply
     }
 
-    /// Whether this node waits for the neighbour's digest, to find out which items the neighbour
-    /// lacks.
+    /// Whether this node is awaiting the neighbour's digest to learn what it lacks.
     pub fn needs_digest(&self) -> bool {
         self.sync_request == Some(SyncRequest::Digest)
     }
 
-    /// Queues the items that are missing in the neighbour's digest. They may be sent at once.
+    /// Queues the items missing from the neighbour's digest. They may be sent immediately.
     pub fn queue_missing_items(&mut self, now: Instant, items: impl IntoIterator<Item = I>) {
         self.outgoing.extend_backlog(items);
         self.outgoing.refill(self.window_bytes(), &self.limits);
-        // The digest may have been a request of the neighbour and not its answer. Then the end of
-        // its stream is still to come.
+        // If the digest was a request rather than a reply, the stream end is still to come.
         self.sync_request = self.sync_end.is_none().then_some(SyncRequest::StreamEnd);
-        self.handle_answer(now);
+        self.handle_reply(now);
         self.release();
     }
 
-    /// Stores the neighbour's epoch. Restarts the incoming stream if the epoch is higher than
-    /// before.
+    /// Records the neighbour's epoch, and resets the incoming stream if it has increased.
     pub(super) fn update_peer_epoch(&mut self, epoch: u64, addressee: Addressee) -> SegmentEffects {
         let is_first_contact = !self.has_contact();
         let has_restarted = !is_first_contact && epoch > self.peer_epoch;
         let had_earlier_incarnation = addressee == Addressee::Other;
         if has_restarted || is_first_contact && had_earlier_incarnation {
-            // One of the two nodes has restarted, so the neighbour may hold other items than this
-            // node expects.
+            // One end has restarted, so this node no longer knows what the neighbour holds.
             self.request_digest();
         }
         if has_restarted {
@@ -224,7 +211,7 @@ impl<I: Item> Link<I> {
             self.ack = PendingAck::default();
         }
         self.peer_epoch = epoch;
-        // The ack shows the neighbour the present epoch of this node.
+        // The ack tells the neighbour this node's current epoch.
         self.ack.is_due |= had_earlier_incarnation;
         SegmentEffects {
             former_life: had_earlier_incarnation,
@@ -233,8 +220,7 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Creates the segment that goes with this node's digest. It repeats the sync request if one
-    /// is open.
+    /// Creates the segment that carries this node's digest, and the sync request if one is open.
     pub(super) fn digest_segment(&mut self, now: Instant) -> Segment<I> {
         self.is_digest_due = false;
         self.owes_digest = false;

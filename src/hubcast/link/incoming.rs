@@ -1,12 +1,12 @@
 //! The incoming stream: which items have arrived, and which are missing.
 //!
-//! Segments get lost and overtake one another. So the receiver stores the end of the stream and
-//! its *holes*: the ranges before the end that have not arrived.
+//! Segments can be dropped or reordered, so the receiver tracks the end of the stream and its
+//! *gaps*: earlier ranges that have not arrived.
 //!
-//! A new hole may be only a late segment. The receiver waits for as long as the link's round
-//! trips vary (the *reordering window*), and then reports the hole to the sender. The sender
-//! retransmits that range and nothing else (*selective repeat*). An RFC 2018 receiver reports the
-//! ranges that have arrived. Here a report of the missing ranges is shorter.
+//! A new gap may just be a late segment. The receiver waits out the link's round-trip variation
+//! (the *reordering window*) before reporting it. The sender then retransmits only that range
+//! (*selective repeat*). RFC 2018 reports the ranges that arrived; here the missing ones are
+//! shorter to list.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use super::BACKOFF_CAP;
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
 
-/// A range of offsets: the first and the last, both included.
+/// An inclusive range of offsets.
 pub type Range = (u64, u64);
 
-/// The report time of a hole that must not be reported.
+/// The `report_at` of a gap that is never reported.
 const NEVER: Instant = Instant::from_micros(u64::MAX);
 
 /// The part of a stream that has arrived.
@@ -26,41 +26,40 @@ pub struct Incoming {
     /// One past the highest offset that the sender has mentioned.
     end: u64,
     /// The ranges below `end` that have not arrived, in ascending order.
-    holes: Vec<Hole>,
+    gaps: Vec<Gap>,
 }
 
 /// A range of offsets that have not arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct Hole {
+struct Gap {
     start: u64,
     /// One past its last offset.
     end: u64,
-    /// When the hole is reported next.
     report_at: Instant,
-    /// The time from the last report to the next one; zero before the first report.
+    /// The interval until the next report; zero before the first.
     backoff: Duration,
 }
 
 impl Incoming {
     /// The cumulative ack: every offset below it has arrived.
     pub fn received(&self) -> u64 {
-        self.holes.first().map_or(self.end, |hole| hole.start)
+        self.gaps.first().map_or(self.end, |gap| gap.start)
     }
 
-    /// Skips all offsets below `una`, because this node needs none of their items. Returns
-    /// whether the cumulative ack moves beyond `una`, because later items had already arrived.
+    /// Skips the offsets below `una`, which this node does not need. Returns whether the cumulative
+    /// ack moves past `una` because later items had already arrived.
     pub fn skip_to(&mut self, una: u64) -> bool {
         let received = self.received();
-        self.fill_holes(0, una);
+        self.fill_gaps(0, una);
         self.end = self.end.max(una);
         self.received() > received.max(una)
     }
 
-    /// Extends the stream to `end`. The new offsets are a hole, to be reported at `report_at`.
+    /// Extends the stream to `end`. The new offsets are a gap, to be reported at `report_at`.
     pub fn extend_to(&mut self, end: u64, report_at: Instant) {
         if end > self.end {
             let start = std::mem::replace(&mut self.end, end);
-            self.holes.push(Hole {
+            self.gaps.push(Gap {
                 start,
                 end,
                 report_at,
@@ -69,71 +68,75 @@ impl Incoming {
         }
     }
 
-    /// Adds the items from `start` up to `end`, and returns how many of them are new. If earlier
-    /// ones are missing, that hole is to be reported at `report_at`.
+    /// Records the items in `start..end` and returns how many are new. A gap before them is
+    /// reported at `report_at`.
     pub fn insert(&mut self, start: u64, end: u64, report_at: Instant) -> u64 {
         self.extend_to(start, report_at);
         let appended = end.saturating_sub(self.end);
         self.end = self.end.max(end);
-        self.fill_holes(start, end) + appended
+        self.fill_gaps(start, end) + appended
     }
 
-    /// Removes a range from the holes. Returns how many of its offsets were missing.
-    fn fill_holes(&mut self, start: u64, end: u64) -> u64 {
+    /// Removes a range from the gaps. Returns how many of its offsets were missing.
+    fn fill_gaps(&mut self, start: u64, end: u64) -> u64 {
         let missing_before = self.count_missing();
-        let rest = self.holes.iter().flat_map(|&hole| {
-            let below = Hole {
-                end: hole.end.min(start),
-                ..hole
+        let rest = self.gaps.iter().flat_map(|&gap| {
+            let below = Gap {
+                end: gap.end.min(start),
+                ..gap
             };
-            let above = Hole {
-                start: hole.start.max(end),
-                ..hole
+            let above = Gap {
+                start: gap.start.max(end),
+                ..gap
             };
             [below, above]
         });
-        self.holes = rest.filter(|hole| hole.start < hole.end).collect();
+        self.gaps = rest.filter(|gap| gap.start < gap.end).collect();
         missing_before - self.count_missing()
     }
 
     fn count_missing(&self) -> u64 {
-        self.holes.iter().map(|hole| hole.end - hole.start).sum()
+        self.gaps.iter().map(|gap| gap.end - gap.start).sum()
     }
 
-    /// When the next hole is to be reported; `None` if there is none.
+    /// When the next gap report is due.
     pub fn next_report(&self) -> Option<Instant> {
-        let times = self.holes.iter().map(|hole| hole.report_at);
-        times.filter(|report_at| *report_at < NEVER).min()
+        self.gaps
+            .iter()
+            .map(|gap| gap.report_at)
+            .filter(|report_at| *report_at < NEVER)
+            .min()
     }
 
-    /// Stops the reports of all present holes.
+    /// Stops reporting the existing gaps.
     pub fn stop_reports(&mut self) {
-        for hole in &mut self.holes {
-            hole.report_at = NEVER;
+        for gap in &mut self.gaps {
+            gap.report_at = NEVER;
         }
     }
 
-    /// Returns the holes to report at `now`, and schedules their next reports.
+    /// Returns the gaps to report at `now`, and schedules their next reports.
     ///
-    /// A hole that stays open is reported again after one round trip, since the report or the
-    /// retransmission may be lost. The next pause is two round trips, then three, and so on up to
-    /// [`BACKOFF_CAP`], or to one round trip if that is longer.
-    pub fn report_holes(
+    /// A gap that stays open is reported again after one round trip, since the report or the
+    /// retransmission may be dropped. The next interval is two round trips, then three, and so on
+    /// up to [`BACKOFF_CAP`], or to one round trip if that is longer.
+    pub fn report_gaps(
         &mut self,
         now: Instant,
         round_trip: Duration,
         limits: &Limits,
     ) -> Vec<Range> {
-        let due = self.holes.iter_mut().filter(|hole| hole.report_at <= now);
-        let due = due
+        self.gaps
+            .iter_mut()
+            .filter(|gap| gap.report_at <= now)
             .enumerate()
-            .take_while(|(count, _)| !limits.is_reached(Limit::ReportedGaps, *count));
-        let reported = due.map(|(_, hole)| {
-            hole.backoff = (hole.backoff + round_trip).min(BACKOFF_CAP.max(round_trip));
-            hole.report_at = now + hole.backoff;
-            (hole.start, hole.end - 1)
-        });
-        reported.collect()
+            .take_while(|(count, _)| !limits.is_reached(Limit::ReportedGaps, *count))
+            .map(|(_, gap)| {
+                gap.backoff = (gap.backoff + round_trip).min(BACKOFF_CAP.max(round_trip));
+                gap.report_at = now + gap.backoff;
+                (gap.start, gap.end - 1)
+            })
+            .collect()
     }
 }
 
@@ -143,13 +146,13 @@ mod tests {
 
     impl Incoming {
         fn report(&mut self, now: Instant, round_trip: Duration) -> Vec<Range> {
-            self.report_holes(now, round_trip, &Limits::default())
+            self.report_gaps(now, round_trip, &Limits::default())
         }
 
-        /// Makes every hole new, with its first report at `report_at`.
+        /// Resets every gap's backoff, and schedules its report for `report_at`.
         pub fn reset_reports(&mut self, report_at: Instant) {
-            for hole in &mut self.holes {
-                (hole.report_at, hole.backoff) = (report_at, Duration::ZERO);
+            for gap in &mut self.gaps {
+                (gap.report_at, gap.backoff) = (report_at, Duration::ZERO);
             }
         }
     }
@@ -159,12 +162,15 @@ mod tests {
     }
 
     fn missing(incoming: &Incoming) -> Vec<Range> {
-        let holes = incoming.holes.iter();
-        holes.map(|hole| (hole.start, hole.end - 1)).collect()
+        incoming
+            .gaps
+            .iter()
+            .map(|gap| (gap.start, gap.end - 1))
+            .collect()
     }
 
     #[test]
-    fn items_in_order_leave_no_hole() {
+    fn items_in_order_leave_no_gap() {
         let mut incoming = Incoming::default();
         assert_eq!(incoming.insert(0, 3, ms(0)), 3);
         assert_eq!(incoming.insert(3, 4, ms(0)), 1);
@@ -177,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hole_shrinks_from_both_ends_and_splits_in_the_middle() {
+    fn gap_shrinks_from_either_end_and_splits_in_the_middle() {
         let mut incoming = Incoming::default();
         assert_eq!(incoming.insert(10, 12, ms(7)), 2);
         assert_eq!(missing(&incoming), [(0, 9)]);
@@ -191,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stream_that_ends_beyond_the_last_item_has_a_hole_at_its_end() {
+    fn extending_the_stream_leaves_a_trailing_gap() {
         let mut incoming = Incoming::default();
         incoming.insert(0, 2, ms(0));
         incoming.extend_to(5, ms(8));
@@ -204,7 +210,7 @@ mod tests {
     const ROUND_TRIP: Duration = Duration::from_millis(100);
 
     #[test]
-    fn a_hole_is_reported_when_due_and_again_if_it_stays_open() {
+    fn gap_is_reported_when_due_and_again_while_open() {
         let mut incoming = Incoming::default();
         incoming.insert(1, 2, ms(10));
         incoming.insert(3, 4, ms(20));
@@ -216,20 +222,25 @@ mod tests {
     }
 
     #[test]
-    fn the_pause_between_reports_grows_by_one_round_trip_up_to_the_cap() {
-        let pauses = |round_trip| {
+    fn report_interval_grows_by_one_round_trip_up_to_the_cap() {
+        let intervals = |round_trip| {
             let mut incoming = Incoming::default();
             incoming.extend_to(1, ms(0));
-            let pauses = (0..4).map(|_| {
-                let now = incoming.next_report().expect("the hole is open");
-                assert_eq!(incoming.report(now, round_trip), [(0, 0)]);
-                (incoming.next_report().expect("another report") - now).as_millis()
-            });
-            pauses.collect::<Vec<_>>()
+            (0..4)
+                .map(|_| {
+                    let now = incoming.next_report().expect("the hole is open");
+                    assert_eq!(incoming.report(now, round_trip), [(0, 0)]);
+                    (incoming.next_report().expect("another report") - now).as_millis()
+                })
+                .collect::<Vec<_>>()
         };
-        assert_eq!(pauses(10 * ROUND_TRIP), [1000, 2000, 3000, 3000]);
+        assert_eq!(intervals(10 * ROUND_TRIP), [1000, 2000, 3000, 3000]);
         let long = 2 * BACKOFF_CAP;
-        assert_eq!(pauses(long), [6000; 4], "never shorter than a round trip");
+        assert_eq!(
+            intervals(long),
+            [6000; 4],
+            "never shorter than a round trip"
+        );
     }
 
     #[test]
@@ -250,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn one_segment_reports_a_limited_number_of_holes() {
+    fn gap_reports_per_segment_are_limited() {
         let mut incoming = Incoming::default();
         for start in 0..200 {
             incoming.insert(2 * start + 1, 2 * start + 2, ms(0));

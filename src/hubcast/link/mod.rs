@@ -27,7 +27,7 @@
 //!
 //! At most [`WINDOW`] items are in flight (*flow control*), and only as many bytes as the network
 //! has been seen to deliver promptly (the *congestion window*). The queue is limited in items and
-//! in bytes, too. If a neighbour is down or too slow for the load, the link drops the queue, and a
+//! in bytes too. If a neighbour is down or too slow for the load, the link drops the queue, and a
 //! digest shows later what is missing (see [Anti-entropy](#anti-entropy)).
 //!
 //! There is no handshake. The first segment addresses any incarnation of the neighbour (`peer` 0).
@@ -40,11 +40,11 @@
 //! every segment. A standalone ack goes out only if no other segment is sent within the *ack delay*
 //! (a *delayed ack*, RFC 1122, 4.2.3.2). If the link's round trip has not been measured yet, that
 //! ack requests a reply. So that the sender never waits for a delayed ack, a full segment is
-//! acknowledged at once, and the sender requests an ack once half of its congestion window is used.
+//! acknowledged immediately, and the sender requests an ack once half of its congestion window is
+//! used.
 //!
 //! Items may arrive out of order. The receiver counts them immediately and reports the *gaps*
-//! before them (*holes*, in the code) in the `missing` field, so the sender retransmits only what
-//! was lost.
+//! before them in the `missing` field, so the sender retransmits only what was lost.
 //!
 //! # Loss and retransmission
 //!
@@ -72,7 +72,7 @@
 //!   timestamp shows.
 //! - Probes are empty.
 //! - A timeout makes the link suspect only after a *grace period* that grows with the size.
-//! - A very large segment is announced by an ack, so the receiver extends its grace period, too.
+//! - A very large segment is announced by an ack, so the receiver extends its grace period too.
 //!
 //! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
 //! repeat the items in flight, provided that costs no extra message. This fills a gap before it is
@@ -158,91 +158,82 @@ pub const MAX_ITEMS: usize = Limit::SegmentItems.default_value();
 /// The receiver rejects offsets beyond the window, since they cannot have been sent.
 pub const WINDOW: u64 = Limit::WindowItems.default_value() as u64;
 
-/// The minimum time by which the [ack delay](ack_delay) is longer than the promise.
+/// The minimum by which the [ack delay](ack_delay) exceeds the latency target.
 ///
-/// Unit: time. In a cluster of 25 with 100 operations a second, a leaf sends two values a second.
-/// So most acks are piggybacked within one second. The delay does no harm, because it only
-/// postpones the sender's notice that the items have arrived. Losses are reported sooner.
+/// With 25 nodes and 100 operations a second, a leaf sends two values a second, so most acks are
+/// piggybacked within a second. The delay only postpones the news that items arrived; losses are
+/// reported sooner.
 const ACK_DELAY: Duration = Duration::from_secs(1);
 
-/// The ack delay of a cluster in which a value must reach all nodes `within` this time. It covers
-/// at least two departures of the timetable.
+/// The ack delay for the latency target `within`. It spans at least two flushes.
 pub fn ack_delay(within: Duration) -> Duration {
     within + within.max(ACK_DELAY)
 }
 
-/// The time in which a value must reach all nodes, in a cluster with this [ack delay](ack_delay).
-fn within(ack_delay: Duration) -> Duration {
+/// The inverse of [`ack_delay`].
+fn latency_target(ack_delay: Duration) -> Duration {
     (ack_delay / 2).min(ack_delay.saturating_sub(ACK_DELAY))
 }
 
-/// The maximum time between two probes of a suspect neighbour (the cap of the backoff), and
-/// between two reports of the same hole.
+/// The longest interval between probes of a suspect, and between reports of the same gap.
 ///
-/// Unit: time. A longer time makes a partition cheaper. With a shorter one the link notices the
-/// end of the partition sooner where no hub probes.
+/// A higher cap makes partitions cheaper. A lower one detects healing sooner on links that no hub
+/// probes.
 pub const BACKOFF_CAP: Duration = Duration::from_secs(3);
 
-/// The number of timeouts after which a neighbour is [unreachable](Link::is_unreachable) in any
-/// case.
+/// After this many timeouts, a neighbour is always [unreachable](Link::is_unreachable).
 const UNREACHABLE_TIMEOUTS: u32 = 2;
 
 /// The longest silence that a neighbour can announce: enough for 8 MB at 64 kB a second.
 const MAX_ANNOUNCED: Duration = Duration::from_secs(128);
 
-/// The number of deltas after a loss that also repeat the items in flight.
-///
-/// Unit: deltas. A link that loses one message in a hundred repeats half of the time, and a link
-/// with a single loss soon stops.
+/// How many deltas after a loss also repeat the items in flight. At 1% loss, a link is redundant
+/// half the time; after a single loss it soon stops.
 const REDUNDANT_DELTAS: u32 = 64;
 
-/// The highest valid epoch.
-///
-/// Unit: microseconds, if the epoch comes from a clock. No clock shows the year 148 000, so a
-/// segment with a higher epoch is refused and changes nothing. The epoch must fit an `i64`, as
-/// all numbers on the wire do.
+/// The highest valid epoch; segments with a higher one are rejected. As microseconds on a clock, it
+/// is the year 148 000. Like all numbers on the wire, it fits an `i64`.
 pub const MAX_EPOCH: u64 = 1 << 62;
 
-/// The number of different steps by which incarnations raise their epochs.
+/// The number of distinct steps by which an epoch can be raised.
 ///
-/// Unit: microseconds. Two incarnations of a node may both learn of the same higher epoch, from
-/// different neighbours. Their new epochs must differ. So the step depends on the microsecond of
-/// the second in which the incarnation began.
+/// Two incarnations of a node may learn of the same higher epoch from different neighbours, yet
+/// their new epochs must differ. So the step depends on the microsecond at which each started.
 const EPOCH_STEPS: u64 = 1_000_000;
 
-/// The new epoch of a node whose epoch is `epoch`, after a neighbour has shown that it stores
-/// `seen` as the epoch of this node. Returns `None` if the node keeps its epoch.
+/// The epoch to adopt after a neighbour reports `seen` as this node's epoch, or `None` to keep
+/// `epoch`.
 pub fn epoch_above(epoch: u64, seen: u64) -> Option<u64> {
     let above = seen.saturating_add(1 + epoch % EPOCH_STEPS);
     (epoch < seen && above <= MAX_EPOCH).then_some(above)
 }
 
-/// The reason why a link refuses a segment. The link has not changed, except that a stale segment
-/// is answered with an ack.
+/// Why a link rejected a segment. The link is unchanged, except that a stale segment triggers an
+/// ack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkError {
-    /// A *stale* segment: its epoch is lower than the neighbour's present one.
+    /// A *stale* segment: its epoch is lower than the neighbour's current one.
     FromThePast {
         /// The epoch in the segment.
         epoch: u64,
-        /// The present epoch of the neighbour.
+        /// The neighbour's current epoch.
         peer: u64,
     },
-    /// An invalid segment, with a sentence that names the mistake.
+    /// An invalid segment, with an error message.
     Wrong(String),
 }
 
-/// The effects of a segment that matter to the [gossip](crate::gossip), which owns the link.
+/// The effects of a segment that matter to the [gossip](crate::gossip) layer, which owns the link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SegmentEffects {
-    /// This node had an earlier incarnation. The neighbour stores its epoch, or holds items that
+    /// This node had an earlier incarnation. The neighbour remembers its epoch, or holds items that
     /// this node lacks.
     pub former_life: bool,
-    /// The link was suspect and is healthy now.
+    /// The link was suspect and is now healthy.
     pub healthy: bool,
     /// The neighbour has restarted.
     pub restarted: bool,
-    /// The round-trip sample, if the segment brings one.
+    /// The round-trip sample, if the segment yielded one.
     pub trip: Option<Duration>,
 }
 
@@ -271,68 +262,65 @@ pub struct SegmentEffects {
 /// | digest requested | `sync_request` is `Digest` | its digest, and no items |
 /// | stream end requested | `sync_request` is `StreamEnd` | its digest, and items as usual |
 /// | syncing | some items below `sync_end` are missing | items as usual |
-/// | established | none of these | items when their batch departs, and acks |
+/// | established | none of these | items when their batch is flushed, and acks |
 ///
 /// [`request_digest`](Link::request_digest) and [`request_stream_end`](Link::request_stream_end)
-/// lead from any state to the state of that request.
+/// can be called in any state.
 ///
-/// While a link waits for an answer of any kind, its timer runs (`retry_at`). When the timer
-/// expires, the link is suspect in addition to its state (`timeouts` is above 0). Until an answer
-/// arrives, it sends only acks, probes and the digests that the neighbour requests.
+/// While a link awaits any reply, its timer runs (`retry_at`). If the timer expires, the link also
+/// becomes suspect (`timeouts` is above 0), and sends only acks, probes and requested digests until
+/// a reply arrives.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Link<I> {
-    /// The epoch of this node.
     epoch: u64,
-    /// The epoch of the neighbour; 0 before the first segment from it.
+    /// 0 until the first segment arrives.
     peer_epoch: u64,
     /// How long an ack may wait to be piggybacked, at both ends.
     ack_delay: Duration,
     limits: Limits,
 
     // Anti-entropy.
-    /// The open sync request of this node.
     sync_request: Option<SyncRequest>,
-    /// Whether this node's digest is to be sent, as a request, as an answer or as both. On the
-    /// wire, the type of a segment with a digest is `sync`.
+    /// Whether to send this node's digest, as a request, a reply or both.
     is_digest_due: bool,
-    /// The neighbour's answer: the end of its stream, with everything that this node lacked.
+    /// From the neighbour's reply: the end of its stream, including everything this node lacked.
     sync_end: Option<u64>,
     /// Whether the neighbour has requested a digest that has not been sent yet.
     owes_digest: bool,
-    /// The bytes that may be in transit for this exchange, apart from the items in flight.
+    /// Bytes that this exchange may have in transit, besides the items in flight.
     sync_bytes: usize,
 
     // The outgoing stream.
     outgoing: Outgoing<I>,
     window: Window,
-    /// Whether the last segment has announced a large one.
+    /// Whether the last segment announced a large one.
     has_announced: bool,
-    /// The retransmission timer. It runs while this node awaits an answer.
+    /// The retransmission timer. It runs while this node awaits a reply.
     retry_at: Option<Instant>,
-    /// The number of timeouts since the last answer. The link is suspect if there are any.
+    /// The number of timeouts since the last reply. The link is suspect if there are any.
     timeouts: u32,
-    /// Until when timeouts do not count, because large messages may delay the answer.
+    /// The end of the grace period, during which large messages may be delaying the reply.
     grace_until: Option<Instant>,
-    /// Until when large messages on other links may delay the answer.
+    /// Large messages on other links may delay the reply until this time.
     congested_until: Instant,
     prober: Prober,
-    /// Why the link has last sent items again.
+    /// The reason for the last retransmission.
     resend_cause: ResendCause,
     /// How many more deltas repeat the items in flight, because of a recent loss.
     redundant_deltas: u32,
     round_trip: RoundTrip,
     /// When the last round-trip sample was taken.
     measured_at: Option<Instant>,
-    /// When the last timeout was counted. The echo of an earlier timestamp spans that silence.
+    /// When the last timeout was counted. Echoes of earlier timestamps include the outage.
     timed_out_at: Option<Instant>,
 
     // The incoming stream.
     incoming: Incoming,
-    /// Until when a large segment that the neighbour has announced may be in transit.
+    /// When the large segment that the neighbour announced should have arrived.
     announced_until: Option<Instant>,
     ack: PendingAck,
-    /// Whether an ack that is sent alone asks for an answer, to measure the round trip. A node that
-    /// only receives items has no other chance, and could not tell a dead neighbour from a slow one.
+    /// Whether the next standalone ack requests a reply. A node that only receives items has no
+    /// other way to measure the round trip, and could not tell a dead neighbour from a slow one.
     is_echo_wanted: bool,
 
     stats: LinkStats,
@@ -354,8 +342,7 @@ struct PendingAck {
 }
 
 impl<I: Item> Link<I> {
-    /// Creates a link on which nothing has been sent. The first valid `epoch` is 1. Both ends
-    /// delay an ack by at most `ack_delay`.
+    /// Creates a link. Epochs start at 1. Both ends delay acks by at most `ack_delay`.
     pub fn new(epoch: u64, ack_delay: Duration) -> Link<I> {
         Link {
             epoch,
@@ -388,13 +375,12 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Replaces the default limits.
     pub(crate) fn with_limits(self, limits: Limits) -> Link<I> {
         Link { limits, ..self }
     }
 
-    /// Changes the epoch of this node. Both streams start again. The round-trip estimate and the
-    /// counters stay.
+    /// Switches to a new epoch and resets both streams. Keeps the round-trip estimate and the
+    /// counters.
     pub fn restart(&mut self, epoch: u64) {
         *self = Link {
             round_trip: self.round_trip.clone(),
@@ -406,8 +392,8 @@ impl<I: Item> Link<I> {
 
     /// Appends an item to the queue, where it waits for [`release`](Link::release).
     ///
-    /// Returns false, and drops the item, if this node waits for the neighbour's digest. The
-    /// digest will show whether the neighbour lacks the item.
+    /// While awaiting the neighbour's digest, drops the item and returns false. The digest will
+    /// show whether the neighbour lacks it.
     pub fn push(&mut self, item: I) -> bool {
         if self.is_queue_full() {
             self.replace_queue_by_digest();
@@ -451,21 +437,21 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Lets the present batch depart: all items in the queue may be sent.
+    /// Flushes the batch: all queued items may now be sent.
     pub fn release(&mut self) {
         self.outgoing.release();
     }
 
-    /// Whether the retransmission timer has expired, and no answer has arrived since.
+    /// Whether the retransmission timer has expired, and no reply has arrived since.
     pub fn is_suspect(&self) -> bool {
         self.timeouts > 0
     }
 
     /// Whether the link is suspect for a reliable reason.
     ///
-    /// Before the first round-trip sample the timeout is a guess, and an ack may only be slow. So
-    /// two timeouts are required, unless this node has asked for an immediate answer. Two are also
-    /// required for the ping of a [watch](Link::watch).
+    /// Before the first round-trip sample the timeout is a guess, and an ack may just be slow. So
+    /// it takes two timeouts, unless this node requested an immediate reply. A [watch](Link::watch)
+    /// ping also takes two.
     pub fn is_unreachable(&self) -> bool {
         let is_reliable = self.round_trip.is_measured() || self.has_open_request();
         let required = if is_reliable && !self.prober.is_watch_ping() {
@@ -476,13 +462,12 @@ impl<I: Item> Link<I> {
         self.timeouts >= required
     }
 
-    /// The number of items that are not acknowledged yet, whether sent or not.
+    /// The number of unacknowledged items, sent or not.
     pub fn unacked(&self) -> usize {
         self.outgoing.queue.len() + self.outgoing.backlog.len()
     }
 
-    /// Whether the link has nothing left to do: no item, no ack and no digest to send, and no
-    /// timer.
+    /// Whether the link has nothing to send and no timer running.
     pub fn is_quiet(&self) -> bool {
         self.unacked() == 0 && self.poll_timeout().is_none() && !self.is_digest_due
     }
@@ -497,7 +482,7 @@ impl<I: Item> Link<I> {
         self.outgoing.nxt()
     }
 
-    /// Whether items have arrived for which no ack was sent yet.
+    /// Whether items have arrived since the last ack.
     pub fn has_new_items(&self) -> bool {
         self.ack.new_items > 0
     }
@@ -507,33 +492,33 @@ impl<I: Item> Link<I> {
         self.peer_epoch != 0
     }
 
-    /// The epochs of this node and of the neighbour. The latter is 0 before the first segment.
+    /// This node's epoch and the neighbour's, which is 0 until its first segment.
     pub fn epochs(&self) -> (u64, u64) {
         (self.epoch, self.peer_epoch)
     }
 
-    /// Why the link has last sent items again.
+    /// The reason for the last retransmission.
     pub fn resend_cause(&self) -> ResendCause {
         self.resend_cause
     }
 
-    /// Why the link will send the next probe.
+    /// The reason for the next probe.
     pub fn probe_cause(&self) -> ResendCause {
         self.prober.cause
     }
 
-    /// The estimate of the round trip.
+    /// The round-trip estimate.
     pub fn round_trip(&self) -> &RoundTrip {
         &self.round_trip
     }
 
-    /// The counters.
+    /// The link's segment counters.
     pub fn stats(&self) -> &LinkStats {
         &self.stats
     }
 
-    /// Handles a segment from the neighbour. The caller merges all items of the segment if this
-    /// returns `Ok`, and none otherwise.
+    /// Handles a segment from the neighbour. The caller must merge its items if and only if this
+    /// returns `Ok`.
     ///
     /// # Errors
     ///
@@ -550,8 +535,8 @@ impl<I: Item> Link<I> {
         self.stats.received += 1;
 
         if self.retry_at.is_some_and(|at| at < now) {
-            // An overdue timer shows that this node was stopped. An echo that arrived meanwhile
-            // would measure the stop, so this turn takes no sample.
+            // An overdue timer means this process was paused. An echo that arrived meanwhile would
+            // measure the pause, so take no sample this turn.
             self.measured_at = Some(now);
         }
         let mut has_new_ack = false;
@@ -560,8 +545,8 @@ impl<I: Item> Link<I> {
             has_new_ack = self.handle_ack(segment, effects.trip);
         }
         if addressee != Addressee::Other {
-            // A neighbour without this node's epoch has received nothing. So even the first
-            // flight may be lost.
+            // A neighbour that does not know this node's epoch has received nothing, so even the
+            // first flight may be lost.
             self.detect_losses(now, segment);
         }
         if self.is_syncing() && !segment.digest {
@@ -570,32 +555,31 @@ impl<I: Item> Link<I> {
         }
         let has_new_items = self.handle_items(now, segment) > 0;
 
-        let is_sync_answered =
-            segment.digest && self.handle_digest(segment, addressee, &mut effects);
+        let is_sync_reply = segment.digest && self.handle_digest(segment, addressee, &mut effects);
         let echo = segment.echo.map(Instant::from_micros);
-        let is_probe_answered = is_current && self.prober.is_acked_by(echo);
-        let has_progress = is_sync_answered || has_new_ack || has_new_items;
-        if is_probe_answered && self.is_syncing() && !has_progress && !self.prober.is_pinging() {
-            // The announced items are not coming. Their end may be that of a late digest.
+        let is_probe_acked = is_current && self.prober.is_acked_by(echo);
+        let has_progress = is_sync_reply || has_new_ack || has_new_items;
+        if is_probe_acked && self.is_syncing() && !has_progress && !self.prober.is_pinging() {
+            // The announced items are not coming. The stream end may have come from a late digest.
             self.open_request(SyncRequest::StreamEnd);
         }
-        let is_sync_resumed = is_probe_answered && !is_sync_answered && self.resume_sync();
+        let is_sync_resumed = is_probe_acked && !is_sync_reply && self.resume_sync();
 
-        let is_answer = if is_sync_answered || self.sync_request.is_some() {
-            // Only a digest answers a sync request. An answered probe makes it go out again.
-            is_sync_answered || is_sync_resumed
+        let is_reply = if is_sync_reply || self.sync_request.is_some() {
+            // Only a digest completes a sync request. An acknowledged probe triggers a retry.
+            is_sync_reply || is_sync_resumed
         } else if self.prober.is_pinging() {
             // A neighbour that receives nothing may still send items, so they prove nothing.
-            has_new_ack || is_probe_answered
+            has_new_ack || is_probe_acked
         } else if self.outgoing.flights.is_empty() {
-            // No ack can arrive, so new items count as an answer. If no answer is awaited any
-            // more, the timer must stop.
-            has_new_ack || is_current && has_new_items || !self.is_awaiting_answer()
+            // No ack can arrive, so new items count as a reply. If nothing is outstanding, the
+            // timer must stop.
+            has_new_ack || is_current && has_new_items || !self.is_awaiting_reply()
         } else {
-            has_new_ack || is_probe_answered
+            has_new_ack || is_probe_acked
         };
-        if is_answer {
-            effects.healthy = self.handle_answer(now);
+        if is_reply {
+            effects.healthy = self.handle_reply(now);
         } else {
             // The segment proves only that the neighbour can send, not that it can receive.
             self.probe_if_suspect(now, ResendCause::PeerActive);
@@ -603,12 +587,12 @@ impl<I: Item> Link<I> {
         Ok(effects)
     }
 
-    /// Refuses a segment that is stale, or that no correct neighbour can have sent.
+    /// Rejects a segment that is stale, or that no correct neighbour can have sent.
     fn validate(&mut self, segment: &Segment<I>, addressee: Addressee) -> Result<(), LinkError> {
         let (epoch, peer) = (segment.epoch, self.peer_epoch);
         if epoch < peer {
-            // The sender may be a new incarnation whose clock was set back. Only the ack shows it
-            // the higher epoch.
+            // The sender may be a new incarnation whose clock was set back. Only an ack can tell it
+            // about the higher epoch.
             self.ack.is_due = true;
             return Err(LinkError::FromThePast { epoch, peer });
         }
@@ -628,14 +612,13 @@ impl<I: Item> Link<I> {
         Ok(())
     }
 
-    /// Counts the items of a segment as received, and schedules their ack. Returns how many of
-    /// them are new.
+    /// Records a segment's items as received and schedules the ack. Returns how many are new.
     fn handle_items(&mut self, now: Instant, segment: &Segment<I>) -> u64 {
         let report_at = now + self.round_trip.reordering_window();
-        // If a hole was closed, the items behind it can be acknowledged now.
-        let has_closed_hole = self.incoming.skip_to(segment.una);
+        // Closing a gap lets the items after it be acknowledged.
+        let has_closed_gap = self.incoming.skip_to(segment.una);
         let new_items = if segment.items.is_empty() {
-            // The offset of a segment without items shows how far the stream has been sent.
+            // An empty segment's offset shows how much has been sent.
             self.incoming.extend_to(segment.offset, report_at);
             0
         } else {
@@ -658,14 +641,14 @@ impl<I: Item> Link<I> {
         if new_items > 0 {
             self.ack.deadline.get_or_insert(now + self.ack_delay);
         }
-        // A sender that has filled a segment may wait for room in its window.
+        // A sender that has filled a segment may be waiting for room in its window.
         let full = [Limit::SegmentItems, Limit::WindowItems].map(|limit| self.limits.get(limit));
         let is_segment_full = self.ack.new_items >= full[0].min(full[1]) as u64;
-        // The answer to a digest is a digest, not an ack. Until it is sent, an ack for an empty
-        // probe would tell the neighbour that its digest was lost.
-        let is_about_digest = segment.digest || self.owes_digest && segment.items.is_empty();
-        let is_probe = segment.probe && !is_about_digest;
-        self.ack.is_due |= is_segment_full || is_probe || has_closed_hole;
+        // The reply to a digest is a digest, not an ack. Until it is sent, an ack for an empty
+        // probe would tell the neighbour that its digest was dropped.
+        let is_digest_exchange = segment.digest || self.owes_digest && segment.items.is_empty();
+        let is_probe = segment.probe && !is_digest_exchange;
+        self.ack.is_due |= is_segment_full || is_probe || has_closed_gap;
         new_items
     }
 
@@ -674,7 +657,7 @@ impl<I: Item> Link<I> {
         let is_ack_delayed = self.ack.deadline.take_if(|at| *at <= now).is_some();
         self.ack.is_due |= is_ack_delayed || self.is_report_due(now);
         self.is_echo_wanted |= is_ack_delayed && !self.round_trip.is_measured();
-        let is_routine = !self.is_awaiting_answer();
+        let is_routine = !self.is_awaiting_reply();
         self.prober
             .handle_timeout(now, self.is_suspect(), is_routine);
         if self.retry_at.take_if(|at| *at <= now).is_some() {
@@ -682,12 +665,11 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Whether a hole is to be reported at `now`.
     fn is_report_due(&self, now: Instant) -> bool {
         self.incoming.next_report().is_some_and(|at| at <= now)
     }
 
-    /// When [`handle_timeout`](Link::handle_timeout) is to be called; `None` if no timer runs.
+    /// When to call [`handle_timeout`](Link::handle_timeout), or `None` if no timer is running.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
         let report_at = self.incoming.next_report();
@@ -707,19 +689,19 @@ impl<I: Item> Link<I> {
         Some(segment)
     }
 
-    /// Checks what must hold at the end of a turn, in debug builds.
+    /// Checks the end-of-turn invariants in debug builds.
     fn assert_invariants(&self) {
         self.outgoing.assert_invariants();
         debug_assert!(!self.needs_digest() || self.unacked() == 0);
         debug_assert!(!self.owes_digest || self.is_digest_due);
         // A digest that has to wait starts the timer when it is sent.
-        debug_assert!(self.retry_at.is_some() || !self.is_awaiting_answer() || self.is_digest_due);
+        debug_assert!(self.retry_at.is_some() || !self.is_awaiting_reply() || self.is_digest_due);
     }
 
     /// Creates the next segment: a digest, a probe, a delta or an ack, in this order.
     fn next_segment(&mut self, now: Instant, may_send_digest: bool) -> Option<Segment<I>> {
         if self.is_digest_due && may_send_digest {
-            // A sync request asks for an immediate answer as well, so it replaces a probe.
+            // A sync request asks for an immediate reply as well, so it replaces a probe.
             self.prober.is_due &= self.sync_request.is_none();
             if !self.is_suspect() && self.grace_until.is_none() {
                 // The neighbour has just asked for this digest, so it needs no ping.
@@ -727,21 +709,21 @@ impl<I: Item> Link<I> {
             }
             return Some(self.digest_segment(now));
         }
-        // A request that the node holds back cannot be answered, so a probe would be a false alarm.
+        // A request that is being held back gets no reply, so a probe would be a false alarm.
         let is_request_held = self.is_digest_due
             && self.sync_request.is_some()
             && self.timeouts < UNREACHABLE_TIMEOUTS;
         let needs_probe = std::mem::take(&mut self.prober.is_due) && !is_request_held;
-        if needs_probe && (self.is_awaiting_answer() || self.unacked() > 0) {
+        if needs_probe && (self.is_awaiting_reply() || self.unacked() > 0) {
             return Some(self.probe_segment(now));
         }
         let delta = self.next_delta(now);
         if delta.is_none() && self.ack.is_due {
-            let is_question = std::mem::take(&mut self.is_echo_wanted);
-            // No timer waits for the answer, so a slow one is no false alarm.
+            let wants_echo = std::mem::take(&mut self.is_echo_wanted);
+            // No timer is set, so a slow reply causes no false alarm.
             return Some(Segment {
-                ts: is_question.then(|| now.as_micros()),
-                probe: is_question,
+                ts: wants_echo.then(|| now.as_micros()),
+                probe: wants_echo,
                 ..self.segment(now, self.outgoing.nxt(), 0)
             });
         }
@@ -766,10 +748,13 @@ impl<I: Item> Link<I> {
                 return Some(notice);
             }
             self.stats.retransmitted += 1;
-            let mut flights = self.outgoing.flights.iter();
-            if !flights.any(|flight| flight.is_lost && flight.is_resent) {
-                // The first retransmission restarts the timer. Further ones do not, so that the
-                // timer can expire.
+            if !self
+                .outgoing
+                .flights
+                .iter()
+                .any(|flight| flight.is_lost && flight.is_resent)
+            {
+                // Only the first retransmission restarts the timer, or it might never expire.
                 self.retry_at = None;
             }
             return Some(self.send(now, start, end));
@@ -789,8 +774,8 @@ impl<I: Item> Link<I> {
         Some(self.send(now, start, nxt + count))
     }
 
-    /// Creates an ack that precedes the segment with the items from `start` up to `end`, if that may
-    /// take longer than an ack may. Otherwise the neighbour would take the silence for a failure.
+    /// Creates an ack that announces the items in `start..end`, if sending them may take longer
+    /// than the ack delay. Otherwise the neighbour would mistake the silence for a failure.
     fn announce(&mut self, now: Instant, start: u64, end: u64) -> Option<Segment<I>> {
         let (outgoing, room) = (&self.outgoing, self.segment_room());
         let count = outgoing.count_fitting(start, end - start, room, &self.limits);
@@ -807,8 +792,7 @@ impl<I: Item> Link<I> {
         })
     }
 
-    /// Sends the items from `start` up to `end`, or as many of them as fit into one segment. Some
-    /// may be in flight already.
+    /// Sends as many items from `start..end` as fit in one segment. Some may already be in flight.
     fn send(&mut self, now: Instant, start: u64, end: u64) -> Segment<I> {
         let (outgoing, room) = (&self.outgoing, self.segment_room());
         let end = start + outgoing.count_fitting(start, end - start, room, &self.limits);
@@ -821,26 +805,25 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// The bytes in flight from which new items wait.
     fn window_bytes(&self) -> usize {
         self.window.bytes(&self.limits)
     }
 
-    /// The bytes in one segment: half of the window, so that one half travels while the other is
-    /// being acknowledged.
+    /// The segment size in bytes: half the window, so one half travels while the other is
+    /// acknowledged.
     fn segment_room(&self) -> usize {
         self.window_bytes().div_ceil(2)
     }
 
-    /// Creates the segment with `count` items from `start` on. It carries the ack and the holes
-    /// that are to be reported.
+    /// Creates a segment with `count` items starting at `start`, the ack, and any gap reports that
+    /// are due.
     fn segment(&mut self, now: Instant, start: u64, count: u64) -> Segment<I> {
         let missing = self
             .incoming
-            .report_holes(now, self.round_trip.longest(), &self.limits);
+            .report_gaps(now, self.round_trip.longest(), &self.limits);
         self.ack.deadline = None;
         self.ack.new_items = 0;
-        // If there are more holes than one segment can report, the next segment follows at once.
+        // If there are more gaps than one segment can report, the next segment follows immediately.
         self.ack.is_due = self.is_report_due(now);
         let held = self.ack.arrived_at.map_or(Duration::ZERO, |at| now - at);
         Segment {

@@ -3,11 +3,11 @@
 //! Each item has an *offset*, its number in the stream. [`link`](super) has a diagram of the four
 //! offsets that divide the stream: `una`, `nxt`, `released` and `end`.
 //!
-//! A *flight* consists of the items that were sent together. It stores the time when they were
-//! last sent. [Loss detection](super::retransmission) marks the lost flights.
+//! A *flight* is a run of items sent together, with the time they were last sent. [Loss
+//! detection](super::retransmission) marks flights as lost.
 //!
-//! The items that a digest has shown to be missing may be the node's whole state. They wait in a
-//! *backlog* and get their offsets only when the window has room, so new items overtake them.
+//! The items missing from a digest may be the node's whole state. They wait in a *backlog* and get
+//! their offsets only when the window has room, so new items overtake them.
 
 use std::collections::VecDeque;
 
@@ -35,38 +35,35 @@ pub struct Amount {
 /// The part of a stream that the neighbour has not acknowledged.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Outgoing<I> {
-    /// The first offset that is not acknowledged, and that is meant for this incarnation of the
-    /// neighbour.
+    /// The first unacknowledged offset meant for the neighbour's current incarnation.
     pub una: u64,
-    /// The items from `una` on.
+    /// The unacknowledged items, starting at `una`.
     pub queue: VecDeque<I>,
-    /// The items that are in flight, from `una` on.
+    /// The flights, in order from `una`.
     pub flights: VecDeque<Flight>,
-    /// The items below this offset may be sent. The others wait for their batch to depart.
+    /// The items below this offset may be sent. The rest wait for the next flush.
     pub released: u64,
-    /// The items that the neighbour lacked, and that are not in the queue yet.
+    /// Items missing from the neighbour's digest that are not queued yet.
     pub backlog: VecDeque<I>,
     /// The offset to which overtaking items have moved the end of the backlog; 0 if none have.
     moved_end: u64,
-    /// The size of the queue.
     queue_bytes: usize,
-    /// The size of the items in flight.
     flight_bytes: usize,
-    /// The largest backlog since the queue was empty. It does not count towards the queue's limits,
-    /// or a state that exceeds them could never be sent.
+    /// The largest backlog since the queue was last empty. It does not count towards the queue's
+    /// limits, or a state that exceeds them could never be sent.
     exempt: Amount,
 }
 
 /// Items that were sent together and are not acknowledged yet.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Flight {
-    /// One past the last offset. The first offset is the end of the flight before.
+    /// One past the last offset. The flight starts where the previous one ends.
     pub end: u64,
     /// When the items were last sent.
     pub sent_at: Instant,
     /// Whether some of the items had been sent before.
     pub is_resent: bool,
-    /// Whether the items are lost, and have to be sent again.
+    /// Whether the items need to be retransmitted.
     pub is_lost: bool,
     /// The bytes that were in flight when the items were last sent, including their own.
     pub load: usize,
@@ -109,7 +106,6 @@ impl<I: Item> Outgoing<I> {
         Some(self.moved_end).filter(|end| *end > self.una)
     }
 
-    /// The size of the items in flight.
     pub fn flight_bytes(&self) -> usize {
         self.flight_bytes
     }
@@ -131,10 +127,9 @@ impl<I: Item> Outgoing<I> {
         }
     }
 
-    /// Appends items to the backlog.
     pub fn extend_backlog(&mut self, items: impl IntoIterator<Item = I>) {
         if self.backlog.is_empty() {
-            // This takes over the memory of a `Vec`, which may have all items of the node.
+            // Reuses the allocation of a `Vec`, which may hold all of the node's items.
             self.backlog = items.into_iter().collect();
         } else {
             self.backlog.extend(items);
@@ -143,8 +138,7 @@ impl<I: Item> Outgoing<I> {
         self.exempt.bytes = self.exempt.bytes.max(self.backlog.iter().map(size).sum());
     }
 
-    /// Moves items from the backlog to the queue until that fills a window of `window` bytes, and
-    /// releases them.
+    /// Moves items from the backlog to the queue until it holds `window` bytes, and releases them.
     pub fn refill(&mut self, window: usize, limits: &Limits) {
         while self.queue_bytes < window
             && self.queue.len() < limits.get(Limit::WindowItems)
@@ -171,13 +165,13 @@ impl<I: Item> Outgoing<I> {
         }
     }
 
-    /// Lets all items in the queue depart.
+    /// Allows all queued items to be sent.
     pub fn release(&mut self) {
         self.released = self.end();
     }
 
-    /// Drops all items. The stream goes on behind the last offset that was sent, so it stays
-    /// within the window of a neighbour that has received some of the items.
+    /// Drops all items. The stream continues after the last offset sent, so it stays within the
+    /// window of a neighbour that has received some of the items.
     pub fn clear(&mut self) {
         *self = Outgoing {
             una: self.nxt(),
@@ -211,14 +205,14 @@ impl<I: Item> Outgoing<I> {
         self.flights.get(acked.checked_sub(1)?)
     }
 
-    /// How many new items may be sent now. They have departed, a window of `window` bytes has room
-    /// for them (*flow control*), and they fit into one segment.
+    /// How many new items may be sent now: those that are released and fit in both `window` bytes
+    /// (*flow control*) and one segment.
     pub fn count_sendable(&self, window: usize, limits: &Limits) -> u64 {
         let nxt = self.nxt();
         let released = (self.released - self.una) as usize;
         let window_end = self.una + limits.cap(Limit::WindowItems, released) as u64;
-        // Otherwise each small ack would let one small segment go, and that would never end (the
-        // *silly window syndrome*, RFC 9293, 3.8.6.2).
+        // Otherwise each small ack would release one small segment, indefinitely (the *silly window
+        // syndrome*, RFC 9293, 3.8.6.2).
         let min_room = window / 4;
         if window_end <= nxt
             || limits.is_reached(Limit::WindowBytes, self.flight_bytes)
@@ -233,18 +227,22 @@ impl<I: Item> Outgoing<I> {
     pub fn count_fitting(&self, start: u64, max: u64, room: usize, limits: &Limits) -> u64 {
         let max = limits.cap(Limit::SegmentItems, max as usize);
         let mut bytes = 0;
-        let items = self.queue.range((start - self.una) as usize..);
-        let fitting = items.take(max).take_while(|item| {
-            // The last item may exceed the limit, so a single item always fits.
-            let has_room = !limits.is_reached(Limit::SegmentBytes, bytes) && bytes < room;
-            bytes += size(*item);
-            has_room
-        });
+        let fitting = self
+            .queue
+            .range((start - self.una) as usize..)
+            .take(max)
+            .take_while(|item| {
+                // The last item may exceed the limit, so a single item always fits.
+                let has_room = !limits.is_reached(Limit::SegmentBytes, bytes) && bytes < room;
+                bytes += size(*item);
+                has_room
+            });
         fitting.count() as u64
     }
 
-    /// How many items from `una` on a probe carries. It repeats all items in flight or none, and
-    /// adds new ones as far as there is room. A large first item is no repetition, so it goes, too.
+    /// How many items a probe carries, starting at `una`. It repeats all items in flight or none,
+    /// and adds new ones while there is room. A large first item is included, since it is not a
+    /// retransmission.
     pub fn count_for_probe(&self, limits: &Limits) -> u64 {
         if limits.is_exceeded(Limit::ProbeBytes, self.flight_bytes) {
             return 0;
@@ -252,7 +250,7 @@ impl<I: Item> Outgoing<I> {
         self.count_cheap(limits)
     }
 
-    /// How many items from `una` on have the size of a probe together. The first always counts.
+    /// How many items from `una` on fit in a probe. The first always does.
     pub fn count_cheap(&self, limits: &Limits) -> u64 {
         let mut bytes = 0;
         let fitting = self.queue.iter().take_while(|item| {
@@ -263,29 +261,28 @@ impl<I: Item> Outgoing<I> {
         fitting.count() as u64
     }
 
-    /// The size of the items from `start` up to `end`.
+    /// The size of the items in `start..end`.
     pub fn bytes(&self, start: u64, end: u64) -> usize {
         let range = (start - self.una) as usize..(end - self.una) as usize;
         self.queue.range(range).map(size).sum()
     }
 
-    /// Returns copies of `count` items from `start` on.
     pub fn items(&self, start: u64, count: u64) -> Vec<I> {
         let first = (start - self.una) as usize;
-        let items = self.queue.range(first..first + count as usize);
-        items.cloned().collect()
+        self.queue
+            .range(first..first + count as usize)
+            .cloned()
+            .collect()
     }
 
-    /// Records that the items from `start` up to `end` are sent at `now`, for the first time or
-    /// again.
+    /// Records that the items in `start..end` were sent or retransmitted at `now`.
     pub fn mark_sent(&mut self, now: Instant, start: u64, end: u64) {
         let nxt = self.nxt();
         self.flight_bytes += self.bytes(nxt, end.max(nxt));
         let first = self.flights.partition_point(|flight| flight.end <= start);
-        let behind = self.flights.partition_point(|flight| flight.end <= end);
-        // Flights that lie within the range become one. A flight that only begins in it keeps its
-        // time.
-        self.flights.drain(first..behind);
+        let after = self.flights.partition_point(|flight| flight.end <= end);
+        // Merge the flights within the range. One that only starts in it keeps its send time.
+        self.flights.drain(first..after);
         let flight = Flight {
             end,
             sent_at: now,
@@ -296,13 +293,16 @@ impl<I: Item> Outgoing<I> {
         self.flights.insert(first, flight);
     }
 
-    /// The first run of lost flights: the offset of its first item, and one past its last.
+    /// The half-open offset range of the first run of lost flights.
     pub fn first_lost_range(&self) -> Option<(u64, u64)> {
         let first = self.flights.iter().position(|flight| flight.is_lost)?;
         let previous = first.checked_sub(1).map(|index| &self.flights[index]);
         let start = previous.map_or(self.una, |flight| flight.end);
-        let lost = self.flights.range(first..);
-        let last = lost.take_while(|flight| flight.is_lost).last()?;
+        let last = self
+            .flights
+            .range(first..)
+            .take_while(|flight| flight.is_lost)
+            .last()?;
         Some((start, last.end))
     }
 }

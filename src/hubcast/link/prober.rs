@@ -1,7 +1,8 @@
 //! Probes: segments that request an immediate reply.
 //!
 //! A link probes after a [timeout](super::retransmission). A *ping* is a probe that checks whether
-//! a healthy neighbour is still reachable, and a *watch* pings the neighbour whenever it goes quiet.
+//! a healthy neighbour is still reachable, and a *watch* pings the neighbour whenever it goes
+//! quiet.
 
 use super::*;
 

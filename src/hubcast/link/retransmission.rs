@@ -1,15 +1,14 @@
-//! Retransmission: which items in flight are lost, when they are sent again, and the retransmission
-//! timeout.
+//! Loss detection, retransmission and the retransmission timeout.
 //!
-//! 1. The receiver finds a hole in the stream, and reports it in the field `missing`
-//!    ([`report_holes`](Incoming::report_holes)).
-//! 2. The sender marks the flights in that hole as lost ([`detect_losses`](Link::detect_losses)).
-//!    It does the same with flights whose ack is overdue.
+//! 1. The receiver finds a gap in the stream and reports it in `missing`
+//!    ([`report_gaps`](Incoming::report_gaps)).
+//! 2. The sender marks the flights in that gap as lost ([`detect_losses`](Link::detect_losses)).
+//!    Flights whose ack is overdue count as lost too.
 //! 3. The next delta carries the lost flights ([`next_delta`](Link::next_delta)).
 //!
-//! If no answer arrives at all, the retransmission timer expires, and the link becomes suspect.
-//! Then it sends probes ([`probe_segment`](Link::probe_segment)) until the neighbour answers
-//! ([`handle_answer`](Link::handle_answer)). While a large message may explain the silence, the
+//! If no reply arrives at all, the retransmission timer expires, and the link becomes suspect. Then
+//! it sends probes ([`probe_segment`](Link::probe_segment)) until the neighbour replies
+//! ([`handle_reply`](Link::handle_reply)). While a large message may explain the silence, the
 //! link probes without becoming suspect ([`handle_silence`](Link::handle_silence)).
 
 use std::fmt;
@@ -17,27 +16,27 @@ use std::fmt;
 use super::outgoing::Flight;
 use super::*;
 
-/// Why a link sends items again.
+/// Why a link retransmits.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum ResendCause {
     /// The neighbour has reported the items as missing.
     Missing,
     /// The ack is overdue.
     AckOverdue,
-    /// The retransmission timer has expired, and the link is suspect now.
+    /// The retransmission timer has expired, and the link is now suspect.
     Timeout,
-    /// The link is suspect, and this is the next probe after a growing interval.
+    /// The backoff interval for probing a suspect has elapsed.
     #[default]
     Backoff,
     /// The suspect neighbour has sent something.
     PeerActive,
-    /// Another suspect neighbour has answered.
+    /// Another suspect neighbour has replied.
     Recovery,
-    /// It is this neighbour's turn in the round-robin probes of a hub.
+    /// It is this neighbour's turn in a hub's round-robin probes.
     RoundRobin,
 }
 
-/// The name in the log.
+/// The name used in the log.
 impl fmt::Display for ResendCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -53,9 +52,9 @@ impl fmt::Display for ResendCause {
 }
 
 impl<I: Item> Link<I> {
-    /// Marks the link as healthy, and restarts the retransmission timer if this node awaits more
-    /// answers (RFC 6298, 5.2 and 5.3). Returns whether the link was suspect.
-    pub(super) fn handle_answer(&mut self, now: Instant) -> bool {
+    /// Marks the link as healthy, and restarts the retransmission timer if more replies are
+    /// outstanding (RFC 6298, 5.2 and 5.3). Returns whether the link was suspect.
+    pub(super) fn handle_reply(&mut self, now: Instant) -> bool {
         let was_suspect = std::mem::take(&mut self.timeouts) > 0;
         self.prober.handle_reply();
         self.grace_until = None;
@@ -67,12 +66,12 @@ impl<I: Item> Link<I> {
             self.prober.is_due = false;
             self.release();
         }
-        self.retry_at = self.is_awaiting_answer().then(|| now + self.timeout());
+        self.retry_at = self.is_awaiting_reply().then(|| now + self.timeout());
         was_suspect
     }
 
-    /// Handles the expiry of the retransmission timer. The link probes, and becomes suspect unless
-    /// its grace period lasts.
+    /// Handles a retransmission timeout: probes, and marks the link suspect unless it is in a grace
+    /// period.
     pub(super) fn handle_silence(&mut self, now: Instant) {
         if !self.is_suspect() {
             self.prober.cause = ResendCause::Timeout;
@@ -96,8 +95,8 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// How much later than the timeout an answer may arrive, because of the size of what precedes
-    /// it. Zero for as much as a probe carries.
+    /// How long after the timeout a reply may still arrive, given the bytes ahead of it. Zero for
+    /// amounts that fit in a probe.
     fn grace_period(&self) -> Duration {
         let load = if self.has_open_request() {
             self.outgoing.flight_bytes()
@@ -106,7 +105,7 @@ impl<I: Item> Link<I> {
         };
         let bytes = (load + self.sync_bytes).saturating_sub(Limit::ProbeBytes.default_value());
         let time = self.window.transfer_time(bytes);
-        // A node that starts with a large digest must still notice soon that its hub is down.
+        // A node that starts with a large digest must still notice quickly that its hub is down.
         if self.has_contact() {
             time
         } else {
@@ -114,20 +113,18 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Whether this node awaits an answer: an ack, a digest, or the items that the neighbour's
-    /// digest has announced.
-    pub(super) fn is_awaiting_answer(&self) -> bool {
+    /// Whether this node is awaiting an ack, a digest, or the items that a digest announced.
+    pub(super) fn is_awaiting_reply(&self) -> bool {
         self.has_open_request() || !self.outgoing.flights.is_empty() || self.is_syncing()
     }
 
-    /// Whether this node awaits an immediate answer, without an ack delay: to a ping or to a sync
-    /// request.
+    /// Whether a ping or a sync request is outstanding. Replies to these skip the ack delay.
     pub(crate) fn has_open_request(&self) -> bool {
         self.sync_request.is_some() || self.prober.is_pinging()
     }
 
-    /// Since when this node awaits the present answer: when it sent the last probe or sync request,
-    /// or the oldest items without an ack. `None` if nothing was sent.
+    /// When the wait for the current reply started: the time of the last probe or sync request, or
+    /// of the oldest unacknowledged items. `None` if nothing was sent.
     pub fn awaiting_since(&self) -> Option<Instant> {
         self.in_flight_since()
             .filter(|_| !self.has_open_request())
@@ -139,16 +136,15 @@ impl<I: Item> Link<I> {
         self.outgoing.flights.front().map(|flight| flight.sent_at)
     }
 
-    /// Makes the retransmission timer expire at `now`.
     pub(crate) fn expire_timer(&mut self, now: Instant) {
         self.retry_at = Some(now);
     }
 
     /// Takes a round-trip sample from the segment's echo: the time since the echoed timestamp,
-    /// less the time for which the neighbour held it. Returns the sample, if there is one.
+    /// minus the time the neighbour held it.
     ///
     /// Only the first echo of a turn counts, because all segments that arrive while this node is
-    /// stopped measure the same stop. One sample per round trip is enough (RFC 6298, 3).
+    /// paused measure the same pause. One sample per round trip is enough (RFC 6298, 3).
     pub(super) fn sample_round_trip(
         &mut self,
         now: Instant,
@@ -156,7 +152,7 @@ impl<I: Item> Link<I> {
     ) -> Option<Duration> {
         let held = Duration::from_millis(segment.held);
         let start = Instant::from_micros(segment.echo?) + held;
-        // This link has sent no timestamp from the future, so such an echo is wrong.
+        // An echo from the future is invalid.
         if start > now || self.measured_at == Some(now) {
             return None;
         }
@@ -180,17 +176,19 @@ impl<I: Item> Link<I> {
     /// acknowledges new items.
     pub(super) fn handle_ack(&mut self, segment: &Segment<I>, trip: Option<Duration>) -> bool {
         if let Some(trip) = trip {
-            let flight = self.outgoing.last_flight_below(segment.ack);
-            let echoed = flight.filter(|flight| Some(flight.sent_at.as_micros()) == segment.echo);
-            let load = echoed.map_or(0, |flight| flight.load);
+            let load = self
+                .outgoing
+                .last_flight_below(segment.ack)
+                .filter(|flight| Some(flight.sent_at.as_micros()) == segment.echo)
+                .map_or(0, |flight| flight.load);
             self.window.sample(trip, load);
-            // Flights of one burst share their time, so only an earlier time proves reordering.
-            let unacked = self
+            // Flights in one burst share a timestamp, so only an earlier one proves reordering.
+            let mut times = self
                 .outgoing
                 .flights
                 .iter()
-                .filter(|flight| flight.end > segment.ack);
-            let mut times = unacked.map(|flight| Some(flight.sent_at.as_micros()));
+                .filter(|flight| flight.end > segment.ack)
+                .map(|flight| Some(flight.sent_at.as_micros()));
             if times.any(|time| time < segment.echo) && times.any(|time| time == segment.echo) {
                 self.window.handle_reordering();
             }
@@ -206,7 +204,7 @@ impl<I: Item> Link<I> {
     /// - The segment does not acknowledge the flight, although the flight was last sent more than
     ///   a round trip ago (RFC 9002, 6.1.2).
     ///
-    /// The age of a flight with a large load proves nothing, because the link may be slow. Such a
+    /// Under a large load, a flight's age proves nothing, because the link may be slow. Such a
     /// flight is lost only if something that was sent later has arrived (RFC 9002, 6.1).
     pub(super) fn detect_losses(&mut self, now: Instant, segment: &Segment<I>) {
         let loss_delay = self.loss_delay();
@@ -236,8 +234,8 @@ impl<I: Item> Link<I> {
             let mut is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
             is_overdue &= age > loss_delay;
             if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
-                // A gap shows that the first transmission was overtaken, but not a later one. With a
-                // full window nothing follows that could overtake it, so its age has to decide.
+                // A gap shows that the first transmission was overtaken, but not a later one. With
+                // a full window nothing follows that could overtake it, so its age has to decide.
                 let delay = self.ack_delay + self.window.transfer_time(flight.load);
                 let is_stale = age > fastest_report + delay;
                 is_missing &= is_overtaken(flight) || !flight.is_resent || is_stale;
@@ -246,20 +244,22 @@ impl<I: Item> Link<I> {
             if is_overdue || is_missing {
                 flight.is_lost = true;
                 self.redundant_deltas = REDUNDANT_DELTAS;
-                self.resend_cause = match is_missing {
-                    true => ResendCause::Missing,
-                    false => ResendCause::AckOverdue,
+                self.resend_cause = if is_missing {
+                    ResendCause::Missing
+                } else {
+                    ResendCause::AckOverdue
                 };
             }
-            // Acks are cumulative, so flights behind a hole are not acknowledged even if they
-            // have arrived.
+            // Acks are cumulative, so flights after a gap are not acknowledged even if they have
+            // arrived.
             is_overdue &= !is_missing;
             start = flight.end;
         }
-        let mut flights = self.outgoing.flights.iter();
-        if !self.round_trip.is_measured() && flights.any(|flight| flight.is_lost) {
-            // The neighbour can send, but perhaps it receives nothing. Only the timer would show
-            // that, and it is a guess so far.
+        if !self.round_trip.is_measured()
+            && self.outgoing.flights.iter().any(|flight| flight.is_lost)
+        {
+            // The neighbour can send, but may be receiving nothing. Only the timer would reveal
+            // that, and so far it is just a guess.
             self.ping();
         }
     }
@@ -278,16 +278,16 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Probes the neighbour if it is suspect: now, or one loss delay after the last probe. Call
-    /// it at every sign that the neighbour may be reachable again. The sign is the `cause`.
+    /// Probes the neighbour if it is suspect: now, or one loss delay after the last probe. Call it
+    /// whenever `cause` suggests that the neighbour may be reachable again.
     pub fn probe_if_suspect(&mut self, now: Instant, cause: ResendCause) {
         if !self.is_suspect() {
             return;
         }
         let earliest = self.prober.sent_at.map_or(now, |at| at + self.loss_delay());
         if earliest > now {
-            // The last probe may have been lost just before the network recovered, and no other
-            // sign may follow. So this probe is postponed, not omitted.
+            // The last probe may have been dropped just before the network recovered, and no other
+            // sign may follow. So postpone this probe rather than skip it.
             if self.retry_at.is_none_or(|at| at > earliest) {
                 self.retry_at = Some(earliest);
                 self.prober.cause = cause;
@@ -298,22 +298,22 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// Whether the neighbour has acknowledged all items, and answers.
+    /// Whether the neighbour is responsive and has acknowledged all items.
     pub fn is_settled(&self) -> bool {
         self.unacked() == 0 && !self.is_suspect() && !self.needs_digest()
     }
 
-    /// Sends an ack after the ack delay, unless another segment is sent before.
+    /// Sends an ack after the ack delay, unless another segment carries it first.
     pub fn ack_soon(&mut self, now: Instant) {
         self.ack.deadline.get_or_insert(now + self.ack_delay);
     }
 
-    /// Sends an ack without the ack delay. The ack is sent alone if there are no items to send.
+    /// Sends an ack now, on its own if there are no items to send.
     pub fn ack_immediately(&mut self) {
         self.ack.is_due = true;
     }
 
-    /// Sends the waiting items before their batch departs, and asks for an immediate ack.
+    /// Sends the queued items ahead of their flush, and requests an immediate ack.
     pub fn elicit_ack(&mut self) {
         self.prober.is_due = true;
     }
@@ -359,19 +359,19 @@ impl<I: Item> Link<I> {
             && outgoing.count_fitting(una, total, self.segment_room(), limits) == total
     }
 
-    /// The retransmission timeout: the longest round trip to expect, and the neighbour's ack
-    /// delay. A ping or a sync request asks for an immediate answer, without an ack delay. The
-    /// timeout doubles each time (RFC 6298, 5.5), up to [`BACKOFF_CAP`].
+    /// The retransmission timeout: the longest expected round trip plus the neighbour's ack delay,
+    /// which pings and sync requests skip. The timeout doubles each time (RFC 6298, 5.5), up to
+    /// [`BACKOFF_CAP`].
     pub(super) fn timeout(&self) -> Duration {
         let timeout = if self.prober.is_pinging() && !self.round_trip.is_measured() {
-            // In a network that can keep the promise, the answer arrives within that time.
-            super::within(self.ack_delay).max(self.loss_delay())
+            // On a network that can meet the latency target, the reply arrives within it.
+            latency_target(self.ack_delay).max(self.loss_delay())
         } else if self.has_open_request() {
             self.round_trip.longest()
         } else {
             // Without a sample, allow for any round trip that can meet the latency target.
             let is_guess = !self.round_trip.is_measured();
-            let allowed = super::within(self.ack_delay) * u32::from(is_guess);
+            let allowed = latency_target(self.ack_delay) * u32::from(is_guess);
             self.round_trip.longest().max(allowed) + self.ack_delay
         };
         match self.timeouts {

@@ -1,48 +1,43 @@
-//! The estimate of a link's round trip (RFC 6298), from timestamps that come back.
+//! Round-trip estimation (RFC 6298) from echoed timestamps.
 //!
 //! Each segment with items, each probe and each sync request carries a
-//! [timestamp](crate::link::Segment::ts). The neighbour returns it in its next segment (RFC 7323,
-//! 3.2), together with the time for which it has [held](crate::link::Segment::held) it, as in QUIC
-//! (RFC 9000, 13.2.5). The time since the timestamp, less the held time, is one sample.
+//! [timestamp](crate::link::Segment::ts). The neighbour echoes it in its next segment (RFC 7323,
+//! 3.2), together with how long it [held](crate::link::Segment::held) it, as in QUIC (RFC 9000,
+//! 13.2.5). The time since the timestamp, minus the held time, is one sample.
 //!
 //! A retransmission has a timestamp of its own, so its ack gives a valid sample as well. *Karn's
 //! rule* (RFC 6298, 3) is not needed.
 //!
-//! The neighbour returns the timestamp that arrived *last*, not the highest one. If messages
-//! overtake one another, the highest one always belongs to a quick message.
+//! The neighbour echoes the timestamp that arrived *last*, not the highest. Under reordering, the
+//! highest always belongs to a fast message.
 
 use std::time::Duration;
 
-/// The round trip that a link assumes before the first sample.
-///
-/// Unit: time. It is that of RFC 6298, 2.1. With a shorter one, links in a slow network would
-/// send their first items twice.
+/// The round trip assumed before the first sample (RFC 6298, 2.1). With a shorter one, links on a
+/// slow network would send their first items twice.
 pub const INITIAL_ROUND_TRIP: Duration = Duration::from_secs(1);
 
-/// The minimum of the reordering window.
-///
-/// Unit: time. RFC 6298 calls it the clock granularity. Here it is the delay that a busy machine
-/// sometimes adds in a network with a constant latency.
+/// The minimum reordering window, which RFC 6298 calls the clock granularity. Here it covers the
+/// jitter that a busy machine adds to a constant latency.
 const GRANULARITY: Duration = Duration::from_millis(10);
 
-/// The maximum ratio of a sample to the smoothed round trip. A longer sample is reduced to it.
+/// Samples are capped at this multiple of the smoothed round trip.
 ///
-/// Unit: times. A node that was stopped for a while measures that stop, and would use long
-/// timeouts from then on. If the network has really become slow, the estimate follows after some
-/// samples.
+/// Otherwise a paused node would measure its pause and use long timeouts from then on. If the
+/// network really has slowed down, the estimate catches up after a few samples.
 const MAX_SAMPLE_RATIO: u32 = 2;
 
-/// The estimate of one link's round trip.
+/// One link's round-trip estimate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct RoundTrip {
-    /// Whether there was a sample. Before that the estimate is a guess.
+    /// Until the first sample, the estimate is a guess.
     is_measured: bool,
     smoothed: Duration,
     /// The mean deviation from the smoothed round trip. It is 0 after the first sample. RFC 6298
     /// starts with a guess, because only the timeout prevents unnecessary retransmissions there.
     /// Here each timeout also includes an ack delay of at least a second.
     deviation: Duration,
-    /// A long first sample from a suspect link, which the next sample has to confirm.
+    /// A long first sample from a suspect link, pending a second one.
     unconfirmed: Option<Duration>,
 }
 
@@ -52,9 +47,8 @@ impl Default for RoundTrip {
         RoundTrip {
             is_measured: false,
             smoothed: INITIAL_ROUND_TRIP,
-            // RFC 6298 starts with a half of the first sample. A smaller part is used here,
-            // because it also sets the age at which a hole is reported and an item counts as
-            // lost: 250 ms.
+            // RFC 6298 starts with half the first sample. Use less, because this also sets the age
+            // at which a gap is reported and an item counts as lost: 250 ms.
             deviation: INITIAL_ROUND_TRIP / 16,
             unconfirmed: None,
         }
@@ -62,13 +56,12 @@ impl Default for RoundTrip {
 }
 
 impl RoundTrip {
-    /// Adds a sample to the estimate (RFC 6298, 2.2 and 2.3). A sample that is much longer than
-    /// the estimate is reduced first.
+    /// Adds a sample to the estimate (RFC 6298, 2.2 and 2.3). A sample that is much longer than the
+    /// estimate is capped first.
     ///
-    /// If the link `was_suspect`, the sample may include the time during which the neighbour was
-    /// away. So it counts as the first measurement only if it is no longer than the initial
-    /// estimate. But a second long sample shows that the network is slow, and the shorter of the
-    /// two counts.
+    /// If the link `was_suspect`, the sample may include the neighbour's downtime. So it counts as
+    /// the first measurement only if it is no longer than the initial estimate. But a second long
+    /// sample shows that the network is slow, and the shorter of the two counts.
     pub fn sample(&mut self, time: Duration, was_suspect: bool) {
         let is_plausible = !was_suspect || time <= INITIAL_ROUND_TRIP;
         if !self.is_measured {
@@ -92,19 +85,17 @@ impl RoundTrip {
         self.smoothed
     }
 
-    /// The variation of the round trip: four times the mean deviation. Hardly any round trip
-    /// differs more from the smoothed one.
+    /// Four times the mean deviation. Few round trips differ from the smoothed one by more.
     pub fn variation(&self) -> Duration {
         self.deviation * 4
     }
 
-    /// The time for which a missing message may only be late: the variation, and at least 10 ms.
+    /// How long a missing message may just be late: the variation, but at least 10 ms.
     pub fn reordering_window(&self) -> Duration {
         self.variation().max(GRANULARITY)
     }
 
-    /// The longest round trip to expect. If no answer has arrived after this time, a message is
-    /// lost.
+    /// The longest expected round trip. A message with no reply by then is presumed dropped.
     pub fn longest(&self) -> Duration {
         self.smoothed + self.reordering_window()
     }
@@ -123,7 +114,7 @@ mod tests {
         Duration::from_millis(millis)
     }
 
-    /// The estimate in a network with a constant round trip of 200 ms.
+    /// An estimate for a constant round trip of 200 ms.
     fn constant() -> RoundTrip {
         let mut trip = RoundTrip::default();
         (0..50).for_each(|_| trip.sample(ms(200), false));
@@ -131,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_sample_replaces_the_initial_estimate_and_the_next_ones_are_smoothed() {
+    fn first_sample_replaces_the_guess_and_later_ones_are_smoothed() {
         let mut trip = RoundTrip::default();
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(1000), false));
         trip.sample(ms(200), false);
@@ -145,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_first_sample_on_a_suspect_link_counts_only_up_to_the_initial_estimate() {
+    fn long_first_sample_on_a_suspect_link_does_not_count() {
         let mut trip = RoundTrip::default();
         trip.sample(ms(7000), true);
         assert_eq!((trip.smoothed(), trip.is_measured()), (ms(1125), false));
@@ -157,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_long_sample_on_a_suspect_link_confirms_the_first() {
+    fn second_long_sample_on_a_suspect_link_counts() {
         let mut trip = RoundTrip::default();
         trip.sample(ms(3000), true);
         trip.sample(ms(3100), true);
@@ -165,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn one_long_sample_is_limited_and_several_raise_the_estimate() {
+    fn one_outlier_is_capped_but_several_raise_the_estimate() {
         let mut trip = constant();
         trip.sample(ms(2600), false);
         assert_eq!(trip.longest(), ms(425), "the sample counts as 400 ms");
@@ -177,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_constant_round_trip_leaves_the_minimum_reordering_window() {
+    fn constant_round_trip_gives_the_minimum_reordering_window() {
         assert_eq!(constant().longest(), ms(210));
     }
 }

@@ -15,54 +15,53 @@ use crate::message::Fields;
 
 /// A message between two neighbours: a delta (with items), an ack or a digest.
 ///
-/// The workload writes the digest itself, as the field `have` behind these fields.
+/// The workload writes the digest itself, as the field `have` after these fields.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Segment<I> {
-    /// The epoch of the sender; at least 1.
+    /// The sender's epoch; at least 1.
     pub epoch: u64,
-    /// The epoch of the receiver; 0 if the sender has not received a segment from it yet.
+    /// The receiver's epoch, or 0 if the sender has not heard from it yet.
     pub peer: u64,
-    /// The receiver needs no item of the sender's stream below this offset. Left out if it is
-    /// equal to `offset`.
+    /// The receiver needs no item of the sender's stream below this offset. Omitted if equal to
+    /// `offset`.
     pub una: u64,
     /// The offset of the first item. Without items, the next offset that the sender will use.
     pub offset: u64,
-    /// The items.
+    /// Consecutive items, starting at `offset`.
     pub items: Vec<I>,
     /// The cumulative ack: every item of the receiver's stream below this offset has arrived.
     pub ack: u64,
-    /// The time on the sender's clock, in a segment with items, in a probe and in a sync request.
-    /// The receiver returns it as `echo` without interpreting it (RFC 7323, 3.2). Unit:
-    /// microseconds.
+    /// The sender's clock in microseconds, on deltas, probes and sync requests. The receiver
+    /// returns it as `echo` without interpreting it (RFC 7323, 3.2).
     pub ts: Option<u64>,
-    /// The `ts` of the last segment from the receiver, unless it was returned already.
+    /// The `ts` of the last segment from the receiver, unless already echoed.
     pub echo: Option<u64>,
-    /// The time since that segment arrived. Unit: milliseconds, rounded down.
+    /// Whole milliseconds since that segment arrived.
     pub held: u64,
-    /// In a segment to a hub or on a backup link: the time that the oldest item has waited since
-    /// it was created. Unit: milliseconds, rounded down. Left out when 0.
+    /// To a hub or on a backup link: the age of the oldest item, in whole milliseconds. Omitted
+    /// when 0.
     pub waited: u64,
-    /// In a segment to a child: the time until the next departure, before which items must arrive
-    /// here, and the time between two departures. Unit: milliseconds. `None` if there is no
-    /// timetable. In an ack: how long the next segment may take to arrive, and 0.
+    /// To a child: milliseconds until items must arrive for the next flush, and between flushes;
+    /// `None` if there is no flush schedule. In an ack: how long the next segment may take to
+    /// arrive, and 0.
     pub next: Option<(u64, u64)>,
     /// Whether the segment carries a digest.
     pub digest: bool,
     /// With a digest: the end of the sender's stream, with all items that the receiver lacks.
-    /// Left out until the sender has queued these items. In other segments: the new end, if new
+    /// Omitted until the sender has queued these items. In other segments: the new end, if new
     /// items have overtaken them.
     pub end: Option<u64>,
-    /// On a backup link: a version number that is odd while the sender needs the link. One of the
-    /// two nodes is then the backup hub of the other. The number grows by one when the need begins
-    /// and when it ends. A segment with a lower number than before is late. Left out when 0.
+    /// On a backup link: a version number that is odd while the sender needs the link. One node is
+    /// then the other's backup hub. The number is incremented on each change, so a lower number
+    /// marks a late segment. Omitted when 0.
     pub need: u64,
-    /// Whether the receiver has to keep watch over the sender, because another neighbour of the
-    /// sender may still lack an item. Left out when false.
+    /// Whether the receiver must watch the sender, because another of the sender's neighbours may
+    /// still lack an item. Omitted when false.
     pub watch: bool,
-    /// The holes in the receiver's stream, to be retransmitted. Left out when empty.
+    /// The gaps in the receiver's stream, to be retransmitted. Omitted when empty.
     pub missing: Vec<Range>,
-    /// Whether the segment asks for an immediate answer. With a digest, the answer is the
-    /// receiver's digest with its `end`. Left out when false.
+    /// Whether the segment asks for an immediate reply. With a digest, the reply is the receiver's
+    /// digest with its `end`. Omitted when false.
     pub probe: bool,
 }
 
@@ -90,7 +89,7 @@ impl<I: Item> Segment<I> {
     ///
     /// # Errors
     ///
-    /// A sentence that names the invalid field.
+    /// A message naming the invalid field.
     pub fn read(kind: &str, body: Fields<'_>) -> Result<Segment<I>, String> {
         let offset = body.count("offset")?;
         Ok(Segment {

@@ -1,15 +1,15 @@
-//! The counters of a link, and a summary of its state.
+//! Link counters and state snapshots.
 
 use super::{Link, Segment};
 use crate::item::Item;
 use crate::time::Instant;
 
-/// The counters of one link, since the start of the process.
+/// One link's counters, since the process started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct LinkStats {
     /// Segments sent with items.
     pub sent: u64,
-    /// Acks sent alone.
+    /// Standalone acks sent.
     pub acks: u64,
     /// Digests sent.
     pub syncs: u64,
@@ -17,15 +17,15 @@ pub struct LinkStats {
     pub received: u64,
     /// Retransmissions: segments sent because some of their items may have been lost.
     pub retransmitted: u64,
-    /// Segments sent that report holes.
+    /// Segments sent with gap reports.
     pub holes: u64,
-    /// Segments received with items of which none is new.
+    /// Deltas received with no new items.
     pub duplicates: u64,
 }
 
 impl LinkStats {
-    /// Returns names and values in the order of the `stats_ok` reply. The caller adds `unacked`,
-    /// the number of items that are not acknowledged at present.
+    /// Returns names and values in the order of the `stats_ok` reply. The caller supplies
+    /// `unacked`, the current number of unacknowledged items.
     pub fn counts(&self, unacked: u64) -> [(&'static str, u64); 8] {
         [
             ("sent", self.sent),
@@ -39,7 +39,6 @@ impl LinkStats {
         ]
     }
 
-    /// Counts a segment that is sent.
     pub(super) fn count_sent<I>(&mut self, segment: &Segment<I>) {
         if segment.digest {
             self.syncs += 1;
@@ -55,27 +54,25 @@ impl LinkStats {
 /// A summary of a link's state, for tests and traces.
 #[derive(Clone, Debug)]
 pub struct LinkState {
-    /// The epochs of this node and of the neighbour. The latter is 0 before the first segment.
+    /// This node's epoch and the neighbour's, which is 0 until its first segment.
     pub epochs: (u64, u64),
-    /// The first offset of the outgoing stream that is not acknowledged, and that is meant for
-    /// this incarnation of the neighbour.
+    /// The first unacknowledged outgoing offset meant for the neighbour's current incarnation.
     pub una: u64,
     /// The first offset of the outgoing stream that has never been sent.
     pub nxt: u64,
     /// The cumulative ack: every item below this offset of the incoming stream has arrived.
     pub received: u64,
-    /// Whether the link has nothing left to do: no item, no ack and no digest to send, and no
-    /// timer.
+    /// Whether the link has nothing to send and no timer running.
     pub is_quiet: bool,
     /// When the next timer expires.
     pub due: Option<Instant>,
-    /// The counters.
+    /// The link's segment counters.
     pub stats: LinkStats,
 }
 
 impl<I: Item> Link<I> {
-    /// The [weight](Item::weight) of all items that are not acknowledged, in bytes. It is summed
-    /// afresh, so that tests need not trust a counter.
+    /// The [weight](Item::weight) of all unacknowledged items, in bytes. It is recomputed on each
+    /// call, so tests need not trust a counter.
     pub fn queue_weight(&self) -> usize {
         self.outgoing.queue.iter().map(Item::weight).sum()
     }

@@ -1,9 +1,9 @@
 //! The congestion window: how many bytes may be in flight (RFC 9002, 7).
 //!
 //! Whatever a link sends beyond the network's bandwidth waits in some queue, and delays every ack,
-//! probe and new item after it. Maelstrom's queues never overflow, so loss is no signal. Instead the
-//! window follows the delay, as in TCP Vegas: it is the amount that the network delivers within the
-//! *target delay*.
+//! probe and new item after it. Maelstrom's queues never overflow, so loss is not a useful signal.
+//! Instead the window follows the delay, as in TCP Vegas: it is the amount that the network
+//! delivers within the *target delay*.
 
 use std::time::Duration;
 
@@ -16,44 +16,44 @@ const MIN_BYTES: usize = 64 << 10;
 /// [`Limit::WindowItems`] integers.
 const REORDERING_BYTES: usize = 3 * MIN_BYTES;
 
-/// The target delay is two of the shortest round trips plus this time. It is well below the ack
-/// delay, so that a full window causes no timeouts in the other direction.
+/// The target delay is twice the shortest round trip plus this. It is well below the ack delay, so
+/// a full window causes no timeouts in the other direction.
 const QUEUE_DELAY: Duration = Duration::from_millis(500);
 
-/// The largest ratio of the window to an amount that has really been in flight.
+/// The window grows to at most this multiple of an amount that has actually been in flight.
 const MAX_GROWTH: usize = 4;
 
-/// What a link has learned about its bandwidth.
+/// A link's bandwidth estimate.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Window {
     /// The bytes that the network delivers within the target delay.
     bytes: usize,
     /// The shortest round trip with a small load, which presumably includes no queueing.
-    shortest_trip: Option<Duration>,
+    min_round_trip: Option<Duration>,
 }
 
 impl Default for Window {
     fn default() -> Window {
         Window {
             bytes: MIN_BYTES,
-            shortest_trip: None,
+            min_round_trip: None,
         }
     }
 }
 
 impl Window {
-    /// The bytes in flight from which new items wait.
+    /// The limit on bytes in flight.
     pub fn bytes(&self, limits: &Limits) -> usize {
         self.bytes.min(limits.get(Limit::WindowBytes))
     }
 
-    /// Adapts the window to a round trip. `load` is the bytes that were in flight when it began,
-    /// or 0 if unknown.
+    /// Adapts the window to a round-trip sample. `load` is the bytes that were in flight when it
+    /// began, or 0 if unknown.
     pub fn sample(&mut self, trip: Duration, load: usize) {
         if load < MIN_BYTES {
-            self.shortest_trip = Some(self.shortest_trip.unwrap_or(trip).min(trip));
+            self.min_round_trip = Some(self.min_round_trip.unwrap_or(trip).min(trip));
         }
-        let target = 2 * self.shortest_trip.unwrap_or_default() + QUEUE_DELAY;
+        let target = 2 * self.min_round_trip.unwrap_or_default() + QUEUE_DELAY;
         let fitting = load as u128 * target.as_micros() / trip.as_micros().max(1);
         let fitting = fitting.min((MAX_GROWTH * load) as u128) as usize;
         if trip <= target {
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_window_grows_with_quick_acks_and_shrinks_with_slow_ones() {
+    fn window_grows_on_fast_acks_and_shrinks_on_slow_ones() {
         let mut window = Window::default();
         let mut sample = |millis, load| {
             window.sample(Duration::from_millis(millis), load);

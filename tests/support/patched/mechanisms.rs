@@ -26,7 +26,7 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "late items do not wait for others",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "let is_late = waited > self.within;",
+        right: "let is_late = waited > self.target;",
         wrong: "let is_late = false;",
     },
     Patch {
@@ -62,7 +62,7 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "no part of the promise is reserved for batching",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: ".max(quick.mul_f64(MIN_BATCHING_SHARE))",
+        right: ".max(fast.mul_f64(MIN_BATCHING_SHARE))",
         wrong: "",
     },
     Patch {
@@ -128,14 +128,14 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "holes are not reported",
         file: "src/hubcast/link/incoming.rs",
-        right: "reported.collect()",
-        wrong: "reported.map(drop).for_each(drop);\n        Vec::new()",
+        right: "(gap.start, gap.end - 1)\n            })\n            .collect()",
+        wrong: "(gap.start, gap.end - 1)\n            })\n            .for_each(drop);\n        Vec::new()",
     },
     Patch {
         mistake: "reports of a hole do not back off",
         file: "src/hubcast/link/incoming.rs",
-        right: "hole.backoff = (hole.backoff + round_trip)",
-        wrong: "hole.backoff = round_trip",
+        right: "gap.backoff = (gap.backoff + round_trip)",
+        wrong: "gap.backoff = round_trip",
     },
     Patch {
         mistake: "reported items are retransmitted at any age",
@@ -200,8 +200,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "before the first sample a loss causes no ping",
         file: "src/hubcast/link/retransmission.rs",
-        right: "if !self.round_trip.is_measured() && flights.any(",
-        wrong: "if !self.round_trip.is_measured() && false && flights.any(",
+        right: "&& self.outgoing.flights.iter().any(|flight| flight.is_lost)",
+        wrong: "&& false && self.outgoing.flights.iter().any(|flight| flight.is_lost)",
     },
     Patch {
         mistake: "a sync request does not sample the round trip",

@@ -1,9 +1,9 @@
 //! A small cluster in virtual time. Its nodes are real [`Gossip`]s with sets of numbers, and no
 //! JSON is written.
 //!
-//! The caller decides what happens to each event: [`next_event`](Cluster::next_event) returns it,
-//! and only [`handle`](Cluster::handle) lets it happen. A copy of the cluster is cheap, so a test
-//! can try both.
+//! The caller controls each event: [`next_event`](Cluster::next_event) returns it, and
+//! [`handle`](Cluster::handle) applies it. Cloning a cluster is cheap, so a test can try several
+//! outcomes.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -11,7 +11,7 @@ use std::rc::Rc;
 use super::*;
 use crate::event::Level;
 
-/// How long a message is in transit from node 0 to itself, in milliseconds.
+/// The base latency, in milliseconds.
 const LATENCY: i64 = 100;
 
 #[derive(Clone, Debug)]
@@ -22,10 +22,10 @@ pub struct Cluster {
     nodes: Vec<Option<Rc<Member>>>,
     /// The messages in transit, in the order of their arrival.
     packets: VecDeque<Packet>,
-    /// How much longer a message takes for each position in the list of nodes, at both of its
-    /// ends. Unit: milliseconds. With 0 all links are the same.
+    /// Extra milliseconds of latency per position in the node list, at each end. With 0, all links
+    /// are alike.
     slope: i64,
-    /// The pairs of nodes between which the next message is lost.
+    /// The `(src, dest)` pairs whose next message is dropped.
     losses: Vec<(usize, usize)>,
 }
 
@@ -52,7 +52,7 @@ pub struct Packet {
 /// What happens next in a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A timer of this node expires.
+    /// One of this node's timers fires.
     Timer(usize),
     /// The first message in transit reaches this node.
     Arrival(usize),
@@ -103,19 +103,21 @@ impl Cluster {
         arrived
     }
 
-    /// The time and the kind of the next event; `None` if the cluster is silent.
+    /// The next event and its time; `None` if the cluster is idle.
     pub fn next_event(&self) -> Option<(Instant, Event)> {
-        let timers = self.living().filter_map(|(node, member)| {
+        let timers = self.live().filter_map(|(node, member)| {
             let at = member.gossip.poll_timeout()?;
             Some((at.max(self.now), Event::Timer(node)))
         });
-        let arrival = self.packets.front();
-        let arrival = arrival.map(|packet| (packet.arrives_at, Event::Arrival(packet.dest)));
-        // The first of several minima: timers come before messages, as in the testbed.
+        let arrival = self
+            .packets
+            .front()
+            .map(|packet| (packet.arrives_at, Event::Arrival(packet.dest)));
+        // Ties go to the first: timers come before messages, as in the testbed.
         timers.chain(arrival).min_by_key(|(at, _)| *at)
     }
 
-    /// Lets the next event happen.
+    /// Applies the next event.
     pub fn handle(&mut self, event: Event) {
         match event {
             Event::Timer(node) => {
@@ -132,14 +134,14 @@ impl Cluster {
         }
     }
 
-    /// Takes the next message from the network. It is lost, unless the caller delivers it.
+    /// Takes the next message from the network. It is dropped unless the caller delivers it.
     pub fn take_packet(&mut self) -> Packet {
         let packet = self.packets.pop_front().expect("a message in transit");
         self.now = packet.arrives_at;
         packet
     }
 
-    /// A client gives an item to a node.
+    /// Submits an item to a node, as a client would.
     pub fn broadcast(&mut self, node: usize, item: u32) {
         let now = self.now;
         let member = self.member(node);
@@ -148,38 +150,38 @@ impl Cluster {
         self.end_turn(node);
     }
 
-    /// The next message from `src` to `dest` will be lost.
-    pub fn lose_next(&mut self, src: usize, dest: usize) {
+    /// Drops the next message from `src` to `dest`.
+    pub fn drop_next(&mut self, src: usize, dest: usize) {
         self.losses.push((src, dest));
     }
 
-    /// Cancels the losses that have not happened yet.
+    /// Cancels any pending drops.
     pub fn heal(&mut self) {
         self.losses.clear();
     }
 
-    /// A node dies. Its messages in transit still arrive.
+    /// Kills a node. Its messages in transit still arrive.
     pub fn kill(&mut self, node: usize) {
         self.nodes[node] = None;
     }
 
-    /// When the last turn of a living node was.
+    /// When a node last had a turn; `None` if it is dead.
     pub fn last_turn(&self, node: usize) -> Option<Instant> {
         self.nodes[node].as_ref().map(|member| member.last_turn)
     }
 
-    /// Whether all living nodes hold the same items, and no others are in transit to them. Then it
-    /// stays so.
+    /// Whether all live nodes hold the same items, and no others are in transit to them. Once true,
+    /// this stays true.
     pub fn is_settled(&self) -> bool {
-        let mut living = self.living();
-        let Some((_, first)) = living.next() else {
+        let mut live = self.live();
+        let Some((_, first)) = live.next() else {
             return true;
         };
         let mut packets = self
             .packets
             .iter()
             .filter(|packet| self.nodes[packet.dest].is_some());
-        living.all(|(_, member)| member.held == first.held)
+        live.all(|(_, member)| member.held == first.held)
             && packets.all(|packet| {
                 packet
                     .segment
@@ -189,21 +191,23 @@ impl Cluster {
             })
     }
 
-    /// The items that each living node holds.
+    /// The items that each live node holds.
     pub fn held(&self) -> impl Iterator<Item = (usize, &BTreeSet<u32>)> {
-        self.living().map(|(node, member)| (node, &member.held))
+        self.live().map(|(node, member)| (node, &member.held))
     }
 
-    fn living(&self) -> impl Iterator<Item = (usize, &Member)> {
-        let nodes = self.nodes.iter().enumerate();
-        nodes.filter_map(|(node, member)| Some((node, &**member.as_ref()?)))
+    fn live(&self) -> impl Iterator<Item = (usize, &Member)> {
+        self.nodes
+            .iter()
+            .enumerate()
+            .filter_map(|(node, member)| Some((node, &**member.as_ref()?)))
     }
 
     fn member(&mut self, node: usize) -> &mut Member {
         Rc::make_mut(self.nodes[node].as_mut().expect("a living node"))
     }
 
-    /// Hands a message to its node, as [`Node`](crate::node::Node) does.
+    /// Delivers a message, as [`Node`](crate::node::Node) does.
     fn receive(&mut self, packet: Packet) {
         let now = self.now;
         let Packet {
@@ -256,8 +260,11 @@ impl Cluster {
             assert!(packets.len() < 1000, "n{src} never stops sending");
         }
         for packet in packets {
-            let mut losses = self.losses.iter();
-            if let Some(loss) = losses.position(|pair| *pair == (packet.src, packet.dest)) {
+            if let Some(loss) = self
+                .losses
+                .iter()
+                .position(|pair| *pair == (packet.src, packet.dest))
+            {
                 self.losses.remove(loss);
                 continue;
             }

@@ -1,10 +1,10 @@
-//! Tests of several nodes together. Tests of a single one are in `node`.
+//! Multi-node tests. Single-node tests are in `node`.
 //!
 //! | module | content |
 //! |---|---|
 //! | `cluster` | a small cluster in virtual time |
-//! | `model` | every choice of lost messages, and every moment at which a hub dies |
-//! | `watch` | who watches over a node, and for how long |
+//! | `model` | every choice of dropped messages, and every moment at which a hub dies |
+//! | `watch` | who watches a node, and for how long |
 
 mod cluster;
 mod model;
@@ -32,9 +32,9 @@ impl Item for Entry {
     }
 }
 
-/// All nodes have lost their memory, except for one below this hub.
+/// Every node has lost its state, except one below this hub.
 #[test]
-fn item_that_a_hub_gets_back_from_below_also_goes_to_the_hub_above_it() {
+fn item_recovered_from_below_also_goes_to_the_parent() {
     let config = Config {
         hubs: Some(2),
         ..Config::default()

@@ -1,58 +1,56 @@
 //! A model of a small cluster whose hub dies after a loss.
 //!
-//! **Invariant:** in the end, all living nodes hold the same items.
+//! **Invariant:** in the end, all live nodes hold the same items.
 //!
-//! The search plays every history within some [`Bounds`], with real nodes in virtual time. The
-//! network may lose each message. A node may die before each of its turns. Between two turns, its
-//! time of death makes no difference.
+//! The search explores every history within some [`Bounds`], with real nodes in virtual time. Any
+//! message may be dropped, and a node may die before any of its turns. Between two turns, its time
+//! of death makes no difference.
 //!
-//! A history ends when all living nodes hold the same items, because no fault can change that. If
+//! A history ends when all live nodes hold the same items, because no fault can change that. If
 //! this takes longer than [`LIMIT`] after the last fault, the invariant is violated. The panic then
-//! has the history with the fewest faults, as a script for `./run.sh trace`.
+//! shows the history with the fewest faults, as a script for `./run.sh trace`.
 //!
-//! **Three faults** are the most that the nodes survive in every case: one is the death of the hub,
-//! and of three [guards](crate::gossip) at least one remains.
+//! **Three faults** are the most that the nodes always survive: one is the hub's death, and at
+//! least one of its three [guards](crate::gossip) remains.
 
 use super::cluster::{Cluster, Event, Packet};
 use super::*;
 use crate::test_size::full_or_reduced;
 
-/// The longest time from the last fault until all living nodes hold the same items.
+/// The longest time from the last fault until all live nodes hold the same items.
 ///
-/// A guard pings a silent hub after 3 (round trip + ack delay) at first. That is 8 s before the
-/// round trip was measured, and doubles up to 16 times this time, 128 s. The rest is for the timeout
-/// of the ping, and for the search for a backup hub.
+/// A guard first pings a silent hub after 3 × (round trip + ack delay). That is 8 s on an
+/// unmeasured link, and doubles up to 128 s. The rest covers the ping's timeout and the search for
+/// a backup hub.
 const LIMIT: Duration = Duration::from_secs(150);
 
 /// A request: its time in ms after the start, and the node that gets it.
 type Request = (u64, usize);
 
-/// An item for a leaf, an item for the root, and two items shortly after each other.
+/// An item for a leaf, an item for the root, and two items in quick succession.
 const REQUESTS: [&[Request]; 3] = [&[(0, 2)], &[(0, 0)], &[(0, 1), (150, 2)]];
 
-/// The limits of a search.
 #[derive(Clone, Copy, Debug)]
 struct Bounds {
     nodes: usize,
-    /// How many of the nodes are hubs. These are the first ones.
+    /// The first `hubs` nodes are hubs.
     hubs: usize,
-    /// How much the latencies of the links [differ](Cluster::new). Unit: milliseconds.
+    /// How much link latencies [differ](Cluster::new), in milliseconds.
     slope: i64,
     /// Whether the links were measured before the first request.
     is_warm: bool,
     requests: &'static [Request],
-    /// The number of messages that the network may lose.
+    /// The number of messages that the network may drop.
     losses: usize,
     /// The number of nodes that may die.
     deaths: usize,
-    /// How many nodes may be among these. They are the first ones.
+    /// Only the first `mortals` nodes may die.
     mortals: usize,
 }
 
-/// A fault of a history.
 #[derive(Clone, Copy, Debug)]
 enum Fault {
-    /// A message from the first node to the second, sent at this time, is lost.
+    /// A message from the first node to the second, sent at this time, is dropped.
     Loss(Instant, usize, usize),
     /// A node dies after its turn at this time.
     Death(Instant, usize),
@@ -62,27 +60,28 @@ enum Fault {
 struct Search {
     bounds: Bounds,
     start: Instant,
-    /// The faults of the present history.
+    /// The faults of the current history.
     faults: Vec<Fault>,
     /// How many histories have ended.
     histories: usize,
     /// The longest time so far from the last fault to the end of a history.
     longest: Duration,
-    /// The history with the fewest faults that violates the invariant: their number, and the
-    /// history as a script.
+    /// The smallest violating history so far: its fault count and its script.
     violation: Option<(usize, String)>,
 }
 
 impl Search {
-    /// Plays all histories that begin like the present one. The last fault was at `since`, and
-    /// `requests` are to come.
+    /// Explores all continuations of the current history. The last fault was at `since`, and
+    /// `requests` are still to come.
     fn explore(&mut self, mut cluster: Cluster, mut requests: &[Request], mut since: Instant) {
         let faults = self.faults.len();
-        let deaths = self.faults.iter();
-        let deaths = deaths.filter(|fault| matches!(fault, Fault::Death(..)));
-        let deaths = deaths.count();
+        let deaths = self
+            .faults
+            .iter()
+            .filter(|fault| matches!(fault, Fault::Death(..)))
+            .count();
         let may_die = deaths < self.bounds.deaths;
-        let may_lose = faults - deaths < self.bounds.losses;
+        let may_drop = faults - deaths < self.bounds.losses;
         while self
             .violation
             .as_ref()
@@ -116,7 +115,7 @@ impl Search {
                     other.kill(node);
                     self.explore_with(Fault::Death(last_turn, node), other, requests, at);
                 }
-                if may_lose && event == Event::Arrival(node) {
+                if may_drop && event == Event::Arrival(node) {
                     let mut other = cluster.clone();
                     let Packet { src, sent_at, .. } = other.take_packet();
                     self.explore_with(Fault::Loss(sent_at, src, node), other, requests, at);
@@ -126,19 +125,22 @@ impl Search {
         }
     }
 
-    /// Plays all histories that continue the present one with this fault.
+    /// Explores all continuations that start with this fault.
     fn explore_with(&mut self, fault: Fault, after: Cluster, requests: &[Request], at: Instant) {
         self.faults.push(fault);
         self.explore(after, requests, at);
         self.faults.pop();
     }
 
-    /// The present history as a script, with comments for what no script can say.
+    /// The current history as a script, with comments for what scripts cannot express.
     fn describe(&self, cluster: &Cluster) -> String {
         let millis = |at: Instant| (at - self.start).as_millis() as u64;
-        let requests = self.bounds.requests.iter().zip(1..);
-        let requests =
-            requests.map(|((at, node), item)| (*at, format!("broadcast n{node} {item}")));
+        let requests = self
+            .bounds
+            .requests
+            .iter()
+            .zip(1..)
+            .map(|((at, node), item)| (*at, format!("broadcast n{node} {item}")));
         let faults = self.faults.iter().map(|fault| match fault {
             Fault::Loss(at, src, dest) => (millis(*at), format!("lose n{src} n{dest}")),
             Fault::Death(at, node) => (millis(*at) + 1, format!("kill n{node}")),
@@ -161,11 +163,11 @@ impl Search {
     }
 }
 
-/// Plays all histories within these bounds.
 fn check_all(bounds: Bounds) {
-    let create = match bounds.is_warm {
-        true => Cluster::warm,
-        false => Cluster::new,
+    let create = if bounds.is_warm {
+        Cluster::warm
+    } else {
+        Cluster::new
     };
     let cluster = create(bounds.nodes, bounds.hubs, bounds.slope);
     let start = cluster.now;
@@ -189,7 +191,7 @@ fn check_all(bounds: Bounds) {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn all_living_nodes_get_each_item_although_two_messages_are_lost_and_a_hub_dies() {
+fn live_nodes_converge_despite_two_drops_and_a_dead_hub() {
     for (nodes, hubs, losses) in [(3, 1, 2), (4, 1, 2), (5, 1, 2), (6, 2, 2), (7, 3, 2)] {
         for (requests, is_warm) in REQUESTS.into_iter().flat_map(|r| [(r, false), (r, true)]) {
             check_all(Bounds {
@@ -209,7 +211,7 @@ fn all_living_nodes_get_each_item_although_two_messages_are_lost_and_a_hub_dies(
 /// `cargo test gossip::tests::model -- --ignored --nocapture`
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn all_living_nodes_get_each_item_although_any_three_faults_happen() {
+fn live_nodes_converge_despite_any_three_faults() {
     let later: [&[Request]; 3] = [
         &[(0, 0), (150, 1)],
         &[(0, 1), (500, 1)],

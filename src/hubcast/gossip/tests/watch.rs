@@ -1,4 +1,4 @@
-//! The neighbours that watch over a node, and for how long.
+//! Which neighbours watch a node, and for how long.
 
 use super::cluster::{Cluster, Packet};
 use super::*;
@@ -7,7 +7,7 @@ const fn secs(secs: u64) -> Duration {
     Duration::from_secs(secs)
 }
 
-/// The nodes that the root asks to watch over it, in ascending order.
+/// The nodes that the root asks to watch it, in ascending order.
 fn guards(packets: &[Packet]) -> Vec<usize> {
     let asked = packets.iter().filter(|p| p.src == 0 && p.segment.watch);
     let guards: BTreeSet<usize> = asked.map(|p| p.dest).collect();
@@ -17,13 +17,16 @@ fn guards(packets: &[Packet]) -> Vec<usize> {
 /// When `src` pings `dest`, in whole seconds after the first of these messages.
 fn ping_times(src: usize, dest: usize, packets: &[Packet]) -> Vec<u64> {
     let start = packets[0].sent_at;
-    let packets = packets.iter().filter(|p| (p.src, p.dest) == (src, dest));
-    let pings = packets.filter(|p| p.segment.probe && !p.segment.digest);
-    pings.map(|p| (p.sent_at - start).as_secs()).collect()
+    packets
+        .iter()
+        .filter(|p| (p.src, p.dest) == (src, dest))
+        .filter(|p| p.segment.probe && !p.segment.digest)
+        .map(|p| (p.sent_at - start).as_secs())
+        .collect()
 }
 
 #[test]
-fn a_hub_asks_its_first_three_children_and_the_one_that_has_handed_an_item_over() {
+fn hub_asks_its_first_three_children_and_the_sender_to_watch() {
     for (source, asked) in [
         (0, vec![1, 2, 3]),
         (2, vec![1, 2, 3]),
@@ -40,7 +43,7 @@ fn a_hub_asks_its_first_three_children_and_the_one_that_has_handed_an_item_over(
 }
 
 #[test]
-fn a_guard_that_does_not_answer_is_replaced_by_the_next_child() {
+fn unresponsive_guard_is_replaced_by_the_next_child() {
     let mut cluster = Cluster::warm(7, 1, 0);
     cluster.kill(2);
     cluster.broadcast(0, 1);
@@ -50,20 +53,21 @@ fn a_guard_that_does_not_answer_is_replaced_by_the_next_child() {
 }
 
 #[test]
-fn the_watch_ends_with_one_ack_to_each_guard_when_all_have_the_item() {
+fn watch_ends_with_one_ack_per_guard_once_all_have_the_item() {
     let mut cluster = Cluster::warm(7, 1, 0);
     cluster.broadcast(0, 1);
     let packets = cluster.run(secs(60));
-    let acks = packets
+    let acks: Vec<(usize, bool)> = packets
         .iter()
-        .filter(|p| p.src == 0 && p.segment.items.is_empty());
-    let acks: Vec<(usize, bool)> = acks.map(|p| (p.dest, p.segment.watch)).collect();
+        .filter(|p| p.src == 0 && p.segment.items.is_empty())
+        .map(|p| (p.dest, p.segment.watch))
+        .collect();
     assert_eq!(acks, [(1, false), (2, false), (3, false)]);
     assert_eq!(cluster.next_event(), None);
 }
 
 #[test]
-fn a_guard_pings_a_silent_hub_and_the_time_between_two_pings_doubles_up_to_77_s() {
+fn guard_pings_a_silent_hub_at_doubling_intervals_up_to_77_s() {
     let mut cluster = Cluster::warm(7, 1, 0);
     // The hub cannot end the watch, because one node never gets the item.
     cluster.kill(6);
@@ -78,7 +82,7 @@ fn a_guard_pings_a_silent_hub_and_the_time_between_two_pings_doubles_up_to_77_s(
 
 /// Each of the 24 other nodes gets the item and acknowledges it. Three or four acks end the watch.
 #[test]
-fn an_item_costs_a_cluster_of_25_at_most_52_messages_in_four_seconds_and_then_it_is_silent() {
+fn cluster_of_25_goes_quiet_after_at_most_52_messages() {
     for (source, messages) in [(0, 51), (1, 51), (9, 52)] {
         let mut cluster = Cluster::warm(25, 1, 0);
         cluster.broadcast(source, 1);
@@ -92,7 +96,7 @@ fn an_item_costs_a_cluster_of_25_at_most_52_messages_in_four_seconds_and_then_it
 }
 
 #[test]
-fn a_node_that_needs_a_backup_hub_notices_its_death_although_it_has_nothing_to_send() {
+fn idle_node_notices_that_its_backup_hub_died() {
     let mut cluster = Cluster::warm(5, 1, 0);
     cluster.kill(0);
     cluster.broadcast(4, 1);
@@ -109,8 +113,8 @@ fn a_node_that_needs_a_backup_hub_notices_its_death_although_it_has_nothing_to_s
 #[test]
 fn leaves_notice_the_death_of_a_hub_that_only_they_could_reach() {
     let mut cluster = Cluster::warm(6, 2, 0);
-    // The root does not reach the hub n1, and alerts its leaves n3 and n5. They still reach it.
-    (0..1000).for_each(|_| cluster.lose_next(0, 1));
+    // The root cannot reach hub n1, and alerts its leaves n3 and n5, which still can.
+    (0..1000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
     cluster.run(secs(10));
     cluster.kill(1);
@@ -119,9 +123,9 @@ fn leaves_notice_the_death_of_a_hub_that_only_they_could_reach() {
 }
 
 #[test]
-fn the_watch_over_the_leaves_of_a_hub_ends_when_that_hub_answers_again() {
+fn root_stops_watching_leaves_when_their_hub_recovers() {
     let mut cluster = Cluster::warm(6, 2, 0);
-    (0..10_000).for_each(|_| cluster.lose_next(0, 1));
+    (0..10_000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
     let pings = ping_times(0, 3, &cluster.run(secs(170)));
     assert!(pings.len() > 4, "the root watches over n3: {pings:?}");
@@ -137,7 +141,7 @@ fn a_root_keeps_its_guards_while_it_pings_a_dead_hub() {
     // The item reaches the root, but not the leaves of n1.
     cluster.broadcast(1, 1);
     cluster.kill(1);
-    // The root answers the pings of its guards while its own ping to n1 is outstanding.
+    // The root replies to its guards' pings while its own ping to n1 is outstanding.
     cluster.run(Duration::from_millis(5131));
     cluster.kill(0);
     cluster.run(secs(150));
@@ -145,11 +149,11 @@ fn a_root_keeps_its_guards_while_it_pings_a_dead_hub() {
 }
 
 #[test]
-fn a_hub_keeps_its_guards_while_its_parent_does_not_answer() {
+fn hub_keeps_its_guards_while_its_parent_is_unresponsive() {
     let mut cluster = Cluster::new(7, 3, 0);
     // The item reaches only n5, the leaf of n2.
-    cluster.lose_next(2, 0);
-    cluster.lose_next(2, 0);
+    cluster.drop_next(2, 0);
+    cluster.drop_next(2, 0);
     cluster.broadcast(2, 1);
     cluster.run(Duration::from_millis(1101));
     cluster.kill(0);

@@ -1,4 +1,4 @@
-//! The schedule of the batch for the children.
+//! The flush schedule for the children's batch.
 
 use std::time::Duration;
 
@@ -8,54 +8,49 @@ use crate::config::BatchMode;
 use crate::event::Event;
 use crate::time::Instant;
 
-/// The time that a late item counts as having waited already.
+/// The fraction of the period that a late item counts as having waited.
 ///
-/// Unit: part of the period. The item departs after the last tenth, together with other late
-/// items. With 1 it would depart at once, and the end of a partition would cost one departure for
-/// each node that was cut off: 2.64 messages per operation instead of 2.34.
+/// It waits out the last tenth together with other late items. At 1, a healed partition would cost
+/// one flush per node that was cut off: 2.64 messages per operation instead of 2.34.
 const LATE_ITEM_AGE: f64 = 0.9;
 
-/// The part of the promise by which items must be early for a slot, even on an even network.
-///
-/// Unit: the denominator of a fraction. The longer the period, the more a missed slot costs, and
-/// the less an early arrival: 8 ms of 585 ms, 23 ms of 1700 ms.
+/// Items must be 1/75 of the latency target early for a slot, even without jitter: 8 ms of 585 ms,
+/// 23 ms of 1700 ms. The longer the period, the more a missed slot costs and the less an early
+/// arrival does.
 const SLOT_MARGIN_DIVISOR: u32 = 75;
 
-/// The part of the promise by which the first batch is early that departs after the first
-/// measurement.
+/// The first batch after the first sample is flushed 1/40 of the latency target early: 10 ms of
+/// 400 ms.
 ///
-/// Unit: the denominator of a fraction. It is 10 ms of 400 ms. The first sample is the round trip
-/// of one message to one child. The slowest of the deltas to all children takes longer, above all
-/// on a machine that has just started the nodes.
+/// That sample covers one message to one child. The slowest of the deltas to all children takes
+/// longer, especially on a machine that has just started the nodes.
 const FIRST_MARGIN_DIVISOR: u32 = 40;
 
-/// Before the first measurement, the period is the latency target divided by this, and by the number
-/// of round trips that a value takes.
+/// Before the first measurement, the period is the latency target divided by this, and by the
+/// number of round trips that a value takes.
 ///
-/// Under one hub, the first values therefore meet the target if the network takes at most five
-/// sixths of it. Meeting it on any network would mean sending each of them to all children at once.
+/// With one hub, the first values therefore meet the target if the network takes at most five
+/// sixths of it. Meeting it on any network would mean sending each of them to all children
+/// immediately.
 const UNMEASURED_DIVISOR: u32 = 6;
 
-/// The weight that the load before a departure keeps after it.
-///
-/// Unit: part of 1. The last four departures make up most of the average. They are few, so that
-/// the average follows a load that changes.
+/// How much weight the past load keeps at each flush. The last four flushes dominate the average,
+/// so it tracks a changing load.
 const LOAD_DECAY: f64 = 0.75;
 
-/// The minimum period, as a share of the time that a quick round trip leaves of the promise.
+/// The minimum period, as a fraction of the latency target minus a fast round trip.
 ///
-/// Unit: part of 1. An uneven network has no longest round trip: the longer one measures, the
-/// longer it gets. With 100 ms on average and a promise of 400 ms this keeps about 150 ms,
-/// whether latencies are uniform or exponential: 2.0 to 2.4 messages per operation.
+/// A jittery network has no longest round trip: the longer you measure, the longer it gets. With a
+/// mean latency of 100 ms, uniform or exponential, and a 400 ms target, this keeps about 150 ms:
+/// 2.0 to 2.4 messages per operation.
 const MIN_BATCHING_SHARE: f64 = 0.4;
 
-/// When the batch for the children departs, and what the node announces to them.
+/// Decides when to flush the batch for the children, and what to announce to them.
 #[derive(Clone, Debug)]
 pub struct ChildrenSchedule {
-    /// The promise: how long a value may take to reach all nodes.
-    within: Duration,
-    /// How many round trips a value takes from one leaf to another: 1 under one hub, 2 under
-    /// several.
+    /// The latency target: how long a value may take to reach all nodes.
+    target: Duration,
+    /// How many round trips a value takes from one leaf to another: 1 with one hub, 2 with several.
     round_trips: u32,
     /// How many nodes are below this one.
     descendants: u32,
@@ -67,26 +62,26 @@ pub struct ChildrenSchedule {
 
     /// When the oldest item of the batch was created, if there is a batch.
     oldest: Option<Instant>,
-    /// Whether the batch has items that the parent has batched already. Then it departs at once.
+    /// Whether the parent already batched some of the items, which makes the flush immediate.
     is_batched_by_parent: bool,
-    /// Until when late items wait for a whole period, because a suspect has recovered.
+    /// After a suspect recovers, late items wait a whole period until this time.
     recovery_until: Instant,
-    /// The departures that are announced to the children; `None` in lazy mode.
+    /// The flush times announced to the children; `None` in lazy mode.
     slots: Option<Slots>,
 
     load: Load,
-    /// When the oldest item of the last batch that has departed was created.
+    /// When the oldest item in the last flushed batch was created.
     oldest_sent: Instant,
-    /// Whether the network is too slow for the promise, as last logged.
-    is_promise_broken: bool,
+    /// Whether the network is too slow for the latency target, as last logged.
+    is_target_missed: bool,
 }
 
-/// The load: how many items arrive per second, as an average that favours recent periods.
+/// The arrival rate of items, as a moving average.
 #[derive(Clone, Copy, Debug, Default)]
 struct Load {
-    /// The items that have arrived. Their weight decays with each update.
+    /// The item count, decayed at each update.
     items: f64,
-    /// The seconds in which they have arrived, with the same weights.
+    /// The elapsed time, decayed likewise.
     seconds: f64,
     updated_at: Instant,
     /// Items per second at the last update.
@@ -94,7 +89,7 @@ struct Load {
 }
 
 impl Load {
-    /// Begins a new period at `now`.
+    /// Starts a new period at `now`.
     fn update(&mut self, now: Instant) {
         self.seconds = self.seconds * LOAD_DECAY + (now - self.updated_at).as_secs_f64();
         self.updated_at = now;
@@ -104,8 +99,8 @@ impl Load {
 }
 
 impl ChildrenSchedule {
-    /// The schedule of a node with so many `descendants`, of which so many are its `children`. If
-    /// there are others, they have hubs of their own.
+    /// Creates the schedule for a node with this many `descendants`, including its `children`. Any
+    /// others are below further hubs.
     pub fn new(
         within: Duration,
         mode: BatchMode,
@@ -113,7 +108,7 @@ impl ChildrenSchedule {
         children: usize,
     ) -> ChildrenSchedule {
         ChildrenSchedule {
-            within,
+            target: within,
             round_trips: if descendants > children { 2 } else { 1 },
             descendants: u32::try_from(descendants).unwrap_or(u32::MAX),
             mode,
@@ -125,28 +120,29 @@ impl ChildrenSchedule {
             slots: None,
             load: Load::default(),
             oldest_sent: Instant::ZERO,
-            is_promise_broken: false,
+            is_target_missed: false,
         }
     }
 
-    /// The promise: how long a value may take to reach all nodes.
+    /// The latency target: how long a value may take to reach all nodes.
     pub fn within(&self) -> Duration {
-        self.within
+        self.target
     }
 
-    /// When the batch departs; `None` if it is empty.
+    /// When the batch is due; `None` if it is empty.
     ///
-    /// It departs at the next slot if its oldest item can wait for that. Otherwise it departs one
-    /// period after this item was created.
+    /// That is the next slot if its oldest item can wait that long, and otherwise one period after
+    /// that item was created.
     pub fn departs_at(&self) -> Option<Instant> {
         if self.is_batched_by_parent {
             return Some(Instant::ZERO);
         }
         let oldest = self.oldest?;
-        // An item that has arrived before the slot may wait for it as long as the smoothed round trip
-        // allows, which is longer than a period. If trips vary, this one was quick and saved some more.
+        // An item that arrives before the slot may wait for it as long as the smoothed round trip
+        // allows, which is more than a period. With jitter, its trip was a fast one and saved a
+        // little more.
         let network = self.network.unwrap_or_default();
-        let saved = if network.is_even() {
+        let saved = if network.is_steady() {
             Duration::ZERO
         } else {
             MARGIN
@@ -165,19 +161,19 @@ impl ChildrenSchedule {
         self.oldest
     }
 
-    /// How long the oldest item of the last batch has waited at `now`, since it was created.
+    /// The age at `now` of the oldest item in the last batch.
     pub fn waited(&self, now: Instant) -> Duration {
         now - self.oldest_sent
     }
 
-    /// Adds an item that arrives at `now` and has `waited` for some time already.
+    /// Adds an item that arrives at `now` and has already `waited`.
     ///
-    /// `trip` is the round trip that the item has completed, or zero if it has completed none.
+    /// `trip` is the round-trip sample that came with the item, or zero.
     pub fn add_item(&mut self, now: Instant, waited: Duration, trip: Duration) {
         self.load.items += 1.0;
-        // A late item was lost on its way, and others probably too. So it counts as younger than it
-        // is, and waits for them.
-        let is_late = waited > self.within;
+        // A late item was dropped on the way, and probably others were too. Treat it as younger
+        // than it is, so it waits for them.
+        let is_late = waited > self.target;
         let waited = if !is_late {
             waited
         } else if now < self.recovery_until {
@@ -192,32 +188,32 @@ impl ChildrenSchedule {
         if self.oldest.is_none()
             && let Some(slots) = &mut self.slots
         {
-            // This item begins a batch. The slots before it have passed unused.
+            // This item starts a batch. The slots before it have passed unused.
             slots.skip_to(now);
         }
         self.oldest = Some(self.oldest.map_or(created, |oldest| oldest.min(created)));
     }
 
-    /// Adds an item that the parent has batched already, so the batch departs at once.
+    /// Adds an item that the parent already batched, which makes the flush immediate.
     pub fn add_batched_item(&mut self) {
         self.is_batched_by_parent = true;
     }
 
-    /// Lets late items wait for a whole period, because a suspect child has just answered.
+    /// Lets late items wait for a whole period, because a suspect child has just replied.
     ///
-    /// Other suspects may answer soon and bring more late items. The rule holds for as long as the
-    /// promise. Without this rule, the end of a partition costs three departures in 0.2 s.
+    /// Other suspects may reply soon and bring more late items. This lasts for one latency target.
+    /// Without it, a healed partition costs three flushes in 0.2 s.
     pub fn handle_recovery(&mut self, now: Instant) {
-        self.recovery_until = now + self.within;
+        self.recovery_until = now + self.target;
     }
 
-    /// Whether no batch has departed or waits yet.
+    /// Whether no batch has been started yet.
     pub fn is_new(&self) -> bool {
         self.load.seconds == 0.0 && self.oldest.is_none()
     }
 
-    /// Adopts the first measurement of the network at once, so that it counts for the first
-    /// batch. Later ones are adopted with each departure.
+    /// Adopts the first measurement of the network immediately, so that it counts for the first
+    /// batch. Later ones are adopted with each flush.
     pub fn init_network(&mut self, network: impl FnOnce() -> Option<Network>) {
         if self.network.is_none() {
             self.network = network();
@@ -225,16 +221,15 @@ impl ChildrenSchedule {
         }
     }
 
-    /// Lets the batch depart at `now`, and plans the next period with the `network` as measured
-    /// now.
+    /// Flushes the batch at `now`, and plans the next period from the latest `network`
+    /// measurements.
     pub fn depart(&mut self, now: Instant, network: Option<Network>) {
         self.oldest_sent = self.oldest.take().unwrap_or(now);
         self.is_batched_by_parent = false;
         self.network = network;
         self.is_first_sample = false;
         if self.slots.is_some_and(|slots| now < slots.next) {
-            // This departure is out of turn, for items that have missed their slot. The next slot
-            // stays where it is.
+            // An extra flush for items that missed their slot does not move the next slot.
             return;
         }
         self.load.update(now);
@@ -247,7 +242,7 @@ impl ChildrenSchedule {
         });
     }
 
-    /// The announcement for the children at `now`; `None` if they should send at once.
+    /// The announcement for the children at `now`; `None` if they should send immediately.
     pub fn announcement(&self, now: Instant) -> Option<Announcement> {
         let slots = self.slots?;
         Some(Announcement {
@@ -256,28 +251,28 @@ impl ChildrenSchedule {
         })
     }
 
-    /// The longest round trip to expect; zero before the first measurement.
+    /// The longest expected round trip; zero before the first measurement.
     pub fn longest_round_trip(&self) -> Duration {
         self.network.unwrap_or_default().longest()
     }
 
-    /// Whether the network is fast enough for the promise.
+    /// Whether the network is fast enough for the latency target.
     pub fn is_promise_kept(&self) -> bool {
         self.network
-            .is_none_or(|network| self.within >= (network.longest() + MARGIN) * self.round_trips)
+            .is_none_or(|network| self.target >= (network.longest() + MARGIN) * self.round_trips)
     }
 
-    /// Returns an event when the network has become too slow for the promise, and another one
-    /// when it is fast enough again.
+    /// Returns an event when the network has become too slow for the latency target, and another
+    /// one when it is fast enough again.
     pub fn poll_promise_event(&mut self) -> Option<Event> {
-        let is_broken = !self.is_promise_kept();
-        if is_broken == self.is_promise_broken {
+        let is_missed = !self.is_promise_kept();
+        if is_missed == self.is_target_missed {
             return None;
         }
-        self.is_promise_broken = is_broken;
-        let within = self.within.as_millis() as u64;
+        self.is_target_missed = is_missed;
+        let within = self.target.as_millis() as u64;
         let network = self.longest_round_trip().as_millis() as u64;
-        Some(if is_broken {
+        Some(if is_missed {
             Event::PromiseBroken(within, network)
         } else {
             Event::PromiseKept(within, network)
@@ -289,21 +284,21 @@ impl ChildrenSchedule {
         self.lazy_period_after(Duration::ZERO)
     }
 
-    /// The same for a value whose trip took longer than expected, by `delay`.
+    /// The lazy period for a value whose trip took `delay` longer than expected.
     fn lazy_period_after(&self, delay: Duration) -> Duration {
         let Some(network) = self.network else {
-            let period = self.within / (UNMEASURED_DIVISOR * self.round_trips);
-            return self.time_left(self.within - period);
+            let period = self.target / (UNMEASURED_DIVISOR * self.round_trips);
+            return self.time_left(self.target - period);
         };
-        let quick = self.time_left(network.shortest() * self.round_trips);
+        let fast = self.time_left(network.shortest() * self.round_trips);
         // The slowest of many messages takes longer than the first sample.
         let margin = if self.is_first_sample {
-            MARGIN.max(self.within / FIRST_MARGIN_DIVISOR)
+            MARGIN.max(self.target / FIRST_MARGIN_DIVISOR)
         } else {
             MARGIN
         };
         self.time_left((network.longest() + margin) * self.round_trips + delay)
-            .max(quick.mul_f64(MIN_BATCHING_SHARE))
+            .max(fast.mul_f64(MIN_BATCHING_SHARE))
     }
 
     /// The period between two slots.
@@ -314,13 +309,12 @@ impl ChildrenSchedule {
     /// How long before a slot the children's items must arrive.
     fn slot_margin(&self) -> Duration {
         let variation = self.network.unwrap_or_default().variation;
-        MARGIN + self.within / SLOT_MARGIN_DIVISOR + variation
+        MARGIN + self.target / SLOT_MARGIN_DIVISOR + variation
     }
 
-    /// The time that the `network` leaves of the promise, rounded down to whole milliseconds as on
-    /// the wire.
+    /// The latency target minus `network`, rounded down to whole milliseconds as on the wire.
     fn time_left(&self, network: Duration) -> Duration {
-        let left = self.within.saturating_sub(network);
+        let left = self.target.saturating_sub(network);
         Duration::from_millis(left.as_millis() as u64)
     }
 
@@ -338,10 +332,10 @@ impl ChildrenSchedule {
     }
 
     /// Whether slots that are one `period` apart cost fewer messages per value than lazy mode. The
-    /// documentation of the [module](super) explains the formulas.
+    /// [module docs](super) explain the formulas.
     fn are_slots_cheaper(&self, period: Duration) -> bool {
         let n = f64::from(self.descendants);
-        // Under several hubs a value takes two messages up.
+        // With several hubs, a value takes two messages up.
         let up = f64::from(self.round_trips);
         let x = self.load.rate * self.lazy_period().as_secs_f64();
         let lazy_cost = up + n / (x + 1.0);
@@ -371,29 +365,28 @@ mod tests {
     }
 
     /// A network whose round trips vary widely.
-    fn uneven() -> RoundTrip {
+    fn jittery() -> RoundTrip {
         trips(&[200, 50, 350, 60, 390, 20, 380, 200, 580])
     }
 
-    /// The schedule of a root with 24 children and a promise of 600 ms, on this network.
+    /// A root with 24 children and a 600 ms latency target.
     fn schedule(descendants: usize, network: &RoundTrip) -> ChildrenSchedule {
         let mut schedule = ChildrenSchedule::new(ms(600), BatchMode::Cheaper, descendants, 24);
         schedule.depart(at(0), Network::of([network].into_iter()));
         schedule
     }
 
-    /// Adds so many `items` at `now`, and lets their batch depart when it is due. Returns the time
-    /// of the departure. Unit: milliseconds.
-    fn depart(schedule: &mut ChildrenSchedule, now: u64, items: usize) -> u64 {
+    /// Adds `items` items at `now` and flushes them when due. Returns the flush time in
+    /// milliseconds.
+    fn flush(schedule: &mut ChildrenSchedule, now: u64, items: usize) -> u64 {
         (0..items).for_each(|_| schedule.add_item(at(now), ms(0), ms(0)));
         let due = schedule.departs_at().expect("a batch");
         schedule.depart(due, schedule.network);
         due.as_micros() / 1000
     }
 
-    /// When the batch would depart if an item arrived at `now` that has `waited` for so long.
-    /// Unit: milliseconds.
-    fn departure_with(schedule: &ChildrenSchedule, now: u64, waited: u64) -> u64 {
+    /// The flush time in milliseconds if an item that has `waited` arrived at `now`.
+    fn flush_time_with(schedule: &ChildrenSchedule, now: u64, waited: u64) -> u64 {
         let mut schedule = schedule.clone();
         schedule.add_item(at(now), ms(waited), ms(0));
         schedule.departs_at().expect("a batch").as_micros() / 1000
@@ -403,24 +396,23 @@ mod tests {
         schedule.slots.expect("slots").next.as_micros() / 1000
     }
 
-    /// A schedule that has just begun to use slots, the time of its last departure, and its next
-    /// slot.
+    /// A schedule that has just started using slots, the time of its last flush, and its next slot.
     fn with_slots() -> (ChildrenSchedule, u64, u64) {
         let mut schedule = schedule(24, &trips(&[200]));
-        let now = depart(&mut schedule, 5, 200);
+        let now = flush(&mut schedule, 5, 200);
         let slot = next_slot(&schedule);
         (schedule, now, slot)
     }
 
     #[test]
-    fn on_an_even_network_the_period_is_the_promise_without_round_trips_and_margins() {
+    fn period_is_the_target_minus_round_trips_and_margins() {
         let even = trips(&[200, 200, 200]);
         assert_eq!(schedule(24, &even).lazy_period(), ms(394));
         assert_eq!(schedule(99, &trips(&[200])).lazy_period(), ms(188));
     }
 
     #[test]
-    fn one_uneven_link_among_many_barely_shortens_the_period() {
+    fn one_jittery_link_among_many_barely_shortens_the_period() {
         let (even, odd) = (trips(&[200]), trips(&[200, 230, 170, 240, 160]));
         let period = |links: Vec<&RoundTrip>| {
             let mut schedule = schedule(24, &even);
@@ -434,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_measurement_changes_the_departure_of_a_waiting_batch() {
+    fn first_sample_reschedules_a_pending_batch() {
         for (within, before, trip, after) in [(600, 107, 200, 392), (6000, 1007, 2000, 3857)] {
             let mut schedule = ChildrenSchedule::new(ms(within), BatchMode::Cheaper, 24, 24);
             schedule.add_item(at(7), ms(0), ms(0));
@@ -445,76 +437,76 @@ mod tests {
     }
 
     #[test]
-    fn an_uneven_network_leaves_a_minimum_period() {
-        let schedule = schedule(24, &uneven());
+    fn jittery_network_keeps_a_minimum_period() {
+        let schedule = schedule(24, &jittery());
         assert!(schedule.lazy_period() > ms(150), "{schedule:?}");
     }
 
     #[test]
-    fn a_batch_departs_one_period_after_its_oldest_item_was_created() {
+    fn batch_is_flushed_one_period_after_its_oldest_item() {
         let schedule = schedule(24, &trips(&[200]));
-        assert_eq!(departure_with(&schedule, 1000, 0), 1394);
-        assert_eq!(departure_with(&schedule, 1000, 300), 1094);
+        assert_eq!(flush_time_with(&schedule, 1000, 0), 1394);
+        assert_eq!(flush_time_with(&schedule, 1000, 300), 1094);
     }
 
     #[test]
-    fn a_late_item_waits_for_a_tenth_of_a_period_and_after_a_recovery_for_all_of_it() {
+    fn late_item_waits_a_tenth_of_a_period_or_all_after_recovery() {
         let mut schedule = schedule(24, &trips(&[200]));
-        assert_eq!(departure_with(&schedule, 1000, 5000), 1000 + 394 / 10);
-        assert_eq!(departure_with(&schedule, 10_000, 9000), 10_000 + 394 / 10);
+        assert_eq!(flush_time_with(&schedule, 1000, 5000), 1000 + 394 / 10);
+        assert_eq!(flush_time_with(&schedule, 10_000, 9000), 10_000 + 394 / 10);
         schedule.handle_recovery(at(990));
-        assert_eq!(departure_with(&schedule, 1000, 5000), 1000 + 394);
-        let long_after = departure_with(&schedule, 1600, 5000);
+        assert_eq!(flush_time_with(&schedule, 1000, 5000), 1000 + 394);
+        let long_after = flush_time_with(&schedule, 1600, 5000);
         assert_eq!(long_after, 1600 + 394 / 10);
     }
 
     #[test]
-    fn slots_begin_with_many_items_and_end_with_few() {
+    fn slots_start_under_high_load_and_stop_under_low_load() {
         let (mut schedule, mut now, slot) = with_slots();
         let announcement = schedule.announcement(at(now)).expect("slots");
         assert_eq!(announcement.period, ms(386));
         assert_eq!(announcement.next, ms(slot - now) - schedule.slot_margin());
         while schedule.announcement(at(now)).is_some() {
-            now = depart(&mut schedule, now + 1000, 1);
+            now = flush(&mut schedule, now + 1000, 1);
         }
         assert!(now < 20_000, "{now}");
-        assert_eq!(departure_with(&schedule, now + 1, 0), now + 395);
+        assert_eq!(flush_time_with(&schedule, now + 1, 0), now + 395);
     }
 
     #[test]
     fn an_item_that_arrives_before_a_slot_waits_for_it() {
         let (schedule, _, slot) = with_slots();
         for (before, waited) in [(14, 386), (2, 386), (100, 0)] {
-            let departs = departure_with(&schedule, slot - before, waited);
-            assert_eq!(departs, slot, "{before}");
+            let flush_at = flush_time_with(&schedule, slot - before, waited);
+            assert_eq!(flush_at, slot, "{before}");
         }
     }
 
     #[test]
-    fn a_slot_just_beyond_the_target_is_awaited_only_if_trips_vary() {
+    fn item_waits_for_a_slot_just_past_the_target_only_with_jitter() {
         let (mut schedule, _, slot) = with_slots();
-        assert!(departure_with(&schedule, slot - 17, 386) < slot);
+        assert!(flush_time_with(&schedule, slot - 17, 386) < slot);
         schedule.network = Network::of([&trips(&[200, 208, 192])].into_iter());
-        assert_eq!(departure_with(&schedule, slot - 17, 386), slot);
+        assert_eq!(flush_time_with(&schedule, slot - 17, 386), slot);
     }
 
     #[test]
-    fn an_item_that_misses_its_slot_departs_one_period_after_it_was_created() {
+    fn item_that_misses_its_slot_is_flushed_after_one_period() {
         let (mut schedule, now, slot) = with_slots();
-        assert_eq!(depart(&mut schedule, now, 200), slot);
+        assert_eq!(flush(&mut schedule, now, 200), slot);
         let arrival = slot + 3;
         for waited in [385, 200] {
-            let departs = departure_with(&schedule, arrival, waited);
-            assert_eq!(departs, arrival + 394 - waited);
+            let flush_at = flush_time_with(&schedule, arrival, waited);
+            assert_eq!(flush_at, arrival + 394 - waited);
         }
         let next = next_slot(&schedule);
-        assert_eq!(departure_with(&schedule, arrival, 0), next, "a new item");
+        assert_eq!(flush_time_with(&schedule, arrival, 0), next, "a new item");
     }
 
     #[test]
-    fn a_departure_out_of_turn_leaves_the_slots_where_they_are() {
+    fn extra_flush_does_not_move_the_slots() {
         let (mut schedule, now, slot) = with_slots();
-        assert_eq!(depart(&mut schedule, now, 200), slot);
+        assert_eq!(flush(&mut schedule, now, 200), slot);
         let next = next_slot(&schedule);
         schedule.add_item(at(slot + 3), ms(385), ms(0));
         schedule.depart(at(slot + 10), schedule.network);
@@ -525,15 +517,15 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_trip_brings_the_departure_forward_except_on_an_uneven_network() {
-        for (network, sooner) in [(trips(&[200]), 40), (uneven(), 0)] {
-            let departs_at = |delay: u64| {
+    fn slow_trip_advances_the_flush_except_with_jitter() {
+        for (network, sooner) in [(trips(&[200]), 40), (jittery(), 0)] {
+            let flush_at = |delay: u64| {
                 let mut schedule = schedule(24, &network);
                 let trip = schedule.longest_round_trip() + ms(delay);
                 schedule.add_item(at(1000), ms(0), trip);
                 schedule.departs_at().expect("a batch")
             };
-            assert_eq!(departs_at(0) - departs_at(40), ms(sooner));
+            assert_eq!(flush_at(0) - flush_at(40), ms(sooner));
         }
     }
 }

@@ -1,20 +1,19 @@
-//! The timetable: when a batch departs.
+//! The flush schedule: when a batch is sent.
 //!
 //! A node has two batches: one for its children ([`ChildrenSchedule`]) and one for its parent
 //! ([`ParentSchedule`]). The longer a batch waits, the more values share one message.
 //!
-//! **The period.** The user sets the time within which a value must reach all nodes: the
-//! *promise*. The network needs a part of it. That is one round trip, from a leaf to the hub and
-//! on to the other leaves. The rest is the *period*: a value may wait that long in batches. For
-//! example, a promise of 400 ms and a round trip of 200 ms leave 194 ms. The other 6 ms are a
-//! [`MARGIN`] for machines that are late.
+//! **The period.** The user sets the *latency target*: the time within which a value must reach all
+//! nodes. The network takes one round trip of it, from a leaf to the hub and on to the other
+//! leaves. The rest is the *period*, which a value may spend waiting in batches. For example, a
+//! 400 ms target and a 200 ms round trip leave 194 ms. The other 6 ms are a [`MARGIN`] for
+//! scheduling delays.
 //!
-//! **The rule.** A batch departs one period after its oldest value was created, which happens when
-//! a node receives it from a client. This value may have waited at a child already, or it may have
-//! been lost and sent again. So each delta to a hub carries the time that its oldest value has
-//! `waited`, whatever the reason.
+//! **The rule.** A batch is flushed one period after its oldest value was created, that is,
+//! received from a client. That value may already have waited at a child, or been retransmitted. So
+//! each delta to a hub says how long its oldest value has `waited`, whatever the reason.
 //!
-//! A wait is worth the messages that it saves. How long it should be is the *dynamic TCP
+//! Waiting trades latency for messages. Choosing how long to wait is the *dynamic TCP
 //! acknowledgment problem* (Dooly, Goldman and Scott, 1998). In trees it is *delay-sensitive
 //! aggregation* (Oswald, Schmid and Wattenhofer, 2008).
 //!
@@ -22,23 +21,22 @@
 //!
 //! Either the hub uses the whole period, or it shares the period with its n children:
 //!
-//! - **Lazy**, for few values. A child sends each value at once, and only the hub waits. Its
-//!   batch begins with one value, and x more arrive during the period. Each value costs one
-//!   message up, and the batch costs n messages down: 1 + n/(x + 1) messages per value.
-//! - **Timetable**, for many values. The hub departs at *slots*, which are one period apart. Each
-//!   departure announces when items must arrive for the `next` one. A child collects its values
-//!   and sends them just in time, so it sends at most one message per period. With y = x/n, a
-//!   child has no value with probability e^-y. So x values cost n (1 - e^-y) messages up and n
-//!   down.
+//! - **Lazy**, for few values. A child sends each value immediately, and only the hub waits. Its
+//!   batch begins with one value, and x more arrive during the period. Each value costs one message
+//!   up, and the batch costs n messages down: 1 + n/(x + 1) messages per value.
+//! - **Timetable**, for many values. The hub flushes at *slots*, one period apart. Each flush
+//!   announces when items must arrive for the `next` one. A child collects its values and sends
+//!   them just in time, so it sends at most one message per period. With y = x/n, a child has no
+//!   value with probability e^-y. So x values cost n (1 - e^-y) messages up and n down.
 //!
 //! Why e^-y? The children are like the n buckets of a hash table, and the values like x keys. A key
-//! misses a given bucket with the probability 1 - 1/n, so all keys miss it with (1 - 1/n)^x. That
-//! is nearly e^(-x/n). For example, these are the messages in a period with 24 children:
+//! misses a given bucket with probability 1 - 1/n, so all keys miss it with (1 - 1/n)^x. That is
+//! nearly e^(-x/n). For example, these are the messages in a period with 24 children:
 //!
 //! | values in a period | lazy: up + down | timetable: up + down |
 //! |---|---|---|
-//! | 10, as with a promise of 400 ms | 10 + 21.8 = 31.8 | 8.2 + 24 = 32.2 |
-//! | 75, as with a promise of 1700 ms | 75 + 23.7 = 98.7 | 22.9 + 24 = 46.9 |
+//! | 10, as with a 400 ms target | 10 + 21.8 = 31.8 | 8.2 + 24 = 32.2 |
+//! | 75, as with a 1700 ms target | 75 + 23.7 = 98.7 | 22.9 + 24 = 46.9 |
 //!
 //! ```text
 //!   hub     --|--------------------------------- margin |--
@@ -55,28 +53,28 @@
 //! # When something is late
 //!
 //! **Margins.** Machines stall, and messages are late. Also, deltas from 24 children that arrive at
-//! the same moment queue up at the hub (*incast*). So the children aim at a moment one *margin*
-//! before the slot. The margin grows with the variation of the round trips, and shortens the
-//! period.
+//! the same moment queue up at the hub (*incast*). So the children aim for one *margin* before the
+//! slot. The margin grows with the variation of the round trips, and shortens the period.
 //!
 //! **The first batch** relies on the first sample: the round trip of one message to one child. The
-//! slowest of the deltas to all children takes longer. So the first batch departs a little earlier.
+//! slowest of the deltas to all children takes longer. So the first batch is flushed a little
+//! early.
 //!
-//! **Missed slots.** A delta that misses its slot must not wait for the next one. By the rule the
-//! hub departs for it out of turn, which costs one more message per child. (A margin that grew
-//! with each missed slot saved less than 4 % of the messages where nodes stall for 150 ms, and
-//! nothing elsewhere.)
+//! **Missed slots.** A delta that misses its slot must not wait for the next one. By the rule
+//! above, the hub makes an extra flush for it, which costs one more message per child. (A margin
+//! that grew with each missed slot saved less than 4 % of the messages where nodes stall for
+//! 150 ms, and nothing elsewhere.)
 //!
-//! **Uneven networks** have no longest round trip: the longer one measures, the longer it gets.
-//! So slow round trips take at most three fifths of the time that a quick one leaves of the
-//! promise. Values that are even slower arrive late. Worse conditions cost messages first, and
-//! then time.
+//! **Jittery networks** have no longest round trip: the longer you measure, the longer it gets. So
+//! slow round trips may use at most three fifths of the time that a fast one leaves within the
+//! target. Values that are slower still arrive late. Worse conditions cost messages first, and then
+//! time.
 //!
 //! # Several hubs
 //!
-//! The root batches the values of all nodes. A hub below the root sends to it as any child does.
-//! It announces earlier times to its own children, so that their values arrive before it sends. It
-//! forwards values from the root at once.
+//! The root batches the values of all nodes. A hub below the root sends to it as any child does. It
+//! announces earlier times to its own children, so that their values arrive before it sends. It
+//! forwards values from the root immediately.
 
 mod children_schedule;
 mod network;
@@ -92,8 +90,8 @@ pub use network::Network;
 pub use parent_schedule::ParentSchedule;
 pub use slots::Announcement;
 
-/// The delay that a machine may add to the promised time, by a late timer or a busy core.
+/// The allowance for scheduling delays, such as a late timer or a busy core.
 ///
-/// Unit: time. With this margin one value in a thousand is late on machines that stall now and
-/// then. Each further ms costs 0.4 % more messages at the default promise.
+/// With it, one value in a thousand is late on machines that stall occasionally. Each extra
+/// millisecond costs 0.4 % more messages at the default latency target.
 pub const MARGIN: Duration = Duration::from_millis(6);

@@ -1,4 +1,4 @@
-//! The round trips to all neighbours, summed up for the schedules.
+//! A summary of the round trips to all neighbours, for the schedules.
 
 use std::time::Duration;
 
@@ -13,17 +13,17 @@ const ROUNDING: Duration = Duration::from_millis(4);
 pub struct Network {
     /// The smoothed round trip to the farthest neighbour, minus one mean deviation.
     ///
-    /// Among many links, one always has had a slow moment. That raises both its smoothed round
-    /// trip and its deviation, so the subtraction cancels it.
+    /// With many links, one has always had a slow moment. That raises both its smoothed round trip
+    /// and its deviation, so subtracting cancels it out.
     pub(super) smoothed: Duration,
-    /// The variation of a round trip, four mean deviations, as the average of all links.
+    /// The round-trip variation (four mean deviations), averaged over all links.
     ///
-    /// With the maximum, the worst moment of one link would shorten the period for all.
+    /// With the maximum, one link's worst moment would shorten the period for all.
     pub(super) variation: Duration,
 }
 
 impl Network {
-    /// Sums up the round trips of some links. Returns `None` if none of them is measured yet.
+    /// Summarises the links' round trips. Returns `None` if none of them is measured yet.
     pub fn of<'a>(trips: impl Iterator<Item = &'a RoundTrip>) -> Option<Network> {
         let measured: Vec<_> = trips.filter(|trip| trip.is_measured()).collect();
         let smoothed = measured
@@ -37,8 +37,8 @@ impl Network {
         })
     }
 
-    /// The longest round trip to expect, without the tail of an uneven network: two mean
-    /// deviations above the smoothed one.
+    /// The longest expected round trip, ignoring the tail of a jittery network: two mean deviations
+    /// above the smoothed one.
     ///
     /// Four deviations would cost 1 % more messages where machines stall, and save none of the
     /// values that are late there.
@@ -47,12 +47,12 @@ impl Network {
     }
 
     /// Whether all round trips take the same time, as far as a node can tell.
-    pub(super) fn is_even(self) -> bool {
+    pub(super) fn is_steady(self) -> bool {
         self.variation < ROUNDING
     }
 
-    /// A quick round trip: two mean deviations below the smoothed one. On an even network it
-    /// takes as long as the longest one.
+    /// A fast round trip: two mean deviations below the smoothed one. Without jitter it equals the
+    /// longest.
     pub(super) fn shortest(self) -> Duration {
         self.smoothed.saturating_sub(self.variation / 2)
     }

@@ -1,4 +1,4 @@
-//! The schedule of the batch for the parent.
+//! The flush schedule for the parent's batch.
 
 use std::time::Duration;
 
@@ -7,34 +7,32 @@ use super::{Announcement, MARGIN};
 use crate::link::RoundTrip;
 use crate::time::Instant;
 
-/// When the batch for the parent departs.
+/// Decides when to flush the batch for the parent.
 ///
-/// If the parent has announced its next departure, the batch arrives just before that. Otherwise
-/// each item departs at once.
+/// If the parent has announced its next flush, the batch arrives just before that. Otherwise each
+/// item is sent immediately.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ParentSchedule {
-    /// The times at which to send, if the parent has announced its departures.
+    /// The times at which to send, if the parent has announced its flushes.
     slots: Option<Slots>,
-    /// The batch, if there is one.
     batch: Option<Batch>,
-    /// When the oldest item of the last batch that has departed was created.
+    /// When the oldest item in the last flushed batch was created.
     oldest_sent: Instant,
 }
 
-/// Items that wait for their departure to the parent.
+/// Items waiting to be flushed to the parent.
 #[derive(Clone, Copy, Debug)]
 struct Batch {
-    departs_at: Instant,
+    flush_at: Instant,
     /// When the oldest item was created.
     oldest: Instant,
 }
 
 impl ParentSchedule {
-    /// Adopts the times that the parent has announced with a departure, which arrived at `now`.
-    /// Without an announcement, the items depart at once from now on.
+    /// Adopts the flush times announced in a delta that arrived from the parent at `now`. Without
+    /// an announcement, items are sent immediately from now on.
     ///
-    /// `trip` is the round trip to the parent. While it is not measured, the announcement is of
-    /// no use.
+    /// `trip` is the round trip to the parent. Until it is measured, announcements are ignored.
     pub fn handle_departure(
         &mut self,
         now: Instant,
@@ -44,7 +42,7 @@ impl ParentSchedule {
         let usable = announcement.filter(|it| trip.is_measured() && !it.period.is_zero());
         self.slots = usable.map(|Announcement { mut next, period }| {
             // The announcement and the items that follow it take one round trip together. If the
-            // next departure is too close for that, the items are for a later one.
+            // next flush is too close for that, the items are for a later one.
             while next < trip.smoothed() {
                 next += period;
             }
@@ -54,44 +52,43 @@ impl ParentSchedule {
             }
         });
         if let Some(batch) = self.batch {
-            // By the new times, the waiting batch may have to depart earlier.
-            let departs_at = self.next_departure(now, now - batch.oldest);
-            self.add_item(departs_at, batch.oldest);
+            // The new times may bring the pending flush forward.
+            let flush_at = self.next_departure(now, now - batch.oldest);
+            self.add_item(flush_at, batch.oldest);
         }
     }
 
-    /// Adds an item that was created at `created`. It departs at `departs_at` at the latest.
-    pub fn add_item(&mut self, departs_at: Instant, created: Instant) {
+    /// Adds an item created at `created`, to be flushed no later than `flush_at`.
+    pub fn add_item(&mut self, flush_at: Instant, created: Instant) {
         let batch = self.batch.get_or_insert(Batch {
-            departs_at,
+            flush_at,
             oldest: created,
         });
-        batch.departs_at = batch.departs_at.min(departs_at);
+        batch.flush_at = batch.flush_at.min(flush_at);
         batch.oldest = batch.oldest.min(created);
     }
 
-    /// When the batch departs; `None` if it is empty.
+    /// When the batch is due; `None` if it is empty.
     pub fn departs_at(&self) -> Option<Instant> {
-        self.batch.map(|batch| batch.departs_at)
+        self.batch.map(|batch| batch.flush_at)
     }
 
-    /// Lets the batch depart if it is due. Returns whether it does.
+    /// Flushes the batch if it is due, and returns whether it was.
     pub fn depart(&mut self, now: Instant) -> bool {
-        let batch = self.batch.take_if(|batch| batch.departs_at <= now);
+        let batch = self.batch.take_if(|batch| batch.flush_at <= now);
         if let Some(batch) = batch {
             self.oldest_sent = batch.oldest;
         }
         batch.is_some()
     }
 
-    /// How long the oldest item of the last batch has waited at `now`, since it was created.
+    /// The age at `now` of the oldest item in the last batch.
     pub fn waited(&self, now: Instant) -> Duration {
         now - self.oldest_sent
     }
 
-    /// When an item departs that arrives at `now` and has `waited` for some time already.
-    ///
-    /// It departs in time for the parent's next departure, but waits for one period at most.
+    /// When to flush an item that arrives at `now` and has already `waited`: in time for the
+    /// parent's next flush, but after at most one period.
     pub fn next_departure(&mut self, now: Instant, waited: Duration) -> Instant {
         let Some(slots) = &mut self.slots else {
             return now;
@@ -123,8 +120,8 @@ mod tests {
         Instant::from_millis(millis)
     }
 
-    /// The schedule of a child with a round trip of 200 ms, which an announcement has reached at
-    /// 1000 ms: the parent departs in `next` ms and every 300 ms.
+    /// A child with a 200 ms round trip that learned at 1000 ms that its parent flushes in `next`
+    /// ms, and then every 300 ms.
     fn announced(next: u64) -> ParentSchedule {
         let mut trip = RoundTrip::default();
         trip.sample(ms(200), false);
@@ -135,26 +132,26 @@ mod tests {
     }
 
     #[test]
-    fn items_depart_one_round_trip_before_the_announced_time() {
+    fn items_are_flushed_one_round_trip_before_the_announced_time() {
         let mut schedule = announced(294);
         assert_eq!(schedule.next_departure(at(1001), ms(0)), at(1094));
         assert_eq!(schedule.next_departure(at(1095), ms(0)), at(1394));
     }
 
     #[test]
-    fn an_item_waits_for_one_period_at_most() {
+    fn item_waits_at_most_one_period() {
         let mut schedule = announced(294);
         assert_eq!(schedule.next_departure(at(1095), ms(200)), at(1195));
     }
 
     #[test]
-    fn a_departure_that_is_too_close_is_skipped() {
+    fn slot_that_is_too_close_is_skipped() {
         let mut schedule = announced(190);
         assert_eq!(schedule.next_departure(at(1001), ms(0)), at(1290));
     }
 
     #[test]
-    fn items_depart_at_once_before_an_announcement_and_after_a_departure_without_one() {
+    fn items_are_sent_immediately_without_an_announcement() {
         let mut schedule = ParentSchedule::default();
         assert_eq!(schedule.next_departure(at(7), ms(0)), at(7));
         let mut schedule = announced(294);
@@ -163,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn items_depart_at_once_while_the_round_trip_is_not_measured() {
+    fn items_are_sent_immediately_on_an_unmeasured_link() {
         let mut schedule = ParentSchedule::default();
         let announcement = Announcement::from_millis((294, 300));
         schedule.handle_departure(at(1000), Some(announcement), &RoundTrip::default());

@@ -1,15 +1,14 @@
-//! Slots: departures at regular times, and their announcement to the children.
+//! Slots: regular flush times, and their announcement to the children.
 
 use std::time::Duration;
 
 use crate::time::Instant;
 
-/// Departures that are one period apart.
+/// Flush times, one period apart.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slots {
-    /// The next departure.
     pub next: Instant,
-    /// The time between two departures, which must not be zero.
+    /// Must not be zero.
     pub period: Duration,
 }
 
@@ -23,17 +22,17 @@ impl Slots {
     }
 }
 
-/// The announcement that a parent sends to its children with each departure.
+/// The announcement that a parent sends to its children with each flush.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Announcement {
-    /// The time that is left until items must arrive for the next departure.
+    /// The time left until items must arrive for the next flush.
     pub next: Duration,
-    /// The time between two departures.
+    /// The time between two flushes.
     pub period: Duration,
 }
 
 impl Announcement {
-    /// Reads the fields `next` and `every` of a segment. Unit: milliseconds.
+    /// Converts from a segment's `next` and `every` fields, in milliseconds.
     pub fn from_millis((next, every): (u64, u64)) -> Announcement {
         Announcement {
             next: Duration::from_millis(next),
@@ -41,7 +40,7 @@ impl Announcement {
         }
     }
 
-    /// The fields `next` and `every` of a segment. Unit: milliseconds, rounded down.
+    /// Converts to a segment's `next` and `every` fields, in whole milliseconds.
     pub fn as_millis(self) -> (u64, u64) {
         let [next, every] = [self.next, self.period].map(|time| time.as_millis() as u64);
         (next, every)

@@ -1,25 +1,25 @@
-//! Restarts, digests, pings, and segments that are refused.
+//! Restarts, digests, pings, and rejected segments.
 
 use super::*;
 
 scripts! {
-    fn the_first_segment_sets_the_epoch_of_the_neighbour(new_link) "
+    fn first_segment_sets_the_peer_epoch(new_link) "
         0      < delta 0 peer 0                  = received 1
         1000                                     > ack 1 epoch 2 peer 700 probe
     "
 
-    fn a_segment_for_an_earlier_incarnation_brings_its_items_but_no_acks_and_no_holes(measured) "
+    fn only_items_count_in_a_segment_for_an_old_incarnation(measured) "
         0      send 100-102                      > delta 100-102
         200    < delta 0 peer 1 ack 102 missing 101
                > ack 1 epoch 2 peer 700 una 100  = former life
     "
 
-    fn a_first_segment_for_an_earlier_incarnation_triggers_a_digest_request(new_link) "
+    fn first_segment_for_an_old_incarnation_triggers_a_sync(new_link) "
         0      < delta 812 peer 1 ack 5; refuse 9
                > sync probe una 0 epoch 2 peer 700 = former life; waiting for a digest
     "
 
-    fn a_restart_of_the_neighbour_drops_the_queue_and_triggers_a_digest_request(measured) "
+    fn peer_restart_drops_the_queue_and_requests_a_digest(measured) "
         0      send 100-102                      > delta 100-102
         200    < delta 0 epoch 701 peer 0 ack 0  > sync peer 701 una 103 ack 1 probe
                = restarted; unacked 0; received 1
@@ -30,24 +30,24 @@ scripts! {
 
     fn a_new_incarnation_joins_the_stream_at_una(new_link) "
         0      < sync una 812 offset 812         = received 812
-               < delta 812-813                   = received 814; timer 1000    # There is no hole.
+               < delta 812-813                   = received 814; timer 1000    # No gap.
     "
 
-    /// A neighbour with the first 5 items would refuse a higher offset.
-    fn a_dropped_queue_uses_up_only_the_offsets_that_were_sent(fast) "
+    /// A neighbour with the first 5 items would reject a higher offset.
+    fn dropped_queue_consumes_only_sent_offsets(fast) "
         0      send 100-16493                    > delta 100-16483
                hold digests; request digest
         200    < delta 0 ack 105 probe           > ack 1 una 16484
     "
 
-    fn new_items_wait_for_a_requested_digest_but_not_for_a_requested_stream_end(new_link) "
+    fn digest_request_blocks_items_but_stream_end_request_does_not(new_link) "
         0      request stream end                > sync probe end 0
         50     send 7                            > delta 0 [7]
-               = timer 1250    # A digest is answered without an ack delay.
+               = timer 1250    # The reply to a digest skips the ack delay.
                request digest; refuse 8          > sync una 1 probe
     "
 
-    fn a_stream_end_request_stays_open_until_a_digest_has_an_end(new_link) "
+    fn stream_end_request_stays_open_until_a_digest_has_an_end(new_link) "
         0      request stream end                > sync probe end 0
         # The neighbour has not queued all items yet.
         200    < sync                            = not waiting for a digest
@@ -56,9 +56,9 @@ scripts! {
         1550   < sync end 0                      = synced; quiet
     "
 
-    fn a_second_stream_end_request_is_ignored_until_the_link_is_synced(new_link) "
+    fn second_stream_end_request_is_ignored_until_synced(new_link) "
         0      request stream end                > sync probe end 0
-               request stream end    # The link repeats the open request by itself.
+               request stream end    # The link retries the open request itself.
         200    < sync end 1                      = former life
                request stream end    # The announced item is still arriving.
         300    < delta 0; request stream end     > sync probe end 0 ack 1
@@ -71,11 +71,11 @@ scripts! {
         1650   < ack 1 echo 1450                 > sync probe end 1 = healthy; trip 200
     "
 
-    fn a_link_whose_announced_items_do_not_come_requests_the_end_again(new_link) "
+    fn stream_end_is_requested_again_if_items_never_arrive(new_link) "
         0      request digest                    > sync probe
         200    < sync end 2; queue []            = former life
         2450                                     > ack 0 probe = suspect
-        # The end may be that of a late digest.
+        # The end may have come from a late digest.
         2650   < ack 0 echo 2450                 > sync probe end 0 = healthy; trip 200
         2850   < sync end 0                      = synced; quiet
     "
@@ -87,30 +87,30 @@ scripts! {
         1300                                     > ack 1 probe = quiet; not suspect
     "
 
-    fn an_ack_can_be_elicited_before_the_batch_departs(new_link) "
+    fn ack_can_be_elicited_before_the_flush(new_link) "
         0      push 7; elicit ack                > delta 0 [7] probe
                push 8
         10                                       = not suspect
         20     < ack 1 echo 0                    = trip 20; round trip 20
     "
 
-    fn probe_before_sync_sends_no_digest_before_the_neighbour_answers(new_link) "
+    fn probe_before_sync_holds_the_digest_until_a_reply(new_link) "
         0      probe before sync                 > ack 0 probe
         200    < ack 0 echo 0                    > sync probe = trip 200; healthy
     "
 
-    fn before_the_first_sample_one_timeout_makes_no_neighbour_unreachable(new_link) "
+    fn unmeasured_link_is_still_reachable_after_one_timeout(new_link) "
         0      send 0                            > delta 0
         2250                                     > delta 0 probe = suspect; not unreachable
     "
 
-    fn before_the_first_sample_one_timeout_makes_a_pinged_neighbour_unreachable(new_link) "
+    fn unmeasured_link_is_unreachable_after_one_ping_timeout(new_link) "
         0      send 0                            > delta 0
                ping                              > delta 0 probe
         250                                      > delta 0 probe = suspect; unreachable
     "
 
-    fn items_sent_before_a_ping_do_not_answer_it(measured) "
+    fn items_sent_before_a_ping_do_not_count_as_its_reply(measured) "
         50     ping                              > ack 0 probe
         150    < delta 0 echo 0                  = trip 150
         260                                      > ack 1 probe = unreachable
@@ -133,13 +133,13 @@ scripts! {
         2000   < ack 101 echo 1210               > sync probe = healthy; trip 790
     "
 
-    fn only_a_digest_that_is_a_request_is_answered(measured) "
+    fn only_a_sync_request_gets_a_digest_in_reply(measured) "
         0      < sync
                < sync probe                      > sync end 100
     "
 
-    /// The neighbour does the same at the same time. So what arrives is what the link has sent.
-    fn two_simultaneous_digest_requests_end_with_both_links_synced(new_link) "
+    /// The neighbour does the same at the same time. So the link receives what it sent.
+    fn simultaneous_digest_requests_sync_both_ends(new_link) "
         0      request digest                    > sync probe
                < sync peer 0 probe; queue []     > sync probe end 0
                < sync probe end 0                > sync end 0 = synced
@@ -153,7 +153,7 @@ scripts! {
                < delta 813                       = synced
     "
 
-    fn an_invalid_segment_is_refused_and_changes_nothing(new_link) "
+    fn invalid_segment_is_rejected_and_changes_nothing(new_link) "
         0      send 0-1                          > delta 0-1
         5      < delta 0 ack 1
         10     < ack 3 offset 1
@@ -170,7 +170,7 @@ scripts! {
 const RESTART: &str = "0 < sync epoch 701 peer 0 ack 0 > sync una 100 probe = restarted\n";
 
 #[test]
-fn stale_segments_are_answered_with_one_ack_and_change_nothing_else() {
+fn stale_segments_trigger_one_ack_and_nothing_else() {
     let mut before = measured().play(RESTART).link;
     let stale = "< delta 0 epoch 700; < sync epoch 700
         > ack 0 peer 701 = stale: 700 is below 701; stale: 700 is below 701";
@@ -179,7 +179,7 @@ fn stale_segments_are_answered_with_one_ack_and_change_nothing_else() {
 }
 
 #[test]
-fn an_epoch_rises_above_a_higher_one_and_differently_for_each_incarnation() {
+fn raised_epoch_is_higher_and_differs_between_incarnations() {
     assert_eq!(epoch_above(7, 7), None);
     assert_eq!(epoch_above(7, 3), None);
     assert_eq!(epoch_above(7, 8), Some(16));
@@ -196,7 +196,7 @@ fn an_epoch_rises_above_a_higher_one_and_differently_for_each_incarnation() {
 }
 
 #[test]
-fn a_restarted_link_keeps_its_round_trip_and_counters_but_no_streams() {
+fn restart_keeps_only_the_round_trip_and_counters() {
     let mut old = measured().play("0 send 0-2 > delta 100 [0,1,2]").link;
     let (round_trip, stats) = (old.round_trip.clone(), old.stats);
     old.restart(3);
@@ -212,7 +212,7 @@ fn a_restarted_link_keeps_its_round_trip_and_counters_but_no_streams() {
 }
 
 #[test]
-fn an_unanswered_digest_is_repeated_only_after_an_answered_probe() {
+fn digest_is_retried_only_after_a_probe_is_acked() {
     let mut script = "0 request digest > sync probe\n1250 > ack 0 probe".to_owned();
     let mut now = 1250;
     for pause in [2500].into_iter().chain([3000; 19]) {

@@ -3,7 +3,7 @@
 use super::*;
 
 scripts! {
-    fn the_window_limits_the_bytes_in_flight_and_asks_for_acks(measured) "
+    fn window_limits_bytes_in_flight_and_requests_acks(measured) "
         0      send [1000000,5]
                > ack 0 probe next 15259 > delta 100 [1000000] probe
         200    < ack 101 echo 0                  > delta 101 [5] = trip 200
@@ -12,37 +12,37 @@ scripts! {
                send 1000000                      > delta 103 [1000000] probe
     "
 
-    fn the_window_starts_again_after_a_pause(fast) "
+    fn window_resets_after_an_idle_period(fast) "
         0      send 1000000                      > delta 100 [1000000]
         200    < ack 101 echo 0                  = trip 200
         2700   send [1000000,5]
                > ack 0 probe next 15259 > delta 101 [1000000] probe
     "
 
-    fn the_window_starts_again_for_a_new_incarnation(fast) "
+    fn window_resets_for_a_new_incarnation(fast) "
         0      < sync epoch 701 peer 0 ack 0     > sync una 100 probe = restarted
                queue [1000000,5]
                > ack 0 probe next 15259 > delta 100 [1000000] probe
     "
 
-    fn a_large_flight_is_not_lost_because_of_its_age(fast) "
+    fn age_alone_does_not_mark_a_large_flight_lost(fast) "
         0      send 1000000                      > delta 100 [1000000]
         1000   < ack 100
     "
 
-    fn an_empty_probe_shows_the_loss_of_a_large_flight(fast) "
+    fn empty_probe_reveals_a_lost_large_flight(fast) "
         0      send 1000000                      > delta 100 [1000000]
         1210                                     > ack 0 probe = not suspect
         1220   < ack 100 echo 1210               > delta 100 [1000000] = trip 10
     "
 
-    fn an_answered_probe_says_nothing_about_later_large_flights(fast) "
+    fn acked_probe_says_nothing_about_later_large_flights(fast) "
         0      send [1000000,1000000,5]          > delta 100 [1000000,1000000] > delta 102 [5]
         1210                                     > ack 0 probe
         1220   < ack 100 echo 1210               > delta 100 [1000000,1000000] = trip 10
     "
 
-    fn small_flights_behind_a_large_one_are_retransmitted_together(fast) "
+    fn small_flights_after_a_large_one_are_retransmitted_together(fast) "
         0      send 1000000                      > delta 100 [1000000]
                send 101                          > delta 101
                send 102                          > delta 102
@@ -57,21 +57,21 @@ scripts! {
         1220   < ack 101                         > delta 101
     "
 
-    fn an_old_gap_does_not_show_the_loss_of_a_large_retransmission(fast) "
+    fn old_gap_does_not_mark_a_large_retransmission_lost(fast) "
         0      send 1000000                      > delta 100 [1000000]
                send 5                            > delta 101 [5]
         200    < ack 100 missing 100             > delta 100 [1000000]
         900    < ack 100 missing 100
     "
 
-    fn a_lasting_gap_shows_the_loss_of_a_large_retransmission(fast) "
+    fn persistent_gap_marks_a_large_retransmission_lost(fast) "
         0      send 1000000                      > delta 100 [1000000]
                send 5                            > delta 101 [5]
         200    < ack 100 missing 100             > delta 100 [1000000]
         1400   < ack 100 missing 100             > delta 100 [1000000]
     "
 
-    fn a_large_flight_makes_a_link_suspect_only_after_a_grace_period(measured) "
+    fn large_flight_gets_a_grace_period(measured) "
         0      send 100-8291
                > delta 100-3171 > delta 3172-6243 probe
         100    < ack 2148                        > delta 6244-8291 probe
@@ -80,7 +80,7 @@ scripts! {
         1560                                     > ack 0 probe = suspect
     "
 
-    fn a_large_digest_makes_a_link_suspect_only_after_a_grace_period(measured) "
+    fn large_digest_gets_a_grace_period(measured) "
         0      request digest                    > sync probe
                digest bytes 53248
         210                                      > ack 0 probe = not suspect
@@ -88,7 +88,7 @@ scripts! {
         1710                                     > ack 0 probe = suspect
     "
 
-    fn without_contact_the_grace_period_is_short(new_link) "
+    fn grace_period_is_short_before_first_contact(new_link) "
         0      request digest                    > sync probe
                digest bytes 5000000
         1250                                     > ack 0 probe
@@ -104,12 +104,12 @@ scripts! {
         2000                                     > ack 0 probe = suspect
     "
 
-    fn a_ping_does_not_repeat_a_digest(measured) "
+    fn ping_does_not_retransmit_a_digest(measured) "
         0      request stream end                > sync probe end 100
         100    ping                              > ack 0 probe
     "
 
-    fn a_node_that_owes_a_digest_does_not_answer_empty_probes(measured) "
+    fn empty_probes_are_ignored_while_a_digest_is_owed(measured) "
         0      hold digests; < sync probe
         210    < ack 100 probe
     "
@@ -128,26 +128,26 @@ scripts! {
                > ack 0 probe next 15259 end 103 > delta 101 [5,1000001] end 103 probe
     "
 
-    fn a_link_is_synced_only_at_the_moved_end(new_link) "
+    fn sync_completes_only_at_the_moved_end(new_link) "
         0      request stream end                > sync probe end 0
         200    < sync end 1                      = former life
                < delta 0 end 2                   = not synced
                < delta 1 end 2                   = synced
     "
 
-    fn a_digest_replaces_the_queue_of_a_suspect_at_the_limit_in_bytes(measured) "
+    fn digest_replaces_a_suspects_queue_at_the_byte_limit(measured) "
         0      send 100                          > delta 100
         1210                                     > delta 100 probe
                push [20000000,20000000]
                refuse 5                          > ack 0 una 101 probe = unacked 0
     "
 
-    fn a_digest_replaces_the_queue_of_a_neighbour_that_is_too_slow(measured) "
+    fn digest_replaces_the_queue_of_a_slow_neighbour(measured) "
         0      push [20000000,20000000]
                refuse 5                          > sync probe = unacked 0; not suspect
     "
 
-    fn a_backlog_does_not_count_towards_the_limits_until_it_is_acknowledged(measured) "
+    fn backlog_is_exempt_from_queue_limits_until_acked(measured) "
         0      < sync end 0
                queue [40000000]
                > ack 0 probe next 610352 > delta 100 [40000000] probe
@@ -159,17 +159,17 @@ scripts! {
 }
 
 #[test]
-fn a_digest_replaces_a_queue_of_too_many_items() {
+fn digest_replaces_the_queue_at_the_item_limit() {
     limited(Limit::QueueItems, 2).play("0 push 0-16385\nrefuse 5 > sync probe");
 }
 
 #[test]
-fn a_full_window_of_items_is_acknowledged_at_once() {
+fn full_window_is_acked_immediately() {
     limited(Limit::WindowItems, 2).play("0 < delta 0\n< delta 1 > ack 2");
 }
 
 #[test]
-fn few_items_with_many_bytes_are_not_repeated() {
+fn redundancy_is_limited_in_bytes() {
     limited(Limit::RedundantBytes, 16).play(
         "
         0      send 100                          > delta 100
@@ -180,7 +180,7 @@ fn few_items_with_many_bytes_are_not_repeated() {
     );
 }
 
-/// An item of a megabyte for a single node.
+/// A 1 MB item addressed to a single node.
 #[derive(Clone, Debug, PartialEq)]
 struct Part;
 
@@ -203,17 +203,17 @@ impl Item for Part {
 }
 
 #[test]
-fn the_queue_holds_a_window_and_as_many_bytes_again() {
+fn queue_holds_two_windows_of_bytes() {
     let mut link = Link::new(2, ACK_DELAY);
     assert_eq!((0..100).take_while(|_| link.push(Part)).count(), 32);
 }
 
 #[test]
-fn items_that_wait_for_a_digest_are_limited_in_bytes() {
+fn items_awaiting_a_digest_are_limited_in_bytes() {
     let ids = ["n0", "n1"].map(String::from);
     let now = Instant::ZERO;
-    let gossip = crate::gossip::Gossip::new(&Default::default(), now, "n0", &ids);
-    let mut gossip = gossip.expect("valid IDs");
+    let mut gossip =
+        crate::gossip::Gossip::new(&Default::default(), now, "n0", &ids).expect("valid IDs");
     gossip.restart(now, 2, true);
     (0..20).for_each(|_| gossip.spread(now, &Part, None));
     gossip.queue_missing_items(now, 0, Vec::new());

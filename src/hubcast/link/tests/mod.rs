@@ -1,13 +1,13 @@
-//! Tests of links. Each test of a single link is a [script].
+//! Link tests. Every single-link test is a [script].
 //!
 //! | module | content |
 //! |---|---|
 //! | `model` | two links, in every order of events |
-//! | `streams` | batches, flow control, acks, and the holes that a receiver reports |
+//! | `streams` | batches, flow control, acks, and the gaps that a receiver reports |
 //! | `retransmission` | lost items, timeouts and probes |
 //! | `large` | large items, large digests and long queues |
 //! | `round_trip` | timestamps and samples |
-//! | `incarnations` | restarts, digests, pings and refused segments |
+//! | `incarnations` | restarts, digests, pings and rejected segments |
 
 mod incarnations;
 mod large;
@@ -20,7 +20,7 @@ mod streams;
 use super::*;
 use script::Player;
 
-/// Makes a test of each script. The name of the link with which it begins is in parentheses.
+/// Turns each script into a test. The function in parentheses creates the initial link.
 macro_rules! scripts {
     ($($(#[doc = $doc:literal])* fn $name:ident($link:ident) $script:literal)*) => {
         $($(#[doc = $doc])* #[test] fn $name() { $link().play($script); })*
@@ -28,13 +28,12 @@ macro_rules! scripts {
 }
 use scripts;
 
-/// A link without any contact.
 fn new_link() -> Player {
     Player::new()
 }
 
-/// A link with so many round-trip samples that the reordering window has its minimum, and the
-/// longest round trip is 210 ms. All of its 100 items are acknowledged.
+/// A link with enough samples for the minimum reordering window, and a longest round trip of
+/// 210 ms. All 100 of its items are acknowledged.
 fn measured() -> Player {
     let mut estimate = RoundTrip::default();
     (0..100).for_each(|_| estimate.sample(Duration::from_millis(200), false));
@@ -44,7 +43,7 @@ fn measured() -> Player {
     player.play("0 send 0-99 > delta 0-99\n< ack 100 = quiet")
 }
 
-/// A [`measured`] link whose congestion window has its maximum.
+/// A [`measured`] link whose congestion window is at its maximum.
 fn fast() -> Player {
     let mut player = measured();
     let (trip, load) = (Duration::from_millis(200), 1 << 24);
@@ -59,7 +58,7 @@ fn limited(limit: Limit, value: usize) -> Player {
     player
 }
 
-/// A [`measured`] link that has lost the item at offset 100, and has retransmitted it.
+/// A [`measured`] link that has lost the item at offset 100 and retransmitted it.
 fn after_loss() -> Player {
     let script = "
         0      send 100                  > delta 100

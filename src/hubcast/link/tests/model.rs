@@ -1,5 +1,5 @@
-//! A model of one link: both of its ends, two real [`Link`]s, in every order of events that is
-//! possible within some bounds.
+//! Model-checks two real [`Link`]s, the ends of one link, under every order of events within some
+//! bounds.
 //!
 //! The model has:
 //! - two nodes, the *ends* of one link, with one or two items each;
@@ -8,7 +8,7 @@
 //! - restarts at any time: with the old items, without them, or with a clock that was set back.
 //!   Messages of the earlier incarnation may still be in transit.
 //!
-//! The [model checker](crate::hubcast::model_checker) visits every state that can be reached within the
+//! The [model checker](crate::hubcast::model_checker) visits every state reachable within the
 //! [`Bounds`].
 //!
 //! **Time** is not part of a state. A running timer may expire next, whatever its deadline. Where
@@ -16,27 +16,27 @@
 //! may be older than a round trip: none, some or all of them. So may the last probe
 //! ([`Step::Deliver`]).
 //!
-//! That only adds behaviours, so the results hold for every clock. States that differ only in
+//! This only adds behaviours, so the results hold for every clock. States that differ only in
 //! counters, deadlines or measured times are the same state.
 //!
 //! Each end uses its link as [`crate::gossip`] does with a single neighbour. It greets the other
 //! end, and catches up with it after a restart.
 //!
 //! **Invariants**, checked in each state:
-//! - An item that one end holds is also held by the other end, or it waits in the queue. Excepted
-//!   are ends that wait for a digest, or that have only the epoch of an earlier incarnation. So
-//!   an item is lost only with its last holder.
-//! - No item is received or acknowledged that was never sent. An offset always has the same item.
-//!   A timestamp returns only to the incarnation that sent it.
-//! - The offsets of the outgoing stream are in order. The retransmission timer runs if and only
-//!   if an answer is awaited.
-//! - A link refuses no segment of another link, except stale ones.
+//! - An item that one end holds is also held by the other end, or it waits in the queue. The
+//!   exceptions are ends that are awaiting a digest, or that know only the epoch of an earlier
+//!   incarnation. So an item is lost only with its last holder.
+//! - Only items that were sent are received or acknowledged. An offset always has the same item. A
+//!   timestamp returns only to the incarnation that sent it.
+//! - The offsets of the outgoing stream are in order. The retransmission timer runs if and only if
+//!   a reply is awaited.
+//! - A link rejects only stale segments from its peer.
 //!
-//! **Convergence**: a network without further faults leads from each state to a final one. There
-//! both ends hold the same items, everything is acknowledged, and both links are quiet.
+//! **Convergence**: without further faults, every state leads to a final one in which both ends
+//! hold the same items, everything is acknowledged, and both links are quiet.
 //!
 //! There is one exception, after both ends have restarted. One end has only the epoch of the
-//! other's earlier incarnation, so it does not greet, and its ack was lost. Then the ends
+//! other's earlier incarnation, so it does not greet, and its ack was dropped. Then the ends
 //! converge with the next item.
 
 use std::fmt;
@@ -45,34 +45,32 @@ use super::*;
 use crate::hubcast::model_checker::{Model, Violation, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
 
-/// The limits of a search.
 #[derive(Clone, Copy, Debug)]
 struct Bounds {
-    /// The number of items that each end sends. At most 4, since one byte has the items of both.
+    /// The number of items that each end sends. At most 4, since both ends' items share one byte.
     items: [u8; 2],
     /// The number of restarts of each end.
     restarts: [u8; 2],
-    /// The kinds of these restarts.
     restart_kinds: [&'static [RestartKind]; 2],
     /// The number of messages that the network may drop.
     drops: u8,
     /// The number of messages that the network may duplicate.
     duplicates: u8,
-    /// The number of retransmission timeouts while messages are in transit. They are an
-    /// exception, because a timeout is longer than a round trip, and each doubles the number of
-    /// states. When no message is in transit, the timer may expire at any time.
+    /// The number of retransmission timeouts while messages are in transit. These are limited
+    /// because a timeout is longer than a round trip, and each doubles the number of states. When
+    /// no message is in transit, the timer may expire at any time.
     early_timeouts: u8,
     /// The maximum number of messages in transit, in both directions together. With two of them,
-    /// any message can overtake another one. Steps that would send more are left out.
+    /// any message can overtake another one. Steps that would send more are skipped.
     in_transit: usize,
-    /// Whether items wait for their batch, whose departure is a step of its own.
+    /// Whether items wait for a flush, which is a separate step.
     has_batches: bool,
     /// The limits that are set to 1.
     tiny_limits: &'static [Limit],
 }
 
-/// The first epoch of each end. A restart raises it by two. After the clock was set back, a
-/// restart lowers it by one instead. So no epoch is used twice.
+/// Each end's first epoch. A restart adds two, or subtracts one if the clock was set back, so no
+/// epoch is reused.
 const FIRST_EPOCH: u64 = 10;
 
 /// The time of all steps. Everything that happened at zero is older than any round trip.
@@ -81,8 +79,8 @@ const NOW: Instant = Instant::from_millis(3_600_000);
 /// The deadline of all running timers.
 const LATER: Instant = Instant::from_millis(3_601_000);
 
-/// The bit that marks an item of the other end. Each end numbers its own items from 0 to 3, so a
-/// state looks the same as its mirror image.
+/// The bit that marks the other end's items. Each end numbers its own items from 0 to 3, so a state
+/// looks the same as its mirror image.
 const OTHER_END: u32 = 4;
 
 /// A segment, with the set of items that its sender holds if it is a digest.
@@ -91,12 +89,11 @@ type Message = (Segment<u32>, ItemSet);
 /// A set of items, one bit each.
 type ItemSet = u8;
 
-/// The items in a set.
 fn items(set: ItemSet) -> impl Iterator<Item = u32> {
     (0..8).filter(move |item| set & 1 << item != 0)
 }
 
-/// The same items with the numbers that the other end uses.
+/// The same items in the other end's numbering.
 fn mirrored(set: ItemSet) -> ItemSet {
     set.rotate_left(OTHER_END)
 }
@@ -116,7 +113,7 @@ struct End {
     is_greeting_due: bool,
     /// Whether the node holds all items that the other end held after the restart.
     has_caught_up: bool,
-    /// Whether the node gets these items from the other end at present.
+    /// Whether the node is currently fetching those items.
     is_catching_up: bool,
     /// The messages in transit from this node.
     outbox: Vec<Message>,
@@ -129,14 +126,12 @@ struct State {
     drops: u8,
     duplicates: u8,
     early_timeouts: u8,
-    /// The violation if a link has refused a valid segment.
-    refusal: Option<&'static str>,
+    /// Set if a link rejected a valid segment.
+    rejection: Option<&'static str>,
 }
 
-/// One step from a state to the next one.
 #[derive(Clone, Copy, Debug)]
 enum Step {
-    /// An event at one end.
     At(usize, Event),
     /// A message arrives at the other end. The first `old` flights there are older than a round
     /// trip. So is the last probe if `old` is above 0.
@@ -145,34 +140,35 @@ enum Step {
         index: usize,
         old: usize,
     },
-    /// The network drops a message.
-    Drop { src: usize, index: usize },
-    /// The network duplicates a message.
-    Duplicate { src: usize, index: usize },
+    Drop {
+        src: usize,
+        index: usize,
+    },
+    Duplicate {
+        src: usize,
+        index: usize,
+    },
 }
 
-/// An event at one end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Event {
     /// A client sends an item.
     Push,
-    /// The first item is sent before its batch departs, and asks for an ack.
+    /// The first item is sent ahead of its flush, and asks for an ack.
     ElicitAck,
-    /// The batch departs.
-    Depart,
+    Flush,
     /// The ack delay is over.
     SendAck,
-    /// The holes are older than the reordering window.
-    ReportHoles,
+    /// The gaps are older than the reordering window.
+    ReportGaps,
     /// The retransmission timer expires.
     Timeout,
-    /// The first second of the process is over.
+    /// The process has run for one second.
     Greet,
-    /// The process ends, and the next one starts.
     Restart(RestartKind),
 }
 
-/// What remains after a restart.
+/// What survives a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 enum RestartKind {
     /// The node still holds its items.
@@ -208,9 +204,9 @@ impl End {
                 }
             }
             Event::ElicitAck => self.link.elicit_ack(),
-            Event::Depart => self.link.release(),
+            Event::Flush => self.link.release(),
             Event::SendAck => self.link.ack.deadline = Some(NOW),
-            Event::ReportHoles => self.link.incoming.reset_reports(NOW),
+            Event::ReportGaps => self.link.incoming.reset_reports(NOW),
             Event::Timeout => self.link.retry_at = Some(NOW),
             Event::Greet => self.greet(),
             Event::Restart(kind) => self.restart(kind),
@@ -263,7 +259,7 @@ impl End {
         }
     }
 
-    /// Handles a message. Returns the violation if the link refuses a valid segment.
+    /// Handles a message. Returns a violation if the link rejects a valid segment.
     fn handle_message(&mut self, (mut segment, digest): Message) -> Option<&'static str> {
         self.refute(segment.peer);
         segment.echo = segment.echo.map(|_| NOW.as_micros());
@@ -362,19 +358,21 @@ impl End {
         flights.max(usize::from(self.link.is_suspect()))
     }
 
-    /// The events of the running timers, in the order in which they normally happen.
+    /// The pending timer events, in their usual order.
     fn timers(&self) -> impl Iterator<Item = Event> {
         let link = &self.link;
         let has_waiting_items = link.outgoing.released < link.outgoing.end();
         let timers = [
-            (has_waiting_items, Event::Depart),
-            (link.incoming.next_report().is_some(), Event::ReportHoles),
+            (has_waiting_items, Event::Flush),
+            (link.incoming.next_report().is_some(), Event::ReportGaps),
             (link.ack.deadline.is_some(), Event::SendAck),
             (self.is_greeting_due, Event::Greet),
             (link.retry_at.is_some(), Event::Timeout),
         ];
-        let running = timers.into_iter().filter(|(is_running, _)| *is_running);
-        running.map(|(_, event)| event)
+        timers
+            .into_iter()
+            .filter(|(is_running, _)| *is_running)
+            .map(|(_, event)| event)
     }
 }
 
@@ -391,16 +389,14 @@ impl State {
             drops: bounds.drops,
             duplicates: bounds.duplicates,
             early_timeouts: bounds.early_timeouts,
-            refusal: None,
+            rejection: None,
         }
     }
 
-    /// The number of messages in transit.
     fn in_transit(&self) -> usize {
         self.ends.iter().map(|end| end.outbox.len()).sum()
     }
 
-    /// The state after a step.
     fn after(&self, step: Step, bounds: Bounds) -> State {
         let mut next = self.clone();
         match step {
@@ -431,12 +427,11 @@ impl State {
     fn deliver(&mut self, end: usize, message: Message, old: usize) {
         let end = &mut self.ends[end];
         end.age_flights(old);
-        let refusal = end.handle_message(message);
+        let rejection = end.handle_message(message);
         end.end_turn();
-        self.refusal = self.refusal.or(refusal);
+        self.rejection = self.rejection.or(rejection);
     }
 
-    /// All possible next steps.
     fn steps(&self) -> Vec<Step> {
         let mut steps = Vec::new();
         let may_time_out = self.in_transit() == 0 || self.early_timeouts > 0;
@@ -451,14 +446,13 @@ impl State {
             let timers = end.timers();
             events.extend(timers.filter(|event| may_time_out || *event != Event::Timeout));
             if end.restarts_left > 0 {
-                let kinds = end.restart_kinds.iter();
-                events.extend(kinds.map(|&kind| Event::Restart(kind)));
+                events.extend(end.restart_kinds.iter().map(|&kind| Event::Restart(kind)));
             }
             steps.extend(events.into_iter().map(|event| Step::At(src, event)));
 
             for (index, message) in end.outbox.iter().enumerate() {
                 if end.outbox[..index].contains(message) {
-                    // An equal message leads to the same states.
+                    // An identical message leads to the same states.
                     continue;
                 }
                 let old = 0..=self.ends[1 - src].max_old_flights();
@@ -480,9 +474,12 @@ impl State {
     fn after_round(&self, bounds: Bounds) -> Result<Option<State>, Violation> {
         let mut next = self.clone();
         if self.in_transit() == 0 {
-            let ends = self.ends.iter().enumerate();
-            let timers = ends.flat_map(|(end, at)| at.timers().map(move |event| (end, event)));
-            let timers: Vec<_> = timers.collect();
+            let timers: Vec<_> = self
+                .ends
+                .iter()
+                .enumerate()
+                .flat_map(|(end, at)| at.timers().map(move |event| (end, event)))
+                .collect();
             for &(end, event) in &timers {
                 next = next.after(Step::At(end, event), bounds);
                 next.check()?;
@@ -492,7 +489,7 @@ impl State {
         next.ends.iter_mut().for_each(|end| end.outbox.clear());
         for (src, end) in self.ends.iter().enumerate() {
             for message in &end.outbox {
-                // The other end repeats the report of a hole until the missing flights are old.
+                // The other end keeps reporting a gap until the missing flights are old.
                 let has_report = !message.0.missing.is_empty();
                 let old = if has_report {
                     next.ends[1 - src].max_old_flights()
@@ -506,17 +503,16 @@ impl State {
         Ok(Some(next))
     }
 
-    /// Checks the invariants.
     fn check(&self) -> Result<(), Violation> {
         let [a, b] = &self.ends;
         let violation = find_stream_violation(a, b).or_else(|| find_stream_violation(b, a));
-        match violation.or(self.refusal) {
+        match violation.or(self.rejection) {
             None => Ok(()),
             Some(violation) => Err(format!("{violation}:\n{self}")),
         }
     }
 
-    /// Returns the reason why this final state is wrong, if it is.
+    /// Returns what is wrong with this final state, if anything.
     fn find_final_violation(&self) -> Option<&'static str> {
         let [a, b] = &self.ends;
         if a.held != mirrored(b.held) {
@@ -528,8 +524,8 @@ impl State {
         None
     }
 
-    /// The state after another item, if the ends could not converge without one because of a lost
-    /// ack. The item comes from the end that has only the epoch of the other's earlier
+    /// The state after another item, if the ends could not converge without one because of a
+    /// dropped ack. The item comes from the end that has only the epoch of the other's earlier
     /// incarnation.
     fn after_next_item(&self, bounds: Bounds) -> Option<State> {
         let end = [0, 1].into_iter().find(|&end| {
@@ -549,17 +545,20 @@ impl State {
 /// Returns a violated invariant of the stream from `a` to `b`, if there is one.
 fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
     let (link, stream) = (&a.link, &a.link.outgoing);
-    let has_present_epoch = link.peer_epoch == 0 || link.peer_epoch == b.link.epoch;
-    let queued = stream.queue.iter().chain(&stream.backlog);
-    let queued = queued.fold(0, |set, item| set | 1 << item);
+    let has_current_epoch = link.peer_epoch == 0 || link.peer_epoch == b.link.epoch;
+    let queued = stream
+        .queue
+        .iter()
+        .chain(&stream.backlog)
+        .fold(0, |set, item| set | 1 << item);
     let is_item_safe = a.held & !(queued | mirrored(b.held)) == 0;
     let flight_ends = stream.flights.iter().map(|flight| flight.end);
     let offsets = std::iter::once(stream.una).chain(flight_ends);
-    let is_awaiting_answer = link.is_awaiting_answer();
+    let is_awaiting_reply = link.is_awaiting_reply();
 
     let invariants = [
         (
-            !has_present_epoch || link.needs_digest() || is_item_safe,
+            !has_current_epoch || link.needs_digest() || is_item_safe,
             "only one end holds an item, and does not queue it",
         ),
         (
@@ -575,11 +574,11 @@ fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
             "the offsets of the stream are not in order",
         ),
         (
-            link.retry_at.is_some() == is_awaiting_answer,
+            link.retry_at.is_some() == is_awaiting_reply,
             "the timer does not run while an answer is awaited, or runs without one",
         ),
         (
-            is_awaiting_answer || !link.is_suspect(),
+            is_awaiting_reply || !link.is_suspect(),
             "a link is suspect and awaits no answer",
         ),
         (
@@ -587,11 +586,13 @@ fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
             "a message contradicts its sender",
         ),
     ];
-    let violated = invariants.into_iter().find(|(holds, _)| !holds);
-    violated.map(|(_, violation)| violation)
+    invariants
+        .into_iter()
+        .find(|(holds, _)| !holds)
+        .map(|(_, violation)| violation)
 }
 
-/// Whether a message in transit from `a` agrees with the state of `a`.
+/// Whether a message in transit from `a` is consistent with `a`'s state.
 fn is_consistent(a: &End, (segment, digest): &Message) -> bool {
     let (link, stream) = (&a.link, &a.link.outgoing);
     if segment.echo.is_some_and(|ts| ts != segment.peer) {
@@ -676,7 +677,6 @@ impl fmt::Display for State {
     }
 }
 
-/// Visits all states within some bounds.
 fn check_all(bounds: Bounds) {
     check_all_states(&bounds, State::initial(bounds));
 }
@@ -729,7 +729,7 @@ fn every_state_with_restarts_is_safe_and_converges() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_state_with_a_clock_that_was_set_back_is_safe_and_converges() {
+fn every_state_with_clock_rollback_is_safe_and_converges() {
     // Only one end has an item, since the search takes ten times as long with two items.
     for items in [[1, 0], [0, 1]] {
         check_all(Bounds {
@@ -779,7 +779,6 @@ fn every_state_with_more_items_and_faults_is_safe_and_converges() {
     });
 }
 
-/// As above.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_restarts_and_more_faults_is_safe_and_converges() {
@@ -791,7 +790,6 @@ fn every_state_with_restarts_and_more_faults_is_safe_and_converges() {
     });
 }
 
-/// As above.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_all_kinds_of_restarts_is_safe_and_converges() {

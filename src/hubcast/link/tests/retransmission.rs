@@ -32,23 +32,23 @@ scripts! {
         700    send 103                          > delta 101-103
         800    < ack 103
         900    send 104                          > delta 103-104
-               = retransmitted 1    # Redundancy is no retransmission.
+               = retransmitted 1    # Redundancy does not count.
     "
 
-    fn a_reported_item_that_was_just_repeated_is_not_retransmitted(after_loss) "
+    fn reported_item_is_not_retransmitted_if_just_repeated(after_loss) "
         500    send 101                          > delta 101
         700    send 102                          > delta 101-102
         710    < ack 101 missing 101
         900    < ack 101 missing 101             > delta 101-102
     "
 
-    fn many_items_in_flight_are_not_repeated(after_loss) "
+    fn redundancy_is_limited_in_items(after_loss) "
         500    send 101                          > delta 101
         700    send 102-164                      > delta 101-164
         750    send 165                          > delta 165
     "
 
-    fn adjacent_lost_flights_are_retransmitted_together_up_to_a_full_segment(measured) "
+    fn adjacent_lost_flights_are_merged_into_full_segments(measured) "
         0      send 100-499                      > delta 100-499
                send 500-899                      > delta 500-899
                send 900-1299                     > delta 900-1299
@@ -60,7 +60,7 @@ scripts! {
         150    < ack 100 missing 100    # The item may still arrive.
     "
 
-    fn a_segment_for_any_incarnation_shows_the_loss_of_the_first_flight(new_link) "
+    fn segment_for_any_incarnation_reveals_a_lost_first_flight(new_link) "
         0      send 0                            > delta 0
         251    < delta 0 peer 0                  > delta 0 ack 1 probe
     "
@@ -72,14 +72,14 @@ scripts! {
         400    < ack 100 missing 100             > delta 100-101
     "
 
-    fn an_overdue_ack_shows_the_loss_of_the_first_flight(measured) "
+    fn overdue_ack_marks_the_first_flight_lost(measured) "
         0      send 100                          > delta 100
         100    send 101                          > delta 101
         210    < delta 0    # The ack may still arrive.
         211    < delta 1                         > delta 100 ack 2 ts 211
     "
 
-    fn a_lost_retransmission_is_followed_by_another_one(measured) "
+    fn dropped_retransmission_is_retried(measured) "
         0      send 100                          > delta 100
         210    < ack 100
         211    < ack 100                         > delta 100
@@ -87,13 +87,13 @@ scripts! {
         422    < ack 100                         > delta 100
     "
 
-    fn a_late_ack_of_the_first_transmission_counts_after_a_retransmission(new_link) "
+    fn late_ack_still_counts_after_a_retransmission(new_link) "
         0      send 0-1028                       > delta 0-1028
         2250                                     > ack 0 probe
                < ack 1029                        = healthy; quiet
     "
 
-    fn a_link_is_suspect_after_the_longest_round_trip_and_the_ack_delay(measured) "
+    fn link_is_suspect_after_round_trip_plus_ack_delay(measured) "
         0      send 100-101                      > delta 100-101 = timer 1210
         1209                                     = not suspect
         1210                                     > delta 100-101 probe = suspect
@@ -103,32 +103,32 @@ scripts! {
         0      send 0                            > delta 0 = timer 2250
     "
 
-    fn an_ack_of_new_items_restarts_the_retransmission_timer(measured) "
+    fn new_ack_restarts_the_retransmission_timer(measured) "
         0      send 100-101                      > delta 100-101
         200    < ack 101                         = timer 1410
         300    < ack 102                         = no timer
     "
 
-    fn a_suspect_link_sends_only_probes_and_they_carry_the_waiting_items(measured) "
+    fn suspect_link_sends_queued_items_only_in_probes(measured) "
         0      send 100                          > delta 100
         1210                                     > delta 100 probe
         1300   send 101
         3630                                     > delta 100-101 probe
     "
 
-    fn an_ack_of_new_items_makes_a_suspect_link_healthy_and_all_items_are_sent(new_link) "
+    fn new_ack_heals_a_suspect_link_and_flushes_it(new_link) "
         0      send 0-99; push 100-3072          > delta 0-99
         2250                                     > delta 0-1023 probe
         2450   < ack 1024                        > delta 1024-3072 = healthy
     "
 
-    fn an_ack_of_no_new_item_leaves_a_link_suspect(measured) "
+    fn duplicate_ack_leaves_a_link_suspect(measured) "
         0      send 100                          > delta 100
         1210                                     > delta 100 probe
         1300   < ack 100                         = suspect    # The neighbour may not receive anything.
     "
 
-    fn a_segment_from_a_suspect_neighbour_triggers_at_most_one_probe_per_round_trip(measured) "
+    fn suspect_traffic_triggers_at_most_one_probe_per_round_trip(measured) "
         0      send 100                          > delta 100
         100    probe if suspect    # A healthy link has nothing to probe.
         1210                                     > delta 100 probe
@@ -137,8 +137,8 @@ scripts! {
         1710                                     > delta 100 probe
     "
 
-    /// Probes that answer probes would never end.
-    fn a_probe_is_answered_at_once(new_link) "
+    /// Replying to a probe with a probe would never end.
+    fn probe_is_acked_immediately(new_link) "
         0      < delta 0 probe                   > ack 1
     "
 
@@ -146,7 +146,7 @@ scripts! {
         0                                        = no timer; quiet
     "
 
-    fn heavy_items_are_split_into_segments_when_sent_and_when_retransmitted(fast) "
+    fn large_items_are_split_on_send_and_on_retransmit(fast) "
         0      send [1000000,1000000,5,3000000,7]
                > delta 100 [1000000,1000000] > delta 102 [5,3000000] > delta 104 [7]
         1000   < ack 100 missing 100-104
@@ -155,7 +155,7 @@ scripts! {
 }
 
 #[test]
-fn redundancy_ends_some_deltas_after_the_last_loss() {
+fn redundancy_stops_a_while_after_the_last_loss() {
     let mut script = "500 send 101 > delta 101".to_owned();
     for item in 102..101 + REDUNDANT_DELTAS {
         script += &format!("\nsend {item} > delta {}-{item}\n< ack {item}", item - 1);
@@ -164,7 +164,7 @@ fn redundancy_ends_some_deltas_after_the_last_loss() {
 }
 
 #[test]
-fn probes_back_off_to_the_cap_and_never_end() {
+fn probes_back_off_to_the_cap_and_never_stop() {
     let mut script = "0 send 100 > delta 100".to_owned();
     let mut now = 0;
     for pause in [1210, 2420].into_iter().chain([3000; 200]) {
@@ -175,7 +175,7 @@ fn probes_back_off_to_the_cap_and_never_end() {
 }
 
 #[test]
-fn the_rest_of_a_flight_that_does_not_fit_into_a_probe_keeps_its_age() {
+fn items_left_out_of_a_probe_keep_their_age() {
     let script = "
         0      send 100-102                      > delta 100-102
         100    send 103-105                      > delta 103-105

@@ -1,21 +1,21 @@
-//! Timestamps and samples of the round trip.
+//! Timestamps and round-trip samples.
 
 use super::*;
 
 scripts! {
-    fn a_delta_has_a_timestamp_and_an_ack_alone_has_none(new_link) "
+    fn deltas_carry_timestamps_but_standalone_acks_do_not(new_link) "
         7      send 0                            > delta 0 ts 7
         8      < delta 0 ack 1 ts 42 probe       > ack 1 echo 42
     "
 
-    fn the_last_timestamp_to_arrive_is_returned_once_with_its_held_time(new_link) "
+    fn last_timestamp_is_echoed_once_with_its_held_time(new_link) "
         0      < delta 2 ts 900
         20     < delta 0 ts 100
         30     send 0                            > delta 0 ack 1 echo 100 held 10
         40     send 1                            > delta 1
     "
 
-    fn a_retransmission_has_its_own_timestamp_and_gives_a_valid_sample(new_link) "
+    fn retransmission_gives_a_valid_sample(new_link) "
         0      send 0                            > delta 0
         2250                                     > delta 0 probe ts 2250
         2450   < ack 1 echo 2250                 = healthy; trip 200; round trip 200
@@ -40,12 +40,12 @@ scripts! {
         900    < ack 1 echo 0 held 700           = trip 200; round trip 200
     "
 
-    fn a_timestamp_is_not_returned_to_the_next_incarnation(measured) "
+    fn timestamp_is_not_echoed_to_the_next_incarnation(measured) "
         0      < delta 0 ts 42; < sync epoch 701 ack 0; queue 7
                > sync probe end 101 > delta 100 [7] = restarted
     "
 
-    fn before_the_first_sample_an_unacked_item_is_lost_after_250_ms_and_goes_with_a_ping(new_link) "
+    fn unmeasured_link_retransmits_with_a_ping_after_250_ms(new_link) "
         0      send 0                            > delta 0
         250    < ack 0
         251    < ack 0                           > delta 0 probe
@@ -58,7 +58,7 @@ scripts! {
         200    < sync echo 0                     = trip 200; round trip 200
     "
 
-    fn an_answer_that_arrives_after_an_overdue_timer_gives_no_sample(new_link) "
+    fn reply_after_an_overdue_timer_gives_no_sample(new_link) "
         0      send 0                            > delta 0
                stop
         5250   < ack 1 echo 0                    = not measured
@@ -80,19 +80,19 @@ fn an_invalid_echo_gives_no_sample() {
 }
 
 #[test]
-fn answers_that_arrive_while_the_node_is_stopped_give_one_sample_or_none_after_an_overdue_timer() {
+fn replies_during_a_pause_give_at_most_one_sample() {
     let none = measured().link.round_trip;
     let mut once = none.clone();
     once.sample(Duration::from_millis(900), false);
-    for (woken, effect, expected) in [(900, "= trip 900", once), (9000, "", none)] {
+    for (resumed_at, effect, expected) in [(900, "= trip 900", once), (9000, "", none)] {
         let mut script = String::new();
-        let mut answers = Vec::new();
+        let mut replies = Vec::new();
         for time in 0..20 {
             script += &format!("{time} send {0} > delta {0}\n", 100 + time);
-            answers.push(format!("< ack {} echo {time}", 101 + time));
+            replies.push(format!("< ack {} echo {time}", 101 + time));
         }
-        script += &format!("stop\n{woken} {} {effect}", answers.join("; "));
+        script += &format!("stop\n{resumed_at} {} {effect}", replies.join("; "));
         let link = measured().play(&script).link;
-        assert_eq!(link.round_trip, expected, "{woken} ms");
+        assert_eq!(link.round_trip, expected, "{resumed_at} ms");
     }
 }

@@ -1,4 +1,4 @@
-//! Scripts for one end of a link, in the manner of packetdrill (Cardwell and others, 2013).
+//! Scripts for one end of a link, in the style of packetdrill (Cardwell et al., 2013).
 //!
 //! ```text
 //! 0      send 100-101     > delta 100-101
@@ -6,28 +6,28 @@
 //! 1410                    > delta 101 probe   = suspect
 //! ```
 //!
-//! A line begins with the time in ms, or has that of the line before. Then follows what happens: a
-//! segment arrives (`<`), or the node calls the link. After that come all segments that the link
-//! sends in this turn (`>`), and what is true then (`=`). Both may go on in the next lines. Until
-//! the next time all timers expire when they are due, and the link must send nothing.
+//! A line starts with a time in ms, which defaults to that of the previous line. Next comes the
+//! event: a segment arrives (`<`), or the node calls the link. Then come all segments that the link
+//! sends in this turn (`>`) and any assertions (`=`); both may continue on following lines. Between
+//! the listed times, timers fire as usual and the link must send nothing.
 //!
 //! | call | meaning |
 //! |---|---|
 //! | `push 3-5`, `push [3,8]` | the link accepts these items |
 //! | `refuse 3` | the link does not accept this item |
-//! | `send 3` | `push 3`, and its batch departs |
+//! | `send 3` | `push 3`, then flush |
 //! | `queue [3,8]` | the neighbour's digest lacks these items |
-//! | `hold digests` | from now on the node lets the link send no digests |
+//! | `hold digests` | from now on the link may not send digests |
 //! | `digest bytes 900` | the digest that was just sent had this length |
-//! | `stop` | the process is stopped until the next time |
+//! | `stop` | pauses the process until the next listed time |
 //!
-//! The other calls have the names of their functions. Calls with `;` between them are one turn.
+//! Other calls are named after their methods. Calls separated by `;` form one turn.
 //!
-//! A segment has its type, its items, and its [fields](Segment). `delta 5-7` has the items 5 to 7
-//! at these offsets, and `delta 5 [3,8]` has two others. If the items need several segments, these
-//! are written as one. **All fields are compared.** Usual values are left out:
+//! A segment is written as its type, items and [fields](Segment). `delta 5-7` carries the items 5
+//! to 7 at those offsets, and `delta 5 [3,8]` carries 3 and 8 from offset 5. Items that span
+//! several segments are written as one. **All fields are compared**, with these defaults:
 //!
-//! | field | usual value |
+//! | field | default |
 //! |---|---|
 //! | `epoch`, `ack` | as before |
 //! | `peer` | the last epoch that has arrived |
@@ -36,8 +36,8 @@
 //! | `ts` | the time, with items or a probe; from the neighbour none |
 //! | `held` | the time since the last items or `ts`; from the neighbour 0 |
 //!
-//! All [effects](SegmentEffects) of a segment must be named, too: `healthy`, `restarted`, `former
-//! life`, and a round-trip sample as `trip 200`.
+//! All [effects](SegmentEffects) of a segment must be listed too: `healthy`, `restarted`,
+//! `former life`, and a round-trip sample as `trip 200`.
 
 use std::collections::VecDeque;
 
@@ -45,8 +45,7 @@ use super::*;
 use crate::json::{self, Json};
 use crate::message::Fields;
 
-/// The test items. An item from a million on has its own value as weight; the others weigh
-/// nothing.
+/// Test items. From a million up, an item's weight is its value; smaller ones weigh nothing.
 impl Item for u32 {
     const WHAT: &'static str = "a number";
 
@@ -66,16 +65,15 @@ impl Item for u32 {
     }
 }
 
-/// One end of a link, which follows a script.
+/// Runs a script against one end of a link.
 pub struct Player {
     pub link: Link<u32>,
     now: Instant,
-    /// An ack of the link and one of the neighbour, with the usual values of all fields.
-    usual: [Segment<u32>; 2],
+    /// Default field values for outgoing and incoming segments.
+    defaults: [Segment<u32>; 2],
     /// When the last segment with items or a timestamp arrived.
     arrived_at: Option<Instant>,
-    /// What the link has sent, and the effects of what has arrived, so far as the script has not
-    /// named them.
+    /// Sent segments and effects that the script has not matched yet.
     sent: VecDeque<Segment<u32>>,
     effects: Vec<String>,
     is_stopped: bool,
@@ -83,7 +81,6 @@ pub struct Player {
 }
 
 impl Player {
-    /// A link without any contact.
     pub fn new() -> Player {
         let ack = |epoch, peer| {
             let ack = format!(r#"{{"epoch":{epoch},"peer":{peer},"offset":0,"ack":0}}"#);
@@ -93,7 +90,7 @@ impl Player {
         Player {
             link: Link::new(2, ACK_DELAY),
             now: Instant::ZERO,
-            usual: [ack(2, 0), ack(700, 2)],
+            defaults: [ack(2, 0), ack(700, 2)],
             arrived_at: None,
             sent: VecDeque::new(),
             effects: Vec::new(),
@@ -102,19 +99,18 @@ impl Player {
         }
     }
 
-    /// Follows a script, and prints its lines up to a failure.
+    /// Runs a script, printing its lines up to the first failure.
     ///
     /// # Panics
     ///
-    /// If the link does something else, or if the script is invalid.
+    /// If the link deviates from the script, or the script is invalid.
     pub fn play(mut self, script: &str) -> Player {
-        script.lines().for_each(|line| self.follow(line));
+        script.lines().for_each(|line| self.play_line(line));
         self.end_turn();
         self
     }
 
-    /// Follows one line.
-    fn follow(&mut self, line: &str) {
+    fn play_line(&mut self, line: &str) {
         println!("{line}");
         let line = line.split('#').next().unwrap_or_default();
         let mut parts = line.split('=');
@@ -135,7 +131,7 @@ impl Player {
         facts.for_each(|fact| self.expect_fact(fact.trim()));
     }
 
-    /// Lets all timers before `until` expire, unless the process is stopped.
+    /// Fires all timers due before `until`, unless the process is paused.
     fn wait(&mut self, until: Instant) {
         assert!(until >= self.now, "the time goes back to {until:?}");
         self.end_turn();
@@ -151,17 +147,17 @@ impl Player {
         (self.now, self.is_stopped) = (until, false);
     }
 
-    /// Handles the timeouts, and takes the segments of the link.
+    /// Handles timeouts and collects the outgoing segments.
     fn transmit(&mut self) {
         if !self.is_stopped {
             self.link.handle_timeout(self.now);
             let next = || self.link.poll_transmit(self.now, self.may_send_digest);
-            // There are never that many, unless the link does not stop.
+            // The cap only guards against a link that never stops sending.
             self.sent.extend(std::iter::from_fn(next).take(100));
         }
     }
 
-    /// Checks that the script has named all that the link has done.
+    /// Checks that the script accounted for everything the link did.
     fn end_turn(&mut self) {
         if let Some(sent) = self.sent.front().map(text) {
             let now = millis(self.now - Instant::ZERO);
@@ -200,9 +196,9 @@ impl Player {
         }
     }
 
-    /// Hands a segment of the neighbour to the link.
+    /// Delivers a segment from the neighbour.
     fn receive(&mut self, text: &str) {
-        let segment = read(text, &self.usual[1]);
+        let segment = read(text, &self.defaults[1]);
         let before = self.link.clone();
         let effects = match self.link.handle_segment(self.now, &segment) {
             Ok(effects) => effects,
@@ -225,7 +221,7 @@ impl Player {
         if segment.ts.is_some() || !segment.items.is_empty() {
             self.arrived_at = Some(self.now);
         }
-        let [own, peer] = &mut self.usual;
+        let [own, peer] = &mut self.defaults;
         own.peer = segment.epoch;
         own.una = own.una.max(segment.ack);
         (peer.epoch, peer.ack) = (segment.epoch, segment.ack);
@@ -235,7 +231,7 @@ impl Player {
     /// Checks that the link has sent this segment, or as many as its items need.
     fn expect_segment(&mut self, expected: &str) {
         let held = self.arrived_at.map_or(Duration::ZERO, |at| self.now - at);
-        let own = &mut self.usual[0];
+        let own = &mut self.defaults[0];
         own.held = held.as_millis() as u64;
         let mut segment = read(expected, own);
         if !expected.contains(" ts ") && (segment.probe || !segment.items.is_empty()) {
@@ -244,8 +240,10 @@ impl Player {
         let mut items = std::mem::take(&mut segment.items);
         loop {
             segment.items = items.drain(..items.len().min(MAX_ITEMS)).collect();
-            let sent = self.sent.pop_front();
-            let sent = sent.map_or("nothing".to_owned(), |sent| text(&sent));
+            let sent = self
+                .sent
+                .pop_front()
+                .map_or("nothing".to_owned(), |sent| text(&sent));
             let expected = text(&segment);
             assert!(sent == expected, "expected: {expected}\nsent:     {sent}");
             segment.offset = segment.items_end();
@@ -258,7 +256,7 @@ impl Player {
         own.offset = own.offset.max(segment.offset);
     }
 
-    /// Checks that something is an effect of this turn, or true at its end.
+    /// Checks that `fact` is an effect of this turn, or holds at its end.
     fn expect_fact(&mut self, fact: &str) {
         if let Some(index) = self.effects.iter().position(|effect| effect == fact) {
             self.effects.remove(index);
@@ -297,16 +295,16 @@ fn millis(duration: Duration) -> String {
     (duration.as_micros() as f64 / 1000.0).to_string()
 }
 
-/// A segment as it is on the wire, without the quotes.
+/// A segment's wire format, without the quotes.
 fn text(segment: &Segment<u32>) -> String {
     let mut text = Vec::new();
     json::object(&mut text, |body| segment.write(body));
     String::from_utf8_lossy(&text).replace('"', "")
 }
 
-/// Reads a segment. The fields that the text does not name are as in `usual`.
-fn read(text: &str, usual: &Segment<u32>) -> Segment<u32> {
-    let mut segment = usual.clone();
+/// Parses a segment, taking omitted fields from `defaults`.
+fn read(text: &str, defaults: &Segment<u32>) -> Segment<u32> {
+    let mut segment = defaults.clone();
     let mut words = text.split_whitespace().peekable();
     match words.next() {
         Some("delta") => {
@@ -340,7 +338,7 @@ fn read(text: &str, usual: &Segment<u32>) -> Segment<u32> {
     segment
 }
 
-/// Reads items: `3-5` or `[3,8]`.
+/// Parses `3-5` or `[3,8]`.
 fn items(text: &str) -> impl Iterator<Item = u32> {
     let items: Vec<u64> = match text.strip_prefix('[') {
         Some("]") => Vec::new(),
@@ -350,7 +348,7 @@ fn items(text: &str) -> impl Iterator<Item = u32> {
     items.into_iter().map(|item| item as u32)
 }
 
-/// Reads a range: `3-5`, or `3` if it has one number.
+/// Parses `3-5` or `3`.
 fn range(text: &str) -> Range {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let range = (number(first), number(last));
@@ -364,7 +362,7 @@ fn number(text: &str) -> u64 {
 }
 
 #[test]
-fn a_script_fails_if_the_link_does_something_else_or_if_a_line_makes_no_sense() {
+fn script_fails_on_a_mismatch_or_an_invalid_line() {
     for (script, why) in [
         (
             "0 send 0 > delta 0-1",
