@@ -1,14 +1,14 @@
 //! Gossip: which items a node sends to which neighbours, and when.
 //!
 //! An [item](Item) is a change that must reach other nodes, such as a broadcast value. A node's
-//! neighbours are its parent and its children in the [tree]. A node with children is a *hub*, and a
-//! node's parent is its *own hub*. A [link](crate::link) to each neighbour delivers items despite message loss.
+//! neighbours are its parent and its children in the [tree]. A node with children is a *hub*. A
+//! [link](crate::link) to each neighbour delivers items despite message loss.
 //!
 //! **Split horizon.** A node sends each new item to every neighbour except the one it came from.
 //!
 //! **Batches.** A node keeps two batches: one for its parent and one for all its children. Items
-//! wait until their batch is flushed (*departs*, in the code). Each link then sends its pending
-//! items in one message, a *delta*.
+//! wait until their batch is flushed. Each link then sends its pending items in one message, a
+//! *delta*.
 //!
 //! The [`timetable`] schedules each flush as late as possible within the *latency target*, the time
 //! allowed for a value to reach every node. Items from the parent have already been batched, so
@@ -17,7 +17,8 @@
 //!
 //! Some items skip the schedule:
 //!
-//! - An item addressed to a single node, or on its way to the node that needs it first ([`Route`]).
+//! - An item addressed to a single node, or on its way to the node that needs it first
+//!   ([`Route`], `routes.rs`).
 //! - The root's first item, whose ack measures the network.
 //! - All items for a suspect neighbour that has just responded, or for one that requests a digest.
 //!
@@ -25,7 +26,7 @@
 //! immediately probes all the others, since the whole network may have healed (`recovery.rs`).
 //!
 //! **Backup hubs** stand in for an unresponsive hub. `init` gives every node the same node list. A
-//! node whose own hub stops responding probes the nodes ahead of it in that list, and the first to
+//! node whose parent stops responding probes the nodes ahead of it in that list, and the first to
 //! respond becomes its backup hub (`backup_hub.rs`). A hub that dies with items it has not
 //! forwarded is noticed within about two seconds (`handover.rs`).
 //!
@@ -39,7 +40,7 @@
 //!
 //! **Greetings.** One second after starting, a node sends its digest to every neighbour it has
 //! exchanged nothing with. A link with traffic needs no greeting. However, a node that has sent
-//! items to its own hub and heard nothing back pings it, so a node that starts out partitioned soon
+//! items to its parent and heard nothing back pings it, so a node that starts out partitioned soon
 //! looks for a backup hub.
 //!
 //! The [lesson](crate::lesson) shows all of this in action, and [the full
@@ -51,8 +52,10 @@ mod backup_hub;
 mod batches;
 mod catch_up;
 mod handover;
+mod link_kind;
 mod neighbours;
 mod recovery;
+mod routes;
 #[cfg(test)]
 mod tests;
 pub mod timetable;
@@ -66,24 +69,25 @@ use crate::event::{Event, Events, SyncCause};
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Came;
 use crate::item::{Item, Route};
-use crate::limits::{Limit, Limits};
-use crate::link::{self, Link, LinkError, Segment};
+use crate::limits::Limits;
+use crate::link::{Link, LinkError, Segment};
 use crate::time::Instant;
-use backup_hub::{BackupHubs, BackupLink, LinkKind};
+use backup_hub::BackupHubs;
 use batches::Batches;
 use catch_up::CatchUp;
 use handover::Handover;
+use link_kind::{BackupLink, LinkKind};
 use neighbours::{Neighbour, Neighbours};
 pub use recovery::PROBE_INTERVAL;
 use recovery::Suspects;
 use watch::Watch;
 
-/// A time in whole milliseconds, as on the wire.
+/// Rounds down to whole milliseconds, as on the wire.
 fn as_millis(time: Duration) -> u64 {
     time.as_millis() as u64
 }
 
-/// A node's neighbours, its links to them, and the batches that wait for them.
+/// A node's neighbours, its links to them, and the pending batches.
 #[derive(Clone, Debug)]
 pub struct Gossip<I> {
     neighbours: Neighbours<I>,
@@ -94,35 +98,34 @@ pub struct Gossip<I> {
     handover: Handover,
     backup_hubs: BackupHubs,
     /// The latency target: how long a value may take to reach all nodes.
-    within: Duration,
+    target: Duration,
     limits: Limits,
     /// When the last turn ended.
     now: Instant,
 }
 
-/// How a segment's items have reached this node.
+/// How a segment's items reached this node.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Delivery {
     /// The index of the neighbour that sent them.
     pub from: usize,
-    /// The neighbour's position in the list of all nodes, if the segment is the first one since its
-    /// restart.
+    /// The neighbour's position in the node list, if this is its first segment since it restarted.
     pub restarted: Option<usize>,
-    /// The same, if the segment is the first one since the start of this node.
+    /// Likewise, if this is its first segment since this node started.
     pub first_contact: Option<usize>,
     /// How long the oldest item had waited when the neighbour sent it.
     waited: Duration,
-    /// The round trip that the segment has completed; zero if it has completed none.
+    /// The round-trip sample from this segment, or zero.
     trip: Duration,
 }
 
 impl<I: Item> Gossip<I> {
-    /// Creates the links of node `id` to its neighbours in the tree of the nodes `ids`. `now` is
-    /// the time of `init`.
+    /// Creates node `id`'s links to its neighbours in the tree over `ids`. `now` is the time of
+    /// `init`.
     ///
     /// # Errors
     ///
-    /// A sentence that says what is wrong with the list.
+    /// If `ids` contains a duplicate or lacks `id`.
     pub fn new(
         config: &Config,
         now: Instant,
@@ -132,7 +135,7 @@ impl<I: Item> Gossip<I> {
         Gossip::with_limits(config, Limits::default(), now, id, ids)
     }
 
-    /// As [`new`](Gossip::new), with other limits.
+    /// Like [`new`](Gossip::new), with custom limits.
     pub(crate) fn with_limits(
         config: &Config,
         limits: Limits,
@@ -153,17 +156,17 @@ impl<I: Item> Gossip<I> {
             handover: Handover::new(config.within),
             backup_hubs: BackupHubs::default(),
             neighbours,
-            within: config.within,
+            target: config.within,
             limits,
             now: Instant::ZERO,
         })
     }
 
     /// Continues as incarnation `epoch`, because the node has read its journal, or because a
-    /// neighbour has seen a later incarnation than the present one.
+    /// neighbour has seen a later incarnation than this one.
     ///
-    /// `has_caught_up` is whether the node has restored items from its journal. Then it lacks
-    /// little, and can exchange digests with all neighbours at once.
+    /// `has_caught_up` says whether items were restored from the journal. If so, the node lacks
+    /// little and can exchange digests with all neighbours at once.
     pub fn restart(&mut self, now: Instant, epoch: u64, has_caught_up: bool) {
         for index in self.neighbours.indices() {
             let neighbour = self.neighbours.touch(index);
@@ -177,11 +180,10 @@ impl<I: Item> Gossip<I> {
             }
         }
         self.watch = Watch::new(&self.neighbours);
-        self.catch_up = CatchUp::new(now, self.within, has_caught_up);
+        self.catch_up = CatchUp::new(now, self.target, has_caught_up);
     }
 
-    /// The neighbours and their links, the parent first, in the order of the tree. Neighbours
-    /// with backup links are last.
+    /// The neighbours and their links: the parent, the children, then any backup links.
     pub fn links(&self) -> impl Iterator<Item = (&str, &Link<I>)> {
         self.neighbours
             .all()
@@ -201,36 +203,22 @@ impl<I: Item> Gossip<I> {
 
     /// The name of a suspect neighbour, if there is one in the tree.
     pub fn suspect(&self) -> Option<&str> {
-        let first = self
-            .suspects
+        self.suspects
             .indices()
             .range(self.neighbours.tree_indices())
-            .next();
-        first.map(|&index| self.neighbours[index].id.as_str())
+            .next()
+            .map(|&index| self.neighbours[index].id.as_str())
     }
 
-    /// Sends a new item to the neighbours on its [route](Item::route): usually to all except the
-    /// one that it came from.
+    /// Sends a new item along its [route](Item::route): usually to every neighbour except the one
+    /// it came from.
     ///
-    /// `delivery` is how the item has reached this node, or `None` if this node has just made it.
-    /// On most links the item waits for its batch to depart.
+    /// `delivery` is `None` if this node created the item.
     pub fn spread(&mut self, now: Instant, item: &I, delivery: Option<Delivery>) {
-        let route = match (item.route(), delivery) {
-            // Such an item comes from a child or a backup hub only if this node's parent is not
-            // supplying it, and so may lack it too.
-            (Route::Down(_), Some(Delivery { from, .. })) if !self.is_parent(from) => Route::All,
-            (route, _) => route,
-        };
-        self.spread_on_route(now, item, route, delivery);
+        self.spread_on_route(now, item, item.route(), delivery);
     }
 
-    /// Whether this neighbour is the parent in the tree.
-    fn is_parent(&self, index: usize) -> bool {
-        self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
-    }
-
-    /// As [`spread`](Gossip::spread), on this route instead of the item's own.
-    #[allow(deprecated)]
+    /// Like [`spread`](Gossip::spread), but overrides the item's route.
     pub(crate) fn spread_on_route(
         &mut self,
         now: Instant,
@@ -238,84 +226,76 @@ impl<I: Item> Gossip<I> {
         route: Route,
         delivery: Option<Delivery>,
     ) {
-        let from = delivery.map(|delivery| delivery.from);
-        let delivery = delivery.unwrap_or_default();
-        let is_from_parent = from.is_some_and(|index| self.neighbours[index].is_parent);
-        let child_on_path = match route {
-            Route::To(node) => return self.forward(now, item, node, from),
-            Route::First(node) | Route::Down(node) => self.neighbours.child_towards(node),
-            _ => None,
-        };
-        let mut waiting_child = None;
+        match route {
+            Route::All => self.spread_to_all(now, item, delivery),
+            _ => self.spread_to_some(now, item, route, delivery),
+        }
+    }
+
+    /// Queues an item, such as a broadcast value, for all neighbours, and schedules its flush.
+    fn spread_to_all(&mut self, now: Instant, item: &I, delivery: Option<Delivery>) {
+        let mut first_child = None;
         for index in self.neighbours.indices() {
-            let neighbour = &mut self.neighbours[index];
-            let is_on_route = neighbour.is_on_route(route);
-            if Some(index) == from || !is_on_route || !neighbour.link.push(item.clone()) {
+            if !self.enqueue(index, item, delivery) {
                 continue;
             }
-            if neighbour.link.unacked() == 1 {
-                self.watch.mark_unsettled(index);
-            }
-            if neighbour.is_parent {
-                // Only the own hub announces its departures, and only while it answers.
-                let has_slots = neighbour.kind == LinkKind::Tree && !neighbour.link.is_suspect();
-                let may_wait = has_slots && route != Route::Up;
-                self.batches
-                    .add_for_parent(now, delivery.waited, may_wait, is_from_parent);
-            } else if child_on_path == Some(index) {
-                self.neighbours.touch(index).link.release();
+            if self.neighbours[index].is_parent {
+                self.batch_for_parent(now, index, delivery);
             } else {
-                waiting_child.get_or_insert(index);
+                first_child.get_or_insert(index);
             }
         }
-        let Some(child) = waiting_child else { return };
+        if let Some(child) = first_child {
+            // Items from the parent have already been batched there.
+            self.batch_for_children(now, child, delivery, self.is_from_parent(delivery));
+        }
+    }
+
+    /// Queues an item for a neighbour, unless it came from there. Returns whether it was queued.
+    fn enqueue(&mut self, index: usize, item: &I, delivery: Option<Delivery>) -> bool {
+        let neighbour = &mut self.neighbours[index];
+        let is_sender = delivery.is_some_and(|delivery| delivery.from == index);
+        let is_queued =
+            !is_sender && neighbour.accepts_items() && neighbour.link.push(item.clone());
+        if is_queued && neighbour.link.unacked() == 1 {
+            self.watch.mark_unsettled(index);
+        }
+        is_queued
+    }
+
+    fn batch_for_parent(&mut self, now: Instant, parent: usize, delivery: Option<Delivery>) {
+        let Neighbour { kind, link, .. } = &self.neighbours[parent];
+        // Only the parent in the tree announces flush times, and only while it is healthy.
+        let may_wait = *kind == LinkKind::Tree && !link.is_suspect();
+        let waited = delivery.unwrap_or_default().waited;
+        self.batches
+            .add_for_parent(now, waited, may_wait, self.is_from_parent(delivery));
+    }
+
+    fn batch_for_children(
+        &mut self,
+        now: Instant,
+        first_child: usize,
+        delivery: Option<Delivery>,
+        is_batched: bool,
+    ) {
         if self.batches.is_before_first_item() {
-            // The very first item goes to one child at once and elicits an ack (RFC 9000, 13.2).
-            // So the root soon has a first sample of the round trip.
-            self.neighbours.touch(child).link.elicit_ack();
+            // The very first item goes to one child immediately and elicits an ack (RFC 9000,
+            // 13.2), which gives the root an early round-trip sample.
+            self.neighbours.touch(first_child).link.elicit_ack();
         }
-        // A parent batches its items, except those that it sends towards one node at once.
-        let is_batched = is_from_parent && child_on_path.is_none();
-        self.batches.add_for_children(now, delivery, is_batched);
+        self.batches
+            .add_for_children(now, delivery.unwrap_or_default(), is_batched);
     }
 
-    /// Sends an item one step further towards `node`, at once. Drops it if there is no way: the
-    /// sender repeats what matters.
-    fn forward(&mut self, now: Instant, item: &I, node: usize, from: Option<usize>) {
-        let next = self
-            .neighbours
-            .next_hop(node)
-            .filter(|next| Some(*next) != from);
-        let Some(next) = next.filter(|_| node != self.neighbours.own_position()) else {
-            return;
-        };
-        let neighbour = &mut self.neighbours[next];
-        if neighbour.link.push(item.clone()) {
-            neighbour.link.release();
-            if item.checks_route() {
-                // An unreachable neighbour is soon replaced by a backup hub.
-                neighbour.link.ping();
-            }
-            if neighbour.is_parent {
-                self.batches.flush_to_parent(now);
-            }
-            self.neighbours.touch(next);
-        } else {
-            let (delayed, limits) = (&mut neighbour.delayed, &self.limits);
-            if !limits.is_reached(Limit::DelayedItems, delayed.len())
-                && !limits.is_reached(Limit::DelayedBytes, delayed.iter().map(link::size).sum())
-            {
-                delayed.push(item.clone());
-            }
-        }
+    /// Whether an item came from upstream, in the tree or on a backup link.
+    fn is_from_parent(&self, delivery: Option<Delivery>) -> bool {
+        delivery.is_some_and(|delivery| self.neighbours[delivery.from].is_parent)
     }
 
-    /// Whether a link to the node at `position` would send an item now.
-    pub(crate) fn has_working_link(&self, position: usize) -> bool {
-        self.neighbours.at(position).is_some_and(|neighbour| {
-            let Neighbour { kind, link, .. } = neighbour;
-            kind.is_open() && !link.is_suspect() && !link.needs_digest()
-        })
+    /// Whether this neighbour is the parent in the tree.
+    fn is_parent(&self, index: usize) -> bool {
+        self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
     }
 
     /// The name of the node at `position`, if there is one.
@@ -328,7 +308,7 @@ impl<I: Item> Gossip<I> {
         self.neighbours.position(name).is_some()
     }
 
-    /// The position of the node with this name in the list of all nodes.
+    /// The named node's position in the node list.
     pub(crate) fn position_of(&self, name: &str) -> Option<usize> {
         self.neighbours.position(name)
     }
@@ -337,12 +317,12 @@ impl<I: Item> Gossip<I> {
     /// passes the new ones to [`spread`](Gossip::spread) with the returned [`Delivery`].
     ///
     /// Returns `None` for a stale segment, which comes from an earlier incarnation of its sender.
-    /// Its items must not be merged. One ack answers it.
+    /// Its items must not be merged. It triggers one ack.
     ///
     /// # Errors
     ///
-    /// A sentence, if `src` is not another node or the segment is invalid. Its items must not be
-    /// merged, and nothing has changed.
+    /// If `src` is not another node or the segment is invalid. Its items must not be merged, and
+    /// nothing has changed.
     pub fn handle_segment(
         &mut self,
         now: Instant,
@@ -364,9 +344,9 @@ impl<I: Item> Gossip<I> {
             }
             Err(LinkError::Wrong(text)) => return Err(text),
         };
-        // A neighbour in the tree that holds more items has them from an earlier incarnation of
-        // this node. On a backup link they may come from other nodes, so there only the epoch in the
-        // segment counts.
+        // If a tree neighbour holds extra items, they came from an earlier incarnation of this
+        // node. On a backup link they may have come from other nodes, so only the segment's epoch
+        // counts.
         let had_earlier_incarnation =
             effects.former_life && (is_in_tree || !link.is_for_this_incarnation(segment));
         let sync_cause = if effects.restarted {
@@ -398,7 +378,7 @@ impl<I: Item> Gossip<I> {
             self.handover.handle_segment(now, segment, link);
             if !segment.items.is_empty() {
                 self.batches
-                    .handle_departure(now, segment, link.round_trip());
+                    .handle_parent_flush(now, segment, link.round_trip());
             }
         }
         if is_in_tree && segment.digest {
@@ -411,14 +391,14 @@ impl<I: Item> Gossip<I> {
             effects.restarted,
             events,
         );
-        let has_reason = watch::has_reason(
+        let should_watch = watch::should_watch(
             from,
             segment,
             &self.neighbours,
             &self.suspects,
             &self.backup_hubs,
         );
-        self.neighbours[from].link.watch(now, segment, has_reason);
+        self.neighbours[from].link.watch(now, segment, should_watch);
         Ok(Some(Delivery {
             from,
             restarted: (effects.restarted).then(|| self.neighbours[from].position),
@@ -428,8 +408,8 @@ impl<I: Item> Gossip<I> {
         }))
     }
 
-    /// Whether the link to neighbour `from` needs the digest that has just arrived. Then the
-    /// caller must pass the items that the digest lacks to
+    /// Whether the link to neighbour `from` needs the digest that just arrived. If so, the caller
+    /// must pass the items that the digest lacks to
     /// [`queue_missing_items`](Gossip::queue_missing_items).
     pub fn needs_digest(&self, from: usize) -> bool {
         let is_ready = !self.neighbours.is_in_tree(from) || self.catch_up.may_sync_with(from);
@@ -438,10 +418,10 @@ impl<I: Item> Gossip<I> {
         is_ready && kind.is_open() && link.needs_digest()
     }
 
-    /// Queues the items that neighbour `to` lacks. From now on its link accepts new items, too.
+    /// Queues the items that neighbour `to` lacks. From now on its link accepts new items too.
     ///
-    /// An item that spreads only downwards goes up here: a hub without its memory gets it back from
-    /// the nodes below it.
+    /// Items that normally only spread downwards may go up here, so a hub that lost its state
+    /// recovers them from below.
     pub fn queue_missing_items(&mut self, now: Instant, to: usize, mut items: Vec<I>) {
         let neighbour = &mut self.neighbours[to];
         items.retain(|item| match item.route() {
@@ -455,8 +435,8 @@ impl<I: Item> Gossip<I> {
         neighbour.link.release();
     }
 
-    /// Makes this node wait for the items of all its neighbours, and not only of one of them: see
-    /// [`is_synced`](Gossip::is_synced). Call it before anything was sent or received.
+    /// Makes this node wait for items from all its neighbours, not just one: see
+    /// [`is_synced`](Gossip::is_synced). Call it before anything is sent or received.
     #[deprecated(note = "no node decides alone: `consensus::Replica` asks a majority")]
     pub fn gather(&mut self) {
         for index in self.neighbours.tree_indices() {
@@ -464,14 +444,13 @@ impl<I: Item> Gossip<I> {
         }
     }
 
-    /// Whether all items have arrived that the neighbours in the tree held when this node
-    /// exchanged digests with them.
+    /// Whether everything that the tree neighbours held at the digest exchange has arrived.
     #[deprecated(note = "no node decides alone: `consensus::Replica` asks a majority")]
     pub fn is_synced(&self) -> bool {
         self.neighbours.tree().iter().all(|n| n.link.is_synced())
     }
 
-    /// Ends a turn, in which the caller has handled all messages at hand. Everything that is due at
+    /// Ends a turn, after the caller has handled all available messages. Everything that is due at
     /// `now` becomes ready for [`poll_transmit`](Gossip::poll_transmit).
     pub fn end_turn(&mut self, now: Instant, events: &mut Events) {
         if self.neighbours.touched().is_empty() && self.poll_timeout().is_none_or(|at| at > now) {
@@ -480,7 +459,7 @@ impl<I: Item> Gossip<I> {
         self.now = now;
         let neighbours = &mut self.neighbours;
         self.catch_up.handle_timeout(now, neighbours);
-        self.batches.depart(now, neighbours, events);
+        self.batches.flush(now, neighbours, events);
         self.suspects.handle_timeout(now, neighbours);
         self.handover.handle_timeout(now, neighbours);
         neighbours.handle_timeouts(now);
@@ -488,14 +467,14 @@ impl<I: Item> Gossip<I> {
         self.catch_up.update(neighbours);
         self.backup_hubs.update(now, neighbours);
         if has_lost_hub_below {
-            // The leaves of that hub may not have noticed that it does not answer.
+            // That hub's leaves may not have noticed that it is unresponsive.
             self.backup_hubs.alert_later_nodes(neighbours);
         }
         self.watch.update(now, neighbours, &self.suspects);
         neighbours.end_turn();
     }
 
-    /// The next segment to send, and the neighbour to which it goes.
+    /// The next segment to send, and its destination.
     pub fn poll_transmit(&mut self, events: &mut Events) -> Option<(&str, Segment<I>)> {
         let announcement = self.batches.announcement(self.now);
         while let Some(index) = self.neighbours.next_to_poll() {
@@ -506,7 +485,7 @@ impl<I: Item> Gossip<I> {
                 kind => kind.is_open(),
             };
             let retransmitted = link.stats().retransmitted;
-            let has_taken_over = link.has_new_items();
+            let has_new_items = link.has_new_items();
             let nxt = link.nxt();
             let Some(mut segment) = link.poll_transmit(self.now, may_send_digest) else {
                 self.finish_polling(index);
@@ -522,7 +501,7 @@ impl<I: Item> Gossip<I> {
             }
             if neighbour.is_parent && neighbour.kind == LinkKind::Tree && segment.items_end() > nxt
             {
-                self.handover.begin(self.now);
+                self.handover.start(self.now);
             }
             segment.need = neighbour.kind.need();
             let peer = neighbour.id.clone();
@@ -539,27 +518,28 @@ impl<I: Item> Gossip<I> {
             if let Some((missing, _)) = segment.missing.first() {
                 events.push(Event::Hole(peer, *missing, segment.missing.len()));
             }
-            let is_ack_alone = has_taken_over && segment.items.is_empty();
-            segment.watch = self.watch.ask(index, is_ack_alone);
+            let is_standalone_ack = has_new_items && segment.items.is_empty();
+            segment.watch = self.watch.ask(index, is_standalone_ack);
             return Some((&self.neighbours[index].id, segment));
         }
         None
     }
 
-    /// Records the length in bytes of the digest that goes with the segment which
+    /// Records the length in bytes of the digest attached to the segment that
     /// [`poll_transmit`](Gossip::poll_transmit) has just returned.
     pub(crate) fn record_digest(&mut self, bytes: usize) {
         if let Some(index) = self.neighbours.next_to_poll() {
             self.neighbours[index].link.record_digest(bytes);
             if !self.neighbours.is_in_tree(index) && self.neighbours.parent().is_some() {
-                // Otherwise these digests could make the parent look dead, which causes more of them.
+                // Otherwise these digests could make the parent look dead, which causes more of
+                // them.
                 self.neighbours[0].link.expect_congestion(self.now, bytes);
             }
         }
     }
 
-    /// Updates the timer of a link that has sent all its segments, and removes the link from the
-    /// suspects if its neighbour has answered.
+    /// Updates the timer of a link with nothing more to send, and clears its suspect status if the
+    /// neighbour has replied.
     fn finish_polling(&mut self, index: usize) {
         self.neighbours.finish_polling(index);
         if !self.neighbours[index].link.is_suspect() {
@@ -569,7 +549,7 @@ impl<I: Item> Gossip<I> {
         self.suspects.schedule_probe(self.now, is_hub);
     }
 
-    /// When [`end_turn`](Gossip::end_turn) is due; `None` if only a message can make it due.
+    /// When [`end_turn`](Gossip::end_turn) is next due, or `None` if no timer is running.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let timers = [
             self.neighbours.poll_timeout(),

@@ -26,7 +26,7 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "late items do not wait for others",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: "let is_late = waited > self.within;",
+        right: "let is_late = waited > self.target;",
         wrong: "let is_late = false;",
     },
     Patch {
@@ -62,14 +62,14 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "no part of the promise is reserved for batching",
         file: "src/hubcast/gossip/timetable/children_schedule.rs",
-        right: ".max(quick.mul_f64(MIN_BATCHING_SHARE))",
+        right: ".max(fast.mul_f64(MIN_BATCHING_SHARE))",
         wrong: "",
     },
     Patch {
         mistake: "the first item does not sample the round trip",
         file: "src/hubcast/gossip/mod.rs",
-        right: "self.neighbours.touch(child).link.elicit_ack();",
-        wrong: "let _ = child;",
+        right: "self.neighbours.touch(first_child).link.elicit_ack();",
+        wrong: "let _ = first_child;",
     },
     Patch {
         mistake: "the receiver ignores where a stream begins",
@@ -92,8 +92,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "acks are not delayed",
         file: "src/hubcast/link/mod.rs",
-        right: "self.ack_at.get_or_insert(now + self.ack_delay);",
-        wrong: "self.ack_at.get_or_insert(now);",
+        right: "self.ack.deadline.get_or_insert(now + self.ack_delay);",
+        wrong: "self.ack.deadline.get_or_insert(now);",
     },
     Patch {
         mistake: "the delay of an ack counts as round trip",
@@ -128,14 +128,14 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "holes are not reported",
         file: "src/hubcast/link/incoming.rs",
-        right: "reported.collect()",
-        wrong: "reported.map(drop).for_each(drop);\n        Vec::new()",
+        right: "(gap.start, gap.end - 1)\n            })\n            .collect()",
+        wrong: "(gap.start, gap.end - 1)\n            })\n            .for_each(drop);\n        Vec::new()",
     },
     Patch {
         mistake: "reports of a hole do not back off",
         file: "src/hubcast/link/incoming.rs",
-        right: "hole.backoff = (hole.backoff + round_trip)",
-        wrong: "hole.backoff = round_trip",
+        right: "gap.backoff = (gap.backoff + round_trip)",
+        wrong: "gap.backoff = round_trip",
     },
     Patch {
         mistake: "reported items are retransmitted at any age",
@@ -200,8 +200,8 @@ pub const MECHANISMS: &[Patch] = &[
     Patch {
         mistake: "before the first sample a loss causes no ping",
         file: "src/hubcast/link/retransmission.rs",
-        right: "if !self.round_trip.is_measured() && flights.any(",
-        wrong: "if !self.round_trip.is_measured() && false && flights.any(",
+        right: "&& self.outgoing.flights.iter().any(|flight| flight.is_lost)",
+        wrong: "&& false && self.outgoing.flights.iter().any(|flight| flight.is_lost)",
     },
     Patch {
         mistake: "a sync request does not sample the round trip",
@@ -253,9 +253,9 @@ pub const MECHANISMS: &[Patch] = &[
     },
     Patch {
         mistake: "any message from a silent hub counts as its answer",
-        file: "src/hubcast/link/mod.rs",
-        right: "let is_probe_answered = is_current && self.asked_at.is_some() && echo >= self.asked_at;",
-        wrong: "let is_probe_answered = is_current && self.asked_at.is_some() && (echo.is_none() || echo.is_some());",
+        file: "src/hubcast/link/prober.rs",
+        right: "echo >= self.asked_at",
+        wrong: "(echo.is_none() || echo.is_some())",
     },
     Patch {
         mistake: "batches are not longer after a partition",

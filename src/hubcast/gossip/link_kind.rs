@@ -1,0 +1,103 @@
+//! Tree links and [backup](super::backup_hub) links.
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LinkKind {
+    /// An edge of the tree, which is always open.
+    Tree,
+    /// A link between a node and its backup hub.
+    Backup(BackupLink),
+}
+
+impl LinkKind {
+    /// Whether items travel on the link.
+    pub fn is_open(self) -> bool {
+        match self {
+            LinkKind::Tree => true,
+            LinkKind::Backup(backup) => backup.is_open(),
+        }
+    }
+
+    /// Whether items travel on the link, or will do so when the neighbour replies.
+    pub fn is_wanted(self) -> bool {
+        let is_probed = |backup: BackupLink| backup.is_opening || backup.is_alerting;
+        self.is_open() || matches!(self, LinkKind::Backup(backup) if is_probed(backup))
+    }
+
+    pub fn is_needed(self) -> bool {
+        matches!(self, LinkKind::Backup(backup) if backup.own_need.is_active())
+    }
+
+    pub fn is_needed_by_peer(self) -> bool {
+        matches!(self, LinkKind::Backup(backup) if backup.peer_need.is_active())
+    }
+
+    /// The `need` field of the segments that this node sends on the link.
+    pub fn need(self) -> u64 {
+        match self {
+            LinkKind::Tree => 0,
+            LinkKind::Backup(backup) => backup.own_need.0,
+        }
+    }
+}
+
+/// The state of a backup link. It is closed by default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct BackupLink {
+    /// Whether this node has probed the neighbour and will open the link on a reply.
+    pub is_opening: bool,
+    /// Whether this node is probing the neighbour only to alert it.
+    pub is_alerting: bool,
+    pub own_need: Need,
+    pub peer_need: Need,
+}
+
+impl BackupLink {
+    pub fn is_open(self) -> bool {
+        self.own_need.is_active() || self.peer_need.is_active()
+    }
+
+    /// Whether this node needs the link or is opening it.
+    pub fn is_wanted(self) -> bool {
+        self.is_opening || self.own_need.is_active()
+    }
+
+    /// Releases this end of the link. It stays open while the neighbour needs it.
+    pub fn release(&mut self) {
+        self.is_opening = false;
+        self.own_need.end();
+    }
+}
+
+/// Whether one end needs a backup link, as a version number.
+///
+/// The version is incremented whenever the need starts or ends, so it is odd while the need is
+/// active. A segment with an older version is late and has no effect.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Need(u64);
+
+impl Need {
+    pub fn is_active(self) -> bool {
+        self.0 % 2 == 1
+    }
+
+    pub fn start(&mut self) {
+        self.0 += u64::from(!self.is_active());
+    }
+
+    pub fn end(&mut self) {
+        self.0 += u64::from(self.is_active());
+    }
+
+    /// Suspends the neighbour's need until its next segment. Decrementing makes the same version
+    /// count as newer again.
+    pub fn suspend(&mut self) {
+        self.0 -= u64::from(self.is_active());
+    }
+
+    /// Adopts `version` if it is newer. Returns whether that starts a need.
+    pub fn update(&mut self, version: u64) -> bool {
+        let is_newer = version > self.0;
+        self.0 = self.0.max(version);
+        is_newer && self.is_active()
+    }
+}
