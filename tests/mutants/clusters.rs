@@ -46,7 +46,7 @@ pub const CLUSTERS: &[Patch] = &[
     Patch {
         mistake: "answers from an earlier round count in a census",
         file: CENSUS,
-        right: "conflict.answers.clear();",
+        right: "conflict.replies.clear();",
         wrong: "",
     },
     Patch {

@@ -13,7 +13,7 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "the result of a command on a detour is left to the tree",
         file: "src/hubcast/ordered/mod.rs",
-        right: " || guest.has_left_tree",
+        right: " || command.has_left_tree",
         wrong: "",
     },
     Patch {
@@ -43,8 +43,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "a part is resent as soon as a receipt lacks it",
         file: TRANSFERS,
-        right: "|round| round < answered",
-        wrong: "|round| round <= answered",
+        right: "|round| round < acked",
+        wrong: "|round| round <= acked",
     },
     Patch {
         mistake: "a lost round is repeated at the same size",
@@ -67,8 +67,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "a voter begins terms without reaching a majority",
         file: PREVOTE,
-        right: "is_majority(self.voters, answered.chain(own))",
-        wrong: "is_majority(self.voters, answered.chain(own).chain(0..self.voters))",
+        right: "is_majority(self.voters, replied.chain(own))",
+        wrong: "is_majority(self.voters, replied.chain(own).chain(0..self.voters))",
     },
     Patch {
         mistake: "elections ignore the round trip",
@@ -121,7 +121,7 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "only the timer repeats a long command",
         file: "src/hubcast/ordered/voter/mod.rs",
-        right: "self.timer.repeat_stuck_commands(now, replica);",
+        right: "self.timer.retry_stuck_commands(now, replica);",
         wrong: "",
     },
     Patch {

@@ -72,7 +72,7 @@ pub struct Claim {
     pub has_vote: bool,
 }
 
-/// A workload's part in its cluster. Only the workloads on the replicated log have one.
+/// A workload's cluster membership. Only workloads on the replicated log implement it.
 pub trait Member {
     /// Returns the cluster's ID, if this node knows it.
     fn cluster(&self) -> Option<ClusterId>;
@@ -89,7 +89,7 @@ pub trait Member {
     /// Makes a voter start as one that has lost its memory. Called before the workload begins.
     fn lose_memory(&mut self);
 
-    /// Gives up the waiting requests, and returns each one's client and `msg_id`.
+    /// Abandons the waiting requests, and returns each one's client and `msg_id`.
     fn take_clients(&mut self) -> Vec<(String, Json<'static>)>;
 }
 
@@ -109,37 +109,37 @@ pub enum Verdict {
     Join(ClusterId),
 }
 
-/// A question or an answer of a census. Each carries its sender's [`Claim`].
+/// A census request or reply. Each carries its sender's [`Claim`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Inquiry {
     /// Asks for the receiver's claim, in the round that began at this time.
     pub asks: Option<Instant>,
-    /// Answers the receiver's round that began at this time.
+    /// Replies to the receiver's round that began at this time.
     pub answers: Option<Instant>,
 }
 
-/// Finds out what to do about nodes with another ID. It is silent while there are none.
+/// Decides what to do about nodes with another ID. It sends nothing while there are none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Census {
-    /// The index of this node.
+    /// This node's index.
     own: usize,
     voters: usize,
     conflict: Option<Conflict>,
-    /// The ID that has won against this node's own.
+    /// The foreign ID that has won, if any.
     winner: Option<ClusterId>,
     outbox: BTreeMap<usize, Inquiry>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Conflict {
-    /// The nodes whose last word was another ID.
+    /// The nodes whose last message carried another ID.
     strangers: BTreeMap<usize, ClusterId>,
-    /// The node lists that the other nodes have named.
+    /// The node lists that other nodes have reported.
     lists: BTreeSet<usize>,
     /// When this round began, and how long it lasts; `None` before the first.
     round: Option<(Instant, Duration)>,
-    /// The answers in this round. Older ones do not count, because their nodes may have moved on.
-    answers: BTreeMap<usize, Claim>,
+    /// This round's replies. Older ones do not count, because their senders may have moved on.
+    replies: BTreeMap<usize, Claim>,
     /// Whether a round has ended without a majority.
     is_stuck: bool,
 }
@@ -154,7 +154,7 @@ impl Census {
         }
     }
 
-    /// Sends a node this one's claim.
+    /// Sends this node's claim to `node`.
     pub fn tell(&mut self, node: usize) {
         self.outbox.entry(node).or_default();
     }
@@ -183,11 +183,11 @@ impl Census {
         }
         conflict.lists.extend(&claim.lists);
         if inquiry.answers.is_some() && inquiry.answers == conflict.round.map(|(start, _)| start) {
-            conflict.answers.insert(from, claim);
+            conflict.replies.insert(from, claim);
         }
     }
 
-    /// Counts the answers, and begins the next round if it is due. `own` is this node's claim.
+    /// Counts the replies, and starts the next round if it is due. `own` is this node's claim.
     pub fn end_turn(&mut self, now: Instant, own: &Claim) {
         let Some(conflict) = &mut self.conflict else {
             return;
@@ -207,7 +207,7 @@ impl Census {
                 LONGEST_ROUND.min(length * 2)
             }
             Some(_) => {
-                conflict.is_stuck |= asked.all(|node| conflict.answers.contains_key(&node));
+                conflict.is_stuck |= asked.all(|node| conflict.replies.contains_key(&node));
                 return;
             }
         };
@@ -215,7 +215,7 @@ impl Census {
             self.outbox.entry(node).or_default().asks = Some(now);
         }
         conflict.round = Some((now, length));
-        conflict.answers.clear();
+        conflict.replies.clear();
     }
 
     /// Whether a census is running.
@@ -247,15 +247,19 @@ impl Census {
 }
 
 impl Conflict {
-    /// Finds the ID that a majority holds by every node list.
+    /// Finds the ID that has a majority under every node list.
     fn find_winner(&self, index: usize, own: &Claim) -> Option<ClusterId> {
-        let answers = self.answers.iter().map(|(node, claim)| (*node, claim));
-        let votes = answers
+        let votes = self
+            .replies
+            .iter()
+            .map(|(node, claim)| (*node, claim))
             .chain([(index, own)])
             .filter(|(_, claim)| claim.has_vote);
         let has_majority = |id: ClusterId, voters: usize| {
-            let holders = votes.clone().filter(|(_, claim)| claim.id == id);
-            let holders = holders.map(|(node, _)| node).filter(|node| *node < voters);
+            let holders = votes
+                .clone()
+                .filter(|(node, claim)| claim.id == id && *node < voters)
+                .map(|(node, _)| node);
             is_majority(voters, holders)
         };
         votes.clone().map(|(_, claim)| claim.id).find(|id| {
@@ -271,14 +275,14 @@ impl Conflict {
 pub enum ClusterError {
     /// The node has stopped serving.
     Conflict {
-        /// The ID of its own cluster.
+        /// Its own cluster's ID.
         own: ClusterId,
         /// The name of a node in another cluster.
         peer: String,
         /// That cluster's ID.
         other: ClusterId,
     },
-    /// The node has left its cluster for that of the majority.
+    /// The node has left its cluster and joined the majority's.
     SetAside {
         /// The ID of the cluster that it has left.
         old: ClusterId,

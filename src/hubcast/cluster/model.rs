@@ -1,5 +1,5 @@
-//! Every order in which the messages of a census can arrive or be dropped, for every way of handing
-//! out two IDs and their node lists.
+//! Explores every delivery order and drop pattern of a census, for every assignment of two IDs and
+//! their node lists.
 
 use std::fmt;
 
@@ -9,19 +9,19 @@ use crate::test_size::full_or_reduced;
 
 const IDS: [ClusterId; 2] = [ClusterId(1), ClusterId(2)];
 
-/// The most messages in transit. Steps that would send more are left out.
+/// Steps that would put more messages in flight are skipped.
 const MAX_IN_TRANSIT: usize = 3;
 
-/// The claims with which the voters start.
+/// The voters' initial claims.
 #[derive(Debug)]
 struct Situation(Vec<Claim>);
 
 #[derive(Clone, Debug, Hash)]
 struct State {
     nodes: Vec<(Claim, Census)>,
-    /// The sender, the receiver and the content of each message in transit.
+    /// Each message's sender, receiver and content.
     in_transit: Vec<(usize, usize, Inquiry, Claim)>,
-    /// How many more rounds may end before their answers have arrived.
+    /// How many more rounds may time out before their replies arrive.
     timeouts: u8,
     /// How many more times a node may hear from another cluster.
     contacts: u8,
@@ -38,8 +38,9 @@ enum Step {
 
 impl fmt::Display for State {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut nodes = self.nodes.iter();
-        nodes.try_for_each(|(claim, census)| writeln!(f, "    {} {:?}", claim.id, census.verdict()))
+        self.nodes
+            .iter()
+            .try_for_each(|(claim, census)| writeln!(f, "    {} {:?}", claim.id, census.verdict()))
     }
 }
 
@@ -49,8 +50,11 @@ impl Situation {
         let mut lists = self.0.iter().flat_map(|claim| &claim.lists);
         lists.all(|&voters| {
             let extra = usize::from(voters.is_multiple_of(2));
-            let votes = self.0.iter().take(voters).enumerate();
-            let votes = votes
+            let votes = self
+                .0
+                .iter()
+                .take(voters)
+                .enumerate()
                 .filter(|(_, claim)| claim.id == id && claim.has_vote)
                 .map(|(node, _)| if node == 0 { 1 + extra } else { 1 });
             2 * votes.sum::<usize>() > voters + extra
@@ -106,20 +110,17 @@ impl Situation {
 }
 
 impl State {
-    /// The contacts between nodes of different clusters.
+    /// The possible contacts between nodes in different clusters.
     fn contacts(&self) -> impl Iterator<Item = Step> {
-        let nodes = 0..self.nodes.len();
-        let pairs = nodes
-            .clone()
-            .flat_map(move |a| nodes.clone().map(move |b| (a, b)));
-        pairs
+        let nodes = self.nodes.len();
+        (0..nodes)
+            .flat_map(move |a| (0..nodes).map(move |b| (a, b)))
             .filter(|&(a, b)| self.nodes[a].0.id != self.nodes[b].0.id)
             .map(|(a, b)| Step::Contact(a, b))
     }
 
     fn timeouts(&self) -> impl Iterator<Item = Step> {
-        let nodes = 0..self.nodes.len();
-        nodes
+        (0..self.nodes.len())
             .filter(|&node| self.nodes[node].1.poll_timeout().is_some())
             .map(Step::Timeout)
     }
@@ -132,8 +133,11 @@ impl Model for Situation {
     const MAX_ROUNDS: usize = 4;
 
     fn fingerprint(&self, state: &State) -> u128 {
-        let messages = state.in_transit.iter().map(fingerprint);
-        let messages = messages.fold(0, u128::wrapping_add);
+        let messages = state
+            .in_transit
+            .iter()
+            .map(fingerprint)
+            .fold(0, u128::wrapping_add);
         fingerprint(&(&state.nodes, state.timeouts, state.contacts, messages))
     }
 
@@ -177,8 +181,8 @@ impl Model for Situation {
     }
 }
 
-/// Checks three voters. `owners` has the cluster of each, `lists` the earlier node list of each
-/// cluster, and `forgetful` the voter that has lost its memory.
+/// Checks three voters. `owners` gives each one's cluster, `lists` each cluster's earlier node
+/// list, and `forgetful` the voter that has lost its memory.
 fn check(owners: [usize; 3], lists: [usize; 2], forgetful: Option<usize>, timeouts: u8) {
     let claim = |(node, owner): (usize, usize)| Claim {
         id: IDS[owner],
@@ -197,7 +201,7 @@ fn check(owners: [usize; 3], lists: [usize; 2], forgetful: Option<usize>, timeou
 }
 
 #[test]
-fn only_a_majority_by_every_list_makes_a_node_leave_its_cluster() {
+fn leaving_a_cluster_takes_a_majority_under_every_list() {
     check([0, 0, 1], [3, 3], None, 0);
     check([0, 0, 1], [3, 3], Some(1), 0);
     check([0, 1, 1], [1, 3], None, 0);
@@ -216,13 +220,13 @@ fn every_census_of_three_voters_is_safe_and_ends() {
 }
 
 #[test]
-fn answer_from_an_earlier_round_does_not_count() {
+fn reply_from_an_earlier_round_does_not_count() {
     let claim = |id| Claim {
         id,
         lists: BTreeSet::from([3]),
         has_vote: true,
     };
-    let answer = |round| Inquiry {
+    let reply = |round| Inquiry {
         asks: None,
         answers: Some(round),
     };
@@ -230,14 +234,14 @@ fn answer_from_an_earlier_round_does_not_count() {
     let mut census = Census::new(0, 3);
     census.handle_stranger(2, IDS[1]);
     census.end_turn(Instant::ZERO, &own);
-    census.handle_inquiry(own.id, 2, answer(Instant::ZERO), claim(IDS[1]));
+    census.handle_inquiry(own.id, 2, reply(Instant::ZERO), claim(IDS[1]));
     census.end_turn(second_round, &own);
-    // Node 2 may have joined this cluster since it answered.
-    census.handle_inquiry(own.id, 2, answer(Instant::ZERO), claim(IDS[1]));
-    census.handle_inquiry(own.id, 1, answer(second_round), claim(IDS[1]));
+    // Node 2 may have joined this cluster since it replied.
+    census.handle_inquiry(own.id, 2, reply(Instant::ZERO), claim(IDS[1]));
+    census.handle_inquiry(own.id, 1, reply(second_round), claim(IDS[1]));
     census.end_turn(second_round, &own);
     assert!(matches!(census.verdict(), Verdict::Stop { .. }));
-    census.handle_inquiry(own.id, 2, answer(second_round), claim(IDS[1]));
+    census.handle_inquiry(own.id, 2, reply(second_round), claim(IDS[1]));
     census.end_turn(second_round, &own);
     assert_eq!(census.verdict(), Verdict::Join(IDS[1]));
 }

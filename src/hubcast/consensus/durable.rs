@@ -1,24 +1,21 @@
-//! The state of a voter that survives a restart, and the records from which it is restored.
+//! The state that survives a restart, and the records that restore it.
 
 use super::log::{Entry, Log, LogPart, Snapshot};
 use super::{Configuration, MAX_VOTERS};
 
-/// What a voter must have on disk before a message leaves it.
+/// What a voter must have on disk before it sends a message.
 ///
-/// Only records change this state. So the same records, applied in the same order, lead to the
-/// same state again.
+/// Only records change this state, so replaying them in order reproduces it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Durable<C, S> {
-    /// The newest known incarnation of each voter. That of the voter itself names the memory that
-    /// this state is.
+    /// Each voter's newest known incarnation, including this voter's own.
     pub incarnations: Vec<u64>,
-    /// The newest term in which this voter has taken part.
+    /// The newest term that this voter has entered.
     ///
-    /// It is on disk before the vote leaves. Otherwise the voter could help an older leader after
-    /// a restart, and the new leader would not have those entries.
+    /// It reaches the disk before the vote is sent. Otherwise the voter could acknowledge an older
+    /// leader's entries after a restart, and the new leader would lack them.
     pub term: u64,
-    /// The term whose leader has sent this log. `None` if the voter has lost its memory, and no
-    /// leader has sent a log since.
+    /// The term whose leader sent this log; `None` from a memory loss until a leader sends one.
     pub log_term: Option<u64>,
     /// The log.
     pub log: Log<C, S>,
@@ -26,29 +23,29 @@ pub struct Durable<C, S> {
     pub commit: u64,
     /// The admitted incarnation of each voter, according to the committed entries.
     pub admitted: Vec<u64>,
-    /// The configuration of the log.
+    /// The log's configuration.
     pub configuration: Configuration,
 }
 
-/// One change of the [`Durable`] state.
+/// A change to the [`Durable`] state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Record<C, S> {
     /// A voter has a new incarnation.
     Incarnation {
-        /// The index of the voter.
+        /// The voter's index.
         voter: usize,
         /// Its incarnation.
         incarnation: u64,
     },
     /// This voter has lost its memory, and has no log until a leader sends one.
     MemoryLoss,
-    /// The voter takes part in this term, and no longer in older ones.
+    /// The voter enters this term and abandons all older ones.
     Term(u64),
-    /// The log of a term replaces the voter's log from the start of the part on.
+    /// A term's log replaces the voter's, from the start of `part` on.
     Log {
         /// The term whose leader has this log.
         term: u64,
-        /// The end of the log, or a snapshot with what follows it.
+        /// A suffix of the log, possibly with a snapshot.
         part: LogPart<C, S>,
     },
     /// New entries at the end of the log.
@@ -59,13 +56,12 @@ pub enum Record<C, S> {
     Compaction {
         /// The number of entries that the snapshot replaces.
         index: u64,
-        /// The state of the state machine after these entries.
+        /// The state after those entries.
         state: S,
     },
 }
 
 impl<C: Clone, S: Clone> Durable<C, S> {
-    /// The state before the first record, in a cluster of `voters` voters.
     pub(super) fn new(voters: usize) -> Durable<C, S> {
         Durable {
             incarnations: vec![0; voters],
@@ -78,7 +74,7 @@ impl<C: Clone, S: Clone> Durable<C, S> {
         }
     }
 
-    /// The state before the first record of a journal, which may name another number of voters.
+    /// The state before replaying a journal, which may have a different number of voters.
     pub(super) fn before_restart() -> Durable<C, S> {
         Durable {
             configuration: Configuration::new(0),
@@ -86,7 +82,7 @@ impl<C: Clone, S: Clone> Durable<C, S> {
         }
     }
 
-    /// Changes the number of voters to the present one. The configuration of the log stays.
+    /// Resizes the state for the current voters, but keeps the log's configuration.
     pub(super) fn set_voters(&mut self, voters: usize) {
         self.incarnations.resize(voters, 0);
         self.admitted.resize(voters, 0);
@@ -96,13 +92,12 @@ impl<C: Clone, S: Clone> Durable<C, S> {
         }
     }
 
-    /// Whether the present incarnation of a voter counts: it has its memory since the first start
-    /// of the cluster, or the entry that admits it is committed.
+    /// Whether a voter's current incarnation counts: either it has never lost its memory, or its
+    /// admission is committed.
     pub(super) fn is_admitted(&self, voter: usize) -> bool {
         self.admitted[voter] == self.incarnations[voter]
     }
 
-    /// Changes the state.
     pub(super) fn apply(&mut self, record: Record<C, S>) {
         match record {
             Record::Incarnation { voter, incarnation } => self.incarnations[voter] = incarnation,
@@ -154,12 +149,15 @@ impl<C: Clone, S: Clone> Durable<C, S> {
         }
     }
 
-    /// The records that lead to this state from the beginning. They leave out the entries that
-    /// the snapshot replaces.
+    /// The records that rebuild this state from scratch, omitting the entries that the snapshot
+    /// covers.
     pub fn records(&self) -> Vec<Record<C, S>> {
-        let incarnations = self.incarnations.iter().copied().enumerate();
-        let restarted = incarnations.filter(|(_, incarnation)| *incarnation > 0);
-        let mut records: Vec<_> = restarted
+        let mut records: Vec<_> = self
+            .incarnations
+            .iter()
+            .copied()
+            .enumerate()
+            .filter(|(_, incarnation)| *incarnation > 0)
             .map(|(voter, incarnation)| Record::Incarnation { voter, incarnation })
             .collect();
         records.push(match self.log_term {
@@ -167,9 +165,8 @@ impl<C: Clone, S: Clone> Durable<C, S> {
             Some(term) => {
                 let snapshot = self.log.snapshot();
                 let start = snapshot.map_or(0, |snapshot| snapshot.index);
-                let snapshot = snapshot.cloned();
                 let part = LogPart {
-                    snapshot,
+                    snapshot: snapshot.cloned(),
                     configuration: Some(self.configuration.clone()),
                     ..self.log.part(start)
                 };
@@ -181,8 +178,7 @@ impl<C: Clone, S: Clone> Durable<C, S> {
     }
 }
 
-/// Updates the admitted incarnations with those of some entries. A voter that is no longer in the
-/// list of nodes has none.
+/// Applies the admissions in `entries`, skipping voters that are no longer in the node list.
 fn admit<'a, C: 'a>(admitted: &mut [u64], entries: impl Iterator<Item = &'a Entry<C>>) {
     for (voter, incarnation) in entries.filter_map(Entry::admission) {
         if let Some(admitted) = admitted.get_mut(voter) {

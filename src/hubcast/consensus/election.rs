@@ -1,4 +1,4 @@
-//! The begin of a term: the leader collects votes, and takes over the newest log.
+//! Leader election: the candidate collects votes and adopts the newest log.
 
 use std::fmt::Debug;
 
@@ -9,10 +9,9 @@ use super::peer::Vote;
 use super::{Replica, Tally};
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Takes part in a new term, and asks its leader for the log. The leader asks all voters for
-    /// their votes.
+    /// Enters a new term, asking its leader for the log or, as the candidate, everyone for votes.
     ///
-    /// After a restart it may be a later term than `term`, which this voter may have forgotten.
+    /// After a restart this may skip past `term`, which the voter may have seen and forgotten.
     pub(super) fn begin_term(&mut self, term: u64) {
         if self.may_follow_any_term && self.leader_of(term) != self.own {
             return self.enter_term(term);
@@ -20,7 +19,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.enter_term(term.max(self.min_term));
     }
 
-    /// Takes part in exactly this term.
+    /// Enters exactly this term.
     pub(super) fn enter_term(&mut self, term: u64) {
         self.record(Record::Term(term));
         let (own, leader) = (self.own, self.leader());
@@ -32,10 +31,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.is_patient = true;
     }
 
-    /// Handles the question of the leader of this term, which has committed `commit` entries.
+    /// Handles a vote request from a candidate whose commit index is `commit`.
     ///
-    /// The vote carries the log from there on, or from this voter's own commit index if that is
-    /// lower. Below both, the two logs should be equal, and one more entry lets the leader check.
+    /// The vote carries the log from the lower of the two commit indices. The logs should agree
+    /// below that, and one extra entry lets the candidate check.
     pub(super) fn handle_vote_request(&mut self, commit: u64) {
         if !self.has_joined() {
             let start = commit.min(self.durable.commit);
@@ -45,50 +44,53 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.peers[leader].is_due = true;
     }
 
-    /// Handles a vote for this replica in the present term.
     pub(super) fn handle_vote(&mut self, from: usize, vote: Vote<C, S>) {
         if self.is_leading() {
-            // The vote comes late, so its voter needs the log.
-            self.send_again(from);
+            // The vote is late, so its sender needs the log.
+            self.retransmit(from);
         } else if vote.log.snapshot.is_some() || vote.log.start <= self.durable.commit {
             self.peers[from].vote = Some(vote);
         }
     }
 
-    /// The votes for this replica in the present term.
     pub(super) fn count_votes(&self) -> Tally {
-        let votes = self.peers.iter().enumerate();
-        let votes = votes.filter_map(|(voter, peer)| Some((voter, peer.vote.as_ref()?)));
-        let votes = votes.map(|(voter, vote)| (voter, vote.is_admitted));
+        let votes = self
+            .peers
+            .iter()
+            .enumerate()
+            .filter_map(|(voter, peer)| Some((voter, peer.vote.as_ref()?.is_admitted)));
         let own = (self.own, self.durable.is_admitted(self.own));
-        count_jointly(&self.configurations_of_votes(), votes.chain([own]))
+        count_jointly(&self.electing_configurations(), votes.chain([own]))
     }
 
-    /// Becomes the leader of the present term if there are enough votes.
+    /// Becomes the current term's leader if there are enough votes.
     pub(super) fn try_to_lead(&mut self) {
         let tally = self.count_votes();
-        // A voter that has lost its memory may have led this very term. Then its old entries are
-        // still in transit, and a second log of the same term would contradict them. If all
-        // voters vote, none of them has an entry of this term.
+        // A voter that has lost its memory may have led this very term. Its old entries could still
+        // be in flight, and would conflict with a second log for the term. If everyone votes,
+        // nobody has an entry from it.
         let is_term_empty = self.durable.is_admitted(self.own) || tally.is_complete();
         if !tally.is_majority() && !tally.is_complete() || !is_term_empty {
             return;
         }
-        let mut former = self.configurations_of_votes();
+        let mut former = self.electing_configurations();
         former.pop();
         let own = Vote {
             log_term: self.durable.log_term,
             log: LogPart::empty(self.durable.log.end()),
             is_admitted: true,
         };
-        // A log without the committed entries comes from a voter that has lost its memory and does not
-        // know it. Committed entries never change, so such a log cannot win.
+        // A log that lacks committed entries comes from a voter that has unknowingly lost its
+        // memory. Committed entries never change, so it cannot win.
         let commit = self.durable.commit;
         let has_voted: Vec<bool> = self.peers.iter().map(|peer| peer.vote.is_some()).collect();
-        let votes = self.peers.iter_mut().filter_map(|peer| peer.vote.take());
-        let votes = votes.filter(|vote| vote.log.end() >= commit);
-        // The newest log has all committed entries, and wins as a whole: first the highest term
-        // counts, and then the length. A long log of an old term may lack committed entries.
+        let votes = self
+            .peers
+            .iter_mut()
+            .filter_map(|peer| peer.vote.take())
+            .filter(|vote| vote.log.end() >= commit);
+        // The newest log has all committed entries, and is adopted whole. Term comes before length,
+        // because a long log from an old term may lack committed entries.
         let mut newest = votes
             .chain([own])
             .max_by_key(|vote| (vote.log_term, vote.log.end()))
@@ -107,7 +109,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             },
             former,
         });
-        self.take_log(self.durable.term, newest.log);
+        self.adopt_log(self.durable.term, newest.log);
         self.is_elected_by_all = tally.is_complete();
         for (voter, has_voted) in has_voted.into_iter().enumerate() {
             self.peers[voter].begin_term(voter != self.own);
@@ -119,21 +121,20 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Begins the next term that this voter leads. Returns false, and does nothing, if the voter
-    /// could not be elected because it has lost its memory.
+    /// Starts the next term that this voter leads. Returns false, and does nothing, if it is
+    /// ineligible because it has lost its memory.
     pub(crate) fn stand_for_election(&mut self) -> bool {
         let is_admitted = self.durable.is_admitted(self.own);
         if is_admitted {
-            let mut terms = self.durable.term + 1..;
-            let term = terms.find(|term| self.leader_of(*term) == self.own);
+            let term = (self.durable.term + 1..).find(|term| self.leader_of(*term) == self.own);
             self.begin_term(term.expect("the voters lead in turn"));
         }
         is_admitted
     }
 
-    /// Gives the lead back to the first voter, once all voters have everything.
+    /// Returns leadership to the first voter once everyone has caught up.
     ///
-    /// The first of an even number of voters has two votes, and can do more as a leader.
+    /// With an even number of voters, the first has two votes, so it makes the best leader.
     pub(super) fn return_lead(&mut self) {
         let is_idle = self.is_leading() && self.awaited().is_none();
         if is_idle {
@@ -141,7 +142,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Gives the lead back to the first voter, if that has acknowledged the log up to `end`.
+    /// Returns leadership to the first voter if it has acknowledged the log up to `end`.
     pub(crate) fn hand_back_lead(&mut self, end: u64) {
         let is_ready = self.durable.is_admitted(0) && self.peers[0].acked >= Some(end);
         if self.is_leading() && self.own > 0 && is_ready {

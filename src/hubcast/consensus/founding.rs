@@ -40,9 +40,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let (term, has_joined) = (self.durable.term, self.has_joined());
             let part = LogPart::empty(self.durable.commit);
             self.record(Record::Log { term: 0, part });
-            // The voter keeps its promise to older terms, and never again writes in the dead one.
+            // The voter still rejects older terms, and never writes in the dead one again.
             self.begin_term(term + u64::from(has_joined));
-            self.propose_again();
+            self.mark_unsent();
         }
         let has_history = match founding {
             Founding::Never => true,
@@ -69,7 +69,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Whether these entries propose another ID than the committed one.
+    /// Whether these entries propose an ID other than the committed one.
     pub(super) fn is_dead<'a>(&self, entries: impl Iterator<Item = &'a Entry<C>>) -> bool
     where
         C: 'a,

@@ -1,41 +1,41 @@
-//! The log of one voter: a snapshot, and the entries from some index on.
+//! A voter's log: a snapshot and the most recent entries.
 
 use std::collections::VecDeque;
 
 use super::Configuration;
 
-/// The index that stands for the cluster itself in an admission. No voter has it.
+/// The voter index that stands for the whole cluster in an admission.
 const CLUSTER: usize = usize::MAX;
 
-/// One entry of the log.
+/// A log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Entry<C> {
     /// A command for the state machine.
     Command(C),
-    /// A voter that has lost its memory counts again. The entry is committed without its help.
+    /// Readmits a voter that has lost its memory. The entry commits without that voter's help.
     ///
     /// With `usize::MAX` as the index, it is the [founding entry](super#founding), which admits an
     /// incarnation of the whole cluster: its ID.
     Admission {
-        /// The index of the voter.
+        /// The voter's index.
         voter: usize,
         /// The incarnation that is admitted.
         incarnation: u64,
     },
 }
 
-/// The state after the entries below an index. It replaces them.
+/// The state that replaces all entries below an index.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Snapshot<S> {
     /// The number of entries that the snapshot replaces.
     pub index: u64,
-    /// The admitted incarnation of each voter.
+    /// Each voter's admitted incarnation.
     pub admitted: Vec<u64>,
-    /// The state of the caller's state machine.
+    /// The caller's state.
     pub state: S,
 }
 
-/// The end of a log, as messages and records carry it.
+/// A suffix of a log, as carried by messages and records.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct LogPart<C, S> {
     /// The snapshot, if the receiver may lack entries that the sender has dropped. Its index is
@@ -45,13 +45,12 @@ pub struct LogPart<C, S> {
     pub start: u64,
     /// The entries from `start` to the end of the log.
     pub entries: Vec<Entry<C>>,
-    /// The configuration of the log. `None` if it has the present voters and needs no others, and
-    /// in old journals.
+    /// The log's configuration; `None` if it depends only on the current voters, and in old
+    /// journals.
     pub configuration: Option<Configuration>,
 }
 
 impl<C, S> LogPart<C, S> {
-    /// A part without entries, at some index.
     pub(super) fn empty(start: u64) -> LogPart<C, S> {
         LogPart {
             snapshot: None,
@@ -66,20 +65,19 @@ impl<C, S> LogPart<C, S> {
         self.start + self.entries.len() as u64
     }
 
-    /// The number of voters that the part names. `None` if it names none, as in old journals.
+    /// The number of voters recorded in this part, if any. Old journals omit it.
     pub fn voters(&self) -> Option<usize> {
-        let configuration = self.configuration.as_ref();
-        let snapshot = self.snapshot.as_ref();
-        configuration
+        self.configuration
+            .as_ref()
             .map(|configuration| configuration.voters)
-            .or_else(|| snapshot.map(|snapshot| snapshot.admitted.len()))
+            .or_else(|| Some(self.snapshot.as_ref()?.admitted.len()))
     }
 
     /// The voters and incarnations that the part admits.
     pub(super) fn admissions(&self) -> Vec<(usize, u64)> {
-        let snapshot = self.snapshot.iter();
-        let earlier = snapshot.flat_map(|snapshot| snapshot.admitted.iter().copied().enumerate());
-        earlier
+        self.snapshot
+            .iter()
+            .flat_map(|snapshot| snapshot.admitted.iter().copied().enumerate())
             .chain(self.entries.iter().filter_map(Entry::admission))
             .collect()
     }
@@ -114,7 +112,7 @@ impl<C> Entry<C> {
     }
 }
 
-/// The log of one voter.
+/// A voter's log.
 ///
 /// ```text
 ///        first        snapshot.index       commit          end
@@ -125,13 +123,12 @@ impl<C> Entry<C> {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Log<C, S> {
     snapshot: Option<Snapshot<S>>,
-    /// The index of the first entry that is kept.
+    /// The index of the first retained entry.
     first: u64,
     entries: VecDeque<Entry<C>>,
 }
 
 impl<C: Clone, S: Clone> Log<C, S> {
-    /// Creates an empty log.
     pub(super) fn new() -> Log<C, S> {
         Log {
             snapshot: None,
@@ -145,25 +142,25 @@ impl<C: Clone, S: Clone> Log<C, S> {
         self.snapshot.as_ref()
     }
 
-    /// The index of the first entry that is kept.
+    /// The index of the first retained entry.
     pub fn first(&self) -> u64 {
         self.first
     }
 
-    /// One past the index of the last entry: the number of entries that there have ever been.
+    /// One past the last index, which is also the number of entries including compacted ones.
     pub fn end(&self) -> u64 {
         self.first + self.entries.len() as u64
     }
 
-    /// The kept entries from `start` up to `end`, which is at most the end of the log.
+    /// The retained entries in `start..end`. `end` must not exceed the end of the log.
     pub fn range(&self, start: u64, end: u64) -> impl Iterator<Item = &Entry<C>> {
         let start = start.max(self.first).min(end);
         let offset = |index: u64| index.saturating_sub(self.first) as usize;
         self.entries.range(offset(start)..offset(end))
     }
 
-    /// Everything from `start` on. If some of these entries were dropped, this is the snapshot
-    /// with what follows it.
+    /// Everything from `start` on, or the snapshot and all later entries if some have been
+    /// compacted.
     pub(super) fn part(&self, start: u64) -> LogPart<C, S> {
         let snapshot = self.snapshot.as_ref().filter(|_| start < self.first);
         let start = snapshot.map_or(start, |snapshot| snapshot.index);
@@ -182,7 +179,6 @@ impl<C: Clone, S: Clone> Log<C, S> {
         }
     }
 
-    /// Appends entries.
     pub(super) fn append(&mut self, entries: Vec<Entry<C>>) {
         self.entries.extend(entries);
     }
@@ -198,14 +194,14 @@ impl<C: Clone, S: Clone> Log<C, S> {
         let dropped = self.first.saturating_sub(part.start);
         let kept = part.start.saturating_sub(self.first);
         self.entries.truncate(kept as usize);
-        let entries = part.entries.into_iter();
-        self.entries.extend(entries.skip(dropped as usize));
+        self.entries
+            .extend(part.entries.into_iter().skip(dropped as usize));
     }
 
-    /// Takes over a new snapshot, and drops the entries below the snapshot before it.
+    /// Stores a new snapshot, and drops the entries below the previous one.
     ///
-    /// The entries between the two are kept, because a voter that is a little behind needs only
-    /// them. They are also needed to recognise a command that arrives again.
+    /// The entries in between are kept for voters that are slightly behind, and to detect duplicate
+    /// commands.
     pub(super) fn compact(&mut self, snapshot: Snapshot<S>) {
         let before = self.snapshot.replace(snapshot);
         let first = before.map_or(0, |before| before.index);

@@ -1,23 +1,23 @@
-//! The memory of a restarted voter: whether its journal has all that it once had.
+//! The recovery check: whether a restarted voter's journal is complete.
 //!
-//! A journal can be an older copy, which somebody has restored. Then the voter has acknowledged
-//! entries that it no longer stores, and has voted in terms that it no longer knows. If it voted
-//! again, two majorities might have only this voter in common, and a committed entry would be lost.
+//! The journal may have been restored from an old backup. The voter would then have acknowledged
+//! entries that it no longer stores, and voted in terms that it has forgotten. If it voted again,
+//! two majorities might overlap in this voter alone, and a committed entry would be lost.
 //!
-//! The voter itself cannot find out. But the others can: a leader has the acks of each voter, and
-//! the entries of a leader are in the logs of its voters. So a restarted voter describes its log
-//! ([`Replica::memory`]), and each other voter compares that with what it has seen
-//! ([`Replica::has_more_than`]). Without a majority of answers, the voter does not vote.
+//! The voter cannot detect this, but the others can: a leader has seen its followers' acks, and
+//! they hold its entries. So a restarted voter describes its log ([`Replica::memory`]), and the
+//! others compare that with what they have seen ([`Replica::has_more_than`]). It does not vote
+//! until a majority has replied.
 
 use std::fmt::Debug;
 
 use super::configuration::term_at;
 use super::{Entry, Replica};
 
-/// What a restarted voter tells about its log.
+/// A restarted voter's summary of its log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Memory {
-    /// The term whose leader has sent the log.
+    /// The term whose leader sent the log.
     pub log_term: u64,
     /// One past the index of the last entry.
     pub end: u64,
@@ -29,8 +29,8 @@ pub struct Memory {
 }
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Describes the log of this voter. `None` after a loss of memory: then the voter does not count
-    /// until it is admitted, and has nothing to prove.
+    /// Summarises this voter's log. Returns `None` after memory loss, when there is nothing to
+    /// check because the voter does not count until it is admitted.
     pub fn memory(&self, checksum: impl Fn(&Entry<C>) -> u64) -> Option<Memory> {
         let durable = &self.durable;
         Some(Memory {
@@ -41,7 +41,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         })
     }
 
-    /// The entry by which a log with this commit index is [recognised](Memory::last).
+    /// The entry that [identifies](Memory::last) a log with this commit index.
     fn sample(&self, commit: u64) -> Option<&Entry<C>> {
         let (log, end) = (&self.durable.log, commit.max(1));
         let is_there = log.first() < end && end <= log.end();
@@ -67,7 +67,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             leader if leader == self.own => peer.acked,
             _ => None,
         };
-        let has_shown_more = shown
+        let has_seen_more = shown
             .is_some_and(|end| (log_term, end) > (memory.log_term, memory.end))
             || peer.commit > Some(memory.commit);
         let own = self.sample(memory.commit).map(checksum);
@@ -76,24 +76,24 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let is_replaced =
             log_term > memory.log_term && memory.commit > 0 && (end < memory.commit || differs);
         // A log from one of this leader's terms that it never wrote dates from before the cluster
-        // was wiped. A leader that has just restarted cannot judge, since it may be the stale one.
-        let can_judge = self.is_leading()
+        // was wiped. A leader that has just restarted cannot tell, since it may be the stale one.
+        let can_check = self.is_leading()
             && peer.commit.is_some()
             && self.leader_of(memory.log_term) == self.own;
         let is_foreign = (log_term, end) < (memory.log_term, memory.end)
             || log_term == memory.log_term && differs;
-        has_shown_more || is_replaced || can_judge && is_foreign
+        has_seen_more || is_replaced || can_check && is_foreign
     }
 
-    /// Takes part after a restart, once a majority has confirmed this voter's memory.
+    /// Rejoins the cluster after a restart, once a majority has verified this voter's journal.
     ///
     /// If the current term is this voter's own, it begins a new one, even if it does not remember
     /// being elected. An absent voter may hold entries from the old term, and a term must never
     /// have two logs.
     ///
-    /// That voter may also hold entries from later terms that this one has forgotten. So unless all
-    /// the others have confirmed its memory, pass an `epoch`: the start time of this
-    /// process, in microseconds. The next term is then above every term begun before it.
+    /// That voter may also hold entries from later terms that this one has forgotten. So unless
+    /// everyone has verified the journal, pass the process's start time in microseconds as `epoch`.
+    /// The next term is then above every term started before that time.
     pub fn resume(&mut self, epoch: Option<u64>) {
         let voters = self.peers.len();
         self.min_term = epoch.map_or(0, |epoch| {
@@ -105,7 +105,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.repeat_messages();
     }
 
-    /// Takes part in what seems to be a new cluster, although some voters have not said so.
+    /// Joins what seems to be a new cluster, although some voters have not replied.
     ///
     /// As after [`resume`](Replica::resume), the terms that this voter leads come from `epoch`. But
     /// it follows any other leader. Otherwise every cluster that starts in a partition would end up
@@ -115,7 +115,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.resume(Some(epoch));
     }
 
-    /// All other voters have confirmed the memory of this one, so it has forgotten no term.
+    /// Notes that every other voter has verified the journal, so no term has been forgotten.
     pub fn trust_memory(&mut self) {
         self.min_term = 0;
     }

@@ -6,16 +6,16 @@ use super::{Configuration, MAX_VOTERS};
 /// A message from one voter to another.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Message<C, S> {
-    /// The incarnation of the sender.
+    /// The sender's incarnation.
     pub incarnation: u64,
-    /// The incarnation of the receiver, as far as the sender has it.
+    /// The receiver's incarnation, as far as the sender knows.
     pub peer: u64,
-    /// The term of the sender.
+    /// The sender's term.
     pub term: u64,
-    /// The commit index of the sender. The receiver never needs to send entries below it.
+    /// The sender's commit index. It never needs the entries below that.
     pub commit: u64,
-    /// For an [`Append`](Body::Append): whether all other voters store the log up to its end. Until
-    /// then the receiver watches over the leader. `false` in all other messages.
+    /// In an [`Append`](Body::Append), whether all other voters store the whole log. Until they do,
+    /// the receiver monitors the leader. Always `false` in other messages.
     pub is_everywhere: bool,
     /// The rest of the message.
     pub body: Body<C, S>,
@@ -24,17 +24,17 @@ pub struct Message<C, S> {
 /// The kinds of messages.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Body<C, S> {
-    /// The term exists, and the receiver is asked for its part in it. The leader of the term asks
-    /// for a vote or an ack. Any other voter asks the leader for the log.
+    /// Announces the term. From its leader, this requests a vote or an ack; from any other voter,
+    /// it requests the leader's log.
     NewTerm,
     /// To the leader of a new term: the voter's log.
     Vote {
-        /// The term whose leader has sent this log. `None` after a loss of memory.
+        /// The term whose leader sent this log; `None` after memory loss.
         log_term: Option<u64>,
         /// The log, without the committed entries that the leader holds.
         log: LogPart<C, S>,
-        /// Whether the voter counts. It does not after a loss of memory, until its admission is
-        /// committed.
+        /// Whether the vote counts. After memory loss, it does not until the voter's admission
+        /// commits.
         is_admitted: bool,
     },
     /// From the leader: the entries that the voter has not acknowledged.
@@ -43,7 +43,7 @@ pub enum Body<C, S> {
     Ack {
         /// One past the index of the last entry.
         end: u64,
-        /// New commands from the clients of the voter.
+        /// New commands from the voter's clients.
         commands: Vec<C>,
     },
 }
@@ -57,7 +57,7 @@ impl<C, S> Body<C, S> {
         }
     }
 
-    /// Whether all voters that the message names exist, in a cluster of this many voters.
+    /// Whether the message is consistent with a cluster of this many voters.
     pub(super) fn is_valid(&self, voters: usize) -> bool {
         let (Body::Vote { log, .. } | Body::Append(log)) = self else {
             return true;

@@ -1,40 +1,39 @@
-//! What a replica stores about another voter. It is not on disk: the next messages bring it again.
+//! What a replica knows about another voter. It is not persisted, because later messages restore
+//! it.
 
 use super::log::LogPart;
 
-/// The latest answers of another voter, and what is to be sent to it.
+/// A voter's latest replies, and what has been sent to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Peer<C, S> {
-    /// The highest commit index that its present incarnation has shown. `None` before the first
+    /// The highest commit index reported by its current incarnation; `None` before its first
     /// message.
     pub commit: Option<u64>,
-    /// Its vote for this replica in the present term.
+    /// Its vote for this replica in the current term.
     pub vote: Option<Vote<C, S>>,
-    /// The end of the log that it has acknowledged to this leader in the present term.
+    /// How much of the log it has acknowledged to this leader in the current term.
     pub acked: Option<u64>,
-    /// The end of the log when the last entries were sent. The entries between `acked` and `sent`
-    /// are in flight.
+    /// How much of the log has been sent. The entries from `acked` to `sent` are in flight.
     pub sent: u64,
-    /// The commit index that the voter has if the last message arrives.
+    /// The commit index in the last message sent.
     pub sent_commit: u64,
-    /// Whether the voter watches over this leader, because its last message did not say that the log
-    /// is everywhere.
+    /// Whether it is monitoring this leader, because it has not been told that the log is
+    /// everywhere.
     pub is_watching: bool,
-    /// Whether the voter waits for the news of a commit, because a client of it does.
-    pub wants_news: bool,
+    /// Whether one of its clients is waiting for a commit.
+    pub awaits_commit: bool,
     /// Whether no message has arrived since the last timeout.
     pub is_silent: bool,
     /// Whether it has been silent for a whole timeout of this leader.
     pub is_away: bool,
-    /// Whether it has not acknowledged any new entry since the last timeout.
+    /// Whether it has acknowledged nothing new since the last timeout.
     pub is_stalled: bool,
-    /// Whether the voter gets a message at the end of the turn.
+    /// Whether to send it a message at the end of the turn.
     pub is_due: bool,
-    /// Whether the caller is still delivering the last message to it, and so wants no other.
+    /// Whether the caller is still delivering the last message to it, so others must wait.
     pub is_receiving: bool,
 }
 
-/// The vote of another voter.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Vote<C, S> {
     pub log_term: Option<u64>,
@@ -43,7 +42,7 @@ pub(super) struct Vote<C, S> {
 }
 
 impl<C, S> Peer<C, S> {
-    /// A voter of which this replica has no message yet.
+    /// A voter that this replica has not heard from.
     pub fn new() -> Peer<C, S> {
         Peer {
             commit: None,
@@ -52,7 +51,7 @@ impl<C, S> Peer<C, S> {
             sent: 0,
             sent_commit: 0,
             is_watching: false,
-            wants_news: false,
+            awaits_commit: false,
             is_silent: true,
             is_away: false,
             is_stalled: true,
@@ -61,7 +60,7 @@ impl<C, S> Peer<C, S> {
         }
     }
 
-    /// A voter at the first start of the cluster: its log is empty.
+    /// A voter in a new cluster, whose log is known to be empty.
     pub fn at_first_start() -> Peer<C, S> {
         Peer {
             commit: Some(0),
@@ -71,24 +70,22 @@ impl<C, S> Peer<C, S> {
         }
     }
 
-    /// Drops all answers that belong to one term. The voter gets a message in the new term if
-    /// `is_due`.
+    /// Clears the per-term state.
     pub fn begin_term(&mut self, is_due: bool) {
         self.vote = None;
         self.acked = None;
         self.is_due = is_due;
         self.is_receiving = false;
-        self.send_again();
+        self.forget_sent();
     }
 
-    /// Sends everything again that the voter has not acknowledged.
-    pub fn send_again(&mut self) {
+    /// Forgets what is in flight, so that it is retransmitted.
+    pub fn forget_sent(&mut self) {
         self.sent = 0;
         self.sent_commit = 0;
     }
 
-    /// The index from which on the voter may lack entries. `None` before
-    /// its first message.
+    /// The first index that the voter may be missing; `None` before its first message.
     pub fn start(&self) -> Option<u64> {
         self.acked.or(self.commit)
     }

@@ -1,11 +1,11 @@
-//! The voters whose votes are enough.
+//! Quorums: which sets of voters can decide.
 
 use std::fmt;
 
-/// The number of votes that a voter has.
+/// A voter's weight.
 ///
-/// If the number of voters is even, the first one has two votes. So one of two equal halves can
-/// still decide, and of two voters the first one can go on alone while the other one is away.
+/// With an even number of voters, the first has two votes. One half of an even split can then still
+/// decide, and the first of two voters can continue while the second is down.
 pub(super) fn votes_of(voter: usize, voters: usize) -> usize {
     if voter == 0 && voters.is_multiple_of(2) {
         2
@@ -14,37 +14,36 @@ pub(super) fn votes_of(voter: usize, voters: usize) -> usize {
     }
 }
 
-/// Whether these voters are a majority of all.
+/// Whether the `present` voters form a majority.
 pub fn is_majority(voters: usize, present: impl Iterator<Item = usize>) -> bool {
     Tally::new(voters, present.map(|voter| (voter, true))).is_majority()
 }
 
-/// The votes or acks that a leader has received. As text: `votes: 2 of 5, 3 needed`.
+/// The votes or acks that a leader has received. Displays as `votes: 2 of 5, 3 needed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tally {
-    /// The number of votes that count, with the leader's own.
+    /// The number of votes that count, including the leader's.
     pub received: usize,
-    /// The number of votes of all voters together.
+    /// The number of possible votes.
     pub total: usize,
     is_complete: bool,
 }
 
 impl Tally {
-    /// Counts the voters that have answered, each with whether it counts.
-    pub(super) fn new(voters: usize, answers: impl Iterator<Item = (usize, bool)>) -> Tally {
-        let (mut received, mut answered) = (0, 0);
-        for (voter, is_admitted) in answers {
-            answered += 1;
+    /// Counts the replies, each a voter and whether it is admitted.
+    pub(super) fn new(voters: usize, replies: impl Iterator<Item = (usize, bool)>) -> Tally {
+        let (mut received, mut replied) = (0, 0);
+        for (voter, is_admitted) in replies {
+            replied += 1;
             received += usize::from(is_admitted) * votes_of(voter, voters);
         }
         Tally {
             received,
             total: (0..voters).map(|voter| votes_of(voter, voters)).sum(),
-            is_complete: answered == voters,
+            is_complete: replied == voters,
         }
     }
 
-    /// Replaces the result of [`is_complete`](Tally::is_complete).
     pub(super) fn with_complete(self, is_complete: bool) -> Tally {
         Tally {
             is_complete,
@@ -52,23 +51,22 @@ impl Tally {
         }
     }
 
-    /// The number of votes that decide: more than half of them.
+    /// The number of votes needed for a majority.
     pub fn needed(&self) -> usize {
         self.total / 2 + 1
     }
 
     /// Whether these voters are a majority.
     ///
-    /// A majority has a voter in common with every other majority, and this voter stores what the
-    /// other majority has decided.
+    /// Any two majorities share a voter, which remembers what the other majority decided.
     pub fn is_majority(&self) -> bool {
         self.received >= self.needed()
     }
 
-    /// Whether all voters have answered, including those that do not count.
+    /// Whether every voter has replied, admitted or not.
     ///
-    /// If a majority has lost its memory, only all voters together are certain to hold everything
-    /// that is left.
+    /// If a majority has lost its memory, only the full set is certain to hold everything that
+    /// survives.
     pub fn is_complete(&self) -> bool {
         self.is_complete
     }

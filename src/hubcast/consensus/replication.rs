@@ -1,4 +1,4 @@
-//! The work of a term: the leader appends commands, and the voters acknowledge them.
+//! Normal operation: the leader appends commands, and the followers acknowledge them.
 
 use std::fmt::Debug;
 
@@ -9,11 +9,11 @@ use super::{Committed, Founding, Replica, Tally};
 use crate::limits::Limit;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Replaces the log by that of the leader of `term`, from the start of `part` on.
-    pub(super) fn take_log(&mut self, term: u64, mut part: LogPart<C, S>) {
+    /// Replaces the log with that of `term`'s leader, from the start of `part` on.
+    pub(super) fn adopt_log(&mut self, term: u64, mut part: LogPart<C, S>) {
         let configuration = Configuration::new(self.peers.len());
         part.configuration.get_or_insert(configuration);
-        // A snapshot of entries that are committed here brings nothing new.
+        // A snapshot of entries that are already committed here adds nothing.
         let commit = self.durable.commit;
         part.snapshot = part.snapshot.filter(|snapshot| snapshot.index > commit);
         if let Some(snapshot) = &part.snapshot {
@@ -31,13 +31,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // A vote that is still being delivered is no longer needed.
         let leader = self.leader();
         self.peers[leader].is_receiving = false;
-        // The commands of this voter may be missing in the new log.
-        self.propose_again();
+        // The new log may be missing this voter's commands.
+        self.mark_unsent();
         self.is_patient = true;
     }
 
-    /// Handles the log of the leader of `term`, which has committed `commit` entries.
-    /// `is_everywhere` says whether all others store it.
+    /// Handles entries from the leader of `term`.
     pub(super) fn handle_append(
         &mut self,
         term: u64,
@@ -46,21 +45,22 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         part: LogPart<C, S>,
     ) {
         let is_new_term = self.durable.log_term < Some(term);
-        // In a new term only committed entries are certain to be the same as the leader's. So the
-        // first message of a term replaces everything else at once. If a part of an older log
-        // remained, it would pass for a part of the new one.
-        let held = match is_new_term {
-            true => self.durable.commit,
-            false => self.durable.log.end(),
+        // In a new term, only committed entries are certain to match the leader's, so the first
+        // message replaces all the others at once. Leftovers from an older log would pass for part
+        // of the new one.
+        let held = if is_new_term {
+            self.durable.commit
+        } else {
+            self.durable.log.end()
         };
         let has_gap = part.snapshot.is_none() && part.start > held;
         if has_gap {
             return;
         }
         if is_new_term && self.is_contradicted_by(&part) {
-            // The others go on without these entries, so this voter does, too.
+            // The others have moved on without these entries, so this voter must too.
             self.lose_memory(self.incarnation_above(self.incarnation()));
-            return self.send_again(self.leader_of(term));
+            return self.retransmit(self.leader_of(term));
         }
         let has_entries = !part.entries.is_empty();
         let end = self.durable.log.end();
@@ -69,33 +69,33 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.is_watching = !(is_everywhere && (is_new_term || part.end() >= end));
         if is_new_term {
             self.begin_term_as_voter(term);
-            self.take_log(term, part);
+            self.adopt_log(term, part);
         } else if part.snapshot.is_some() && part.start > end {
-            self.take_log(term, part);
+            self.adopt_log(term, part);
         } else if part.end() > end {
             // Within a term the log only grows, so a shorter one is an older message.
             let new = part.entries.into_iter().skip((end - part.start) as usize);
             self.record(Record::Entries(new.collect()));
         }
         let commit = commit.min(self.durable.log.end());
-        let is_news = commit > self.durable.commit;
-        if is_news {
+        let is_update = commit > self.durable.commit;
+        if is_update {
             self.commit(commit);
             self.is_patient = true;
         }
-        // A leader that answers is alive, and a watch needs nothing else.
+        // A reply shows that the leader is alive, which is all that monitoring needs.
         self.is_patient |= self.is_only_watching();
-        // The mere news of a commit, or of the end of the watch, needs no ack. A message without any
-        // news is a question.
-        let is_news = is_news || was_watching && !self.is_watching;
-        if is_new_term || has_entries || !is_news {
+        // A message that only advances the commit index or ends the monitoring needs no ack. One
+        // with nothing new is a probe.
+        let is_update = is_update || was_watching && !self.is_watching;
+        if is_new_term || has_entries || !is_update {
             let leader = self.leader();
             self.peers[leader].is_due = true;
         }
     }
 
-    /// Whether the log of a later term lacks entries that are committed here. None does,
-    /// unless a majority of the voters had lost them.
+    /// Whether a later term's log lacks entries that are committed here. That happens only if a
+    /// majority lost them.
     pub(super) fn is_contradicted_by(&self, part: &LogPart<C, S>) -> bool {
         let commit = self.durable.commit;
         let log = &self.durable.log;
@@ -105,7 +105,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         part.end() < commit || own.zip(theirs).any(|(own, theirs)| own != theirs)
     }
 
-    /// Takes part in a term whose leader has already sent its log, so no vote is needed.
+    /// Joins a term whose leader has already sent its log, so no vote is needed.
     fn begin_term_as_voter(&mut self, term: u64) {
         if term > self.durable.term {
             self.enter_term(term);
@@ -113,31 +113,31 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.vote_start = None;
     }
 
-    /// Handles an ack of this leader's own term. Acks of older terms do not count: the next
-    /// leader might replace entries that only they cover.
+    /// Handles an ack from the current term. Older acks do not count, because the next leader might
+    /// replace entries that only they cover.
     pub(super) fn handle_ack(&mut self, from: usize, end: u64, commit: u64, commands: Vec<C>) {
         let peer = &mut self.peers[from];
-        let has_flight = peer.sent > end;
-        let is_repeated = commands.is_empty() && peer.acked >= Some(end);
-        if is_repeated && !has_flight && commit < self.durable.commit {
-            // The voter asks again, so the news of a commit may be lost. While entries are in
-            // flight, their ack leads to the news. An answer with these entries would elicit
-            // another such ack, and so on for as long as there are new commits.
+        let is_in_flight = peer.sent > end;
+        let is_duplicate = commands.is_empty() && peer.acked >= Some(end);
+        if is_duplicate && !is_in_flight && commit < self.durable.commit {
+            // The voter is retrying, so the commit index may have been dropped. If entries are in
+            // flight, their ack will trigger it anyway. Replying with those entries would provoke
+            // another duplicate ack, and so on for as long as commits continue.
             peer.sent_commit = commit;
-            peer.wants_news = true;
+            peer.awaits_commit = true;
         }
         peer.is_stalled &= peer.acked >= Some(end);
-        // An ack that was overtaken by a later one is lower.
+        // Acks can arrive out of order.
         peer.acked = peer.acked.max(Some(end.min(self.durable.log.end())));
-        peer.wants_news |= !commands.is_empty();
+        peer.awaits_commit |= !commands.is_empty();
         self.append_commands(commands, commit);
     }
 
     /// Appends those of a voter's commands that are not in the log yet.
     ///
-    /// The voter sent them when it had committed `commit` entries, and none of the commands was
-    /// among these. So only the entries from there on have to be searched. If some of them were
-    /// dropped, the commands are ignored. The voter repeats them with a higher commit index.
+    /// The voter's commit index was `commit` when it sent them, and it had not seen them committed,
+    /// so only later entries need searching. If some of those have been compacted, the commands are
+    /// ignored, and the voter retries with a higher commit index.
     fn append_commands(&mut self, commands: Vec<C>, commit: u64) {
         let log = &self.durable.log;
         if commit < log.first() || self.is_log_full() {
@@ -152,7 +152,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             }
         }
         if self.awaits_founding() {
-            // The commands wait with this leader's own.
+            // Queue the commands along with this leader's own.
             for entry in entries {
                 if let Entry::Command(command) = entry {
                     self.propose(command);
@@ -170,37 +170,40 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .is_reached(Limit::UncommittedEntries, uncommitted as usize)
     }
 
-    /// Appends the commands of the leader's own clients, and an admission for each voter that has
+    /// Appends the commands from this leader's clients, and an admission for each voter that has
     /// lost its memory.
     ///
-    /// So the first message of a term already has the admissions of all that have voted for it. A
-    /// voter that stores them ignores older messages of these voters.
+    /// A term's first message thus admits everyone who voted in it, and its recipients ignore older
+    /// messages from those voters.
     pub(super) fn append_own(&mut self) {
         if !self.is_log_full() && !self.awaits_founding() {
-            let pending = self.pending.iter_mut().filter(|pending| !pending.is_sent);
-            let commands = pending.map(|pending| {
-                pending.is_sent = true;
-                pending.command.clone()
-            });
-            let commands = commands.collect();
+            let commands = self
+                .pending
+                .iter_mut()
+                .filter(|pending| !pending.is_sent)
+                .map(|pending| {
+                    pending.is_sent = true;
+                    pending.command.clone()
+                })
+                .collect();
             self.append_commands(commands, self.durable.commit);
         }
         for voter in 0..self.peers.len() {
             let incarnation = self.durable.incarnations[voter];
             let admission = Entry::Admission { voter, incarnation };
             let log = &self.durable.log;
-            let mut uncommitted = log.range(self.durable.commit, log.end());
-            let is_in_log =
-                self.durable.is_admitted(voter) || uncommitted.any(|entry| *entry == admission);
-            drop(uncommitted);
+            let is_in_log = self.durable.is_admitted(voter)
+                || log
+                    .range(self.durable.commit, log.end())
+                    .any(|entry| *entry == admission);
             if !is_in_log {
                 self.record(Record::Entries(vec![admission]));
             }
         }
         let configuration = &self.durable.configuration;
         if !configuration.former.is_empty() && configuration.start == self.durable.log.end() {
-            // The former configurations are needed until an entry of this one is committed. This
-            // entry changes nothing else.
+            // The former configurations apply until an entry commits in this one, so append a
+            // no-op.
             self.record(Record::Entries(vec![Entry::Admission {
                 voter: self.own,
                 incarnation: self.incarnation(),
@@ -208,38 +211,42 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// The voters that store the log of this leader up to `end`.
+    /// Counts the voters that store this leader's log up to `end`.
     pub(super) fn count_acks(&self, end: u64) -> Tally {
-        let voters = 0..self.peers.len();
-        let voters = voters.filter(|&voter| self.acked(voter) >= Some(end));
-        let voters = voters.map(|voter| (voter, self.durable.is_admitted(voter)));
+        let voters = (0..self.peers.len())
+            .filter(|&voter| self.acked(voter) >= Some(end))
+            .map(|voter| (voter, self.durable.is_admitted(voter)));
         let configuration = &self.durable.configuration;
         let needed: Vec<usize> = configuration.needed(self.durable.commit).collect();
         count_jointly(&needed, voters)
     }
 
-    /// The end of the log that a voter stores, as far as this leader has its ack.
+    /// How much of the log a voter is known to store.
     fn acked(&self, voter: usize) -> Option<u64> {
-        match voter == self.own {
-            true => Some(self.durable.log.end()),
-            false => self.peers[voter].acked,
+        if voter == self.own {
+            Some(self.durable.log.end())
+        } else {
+            self.peers[voter].acked
         }
     }
 
-    /// Whether all others except one voter store the whole log of this leader.
+    /// Whether every voter but `except` stores this leader's whole log.
     pub(super) fn is_stored_by_others(&self, except: usize) -> bool {
         let end = self.durable.log.end();
         let mut others = (0..self.peers.len()).filter(|voter| *voter != except);
         end == 0 || others.all(|voter| self.acked(voter) >= Some(end))
     }
 
-    /// Whether another voter stores the log of this leader up to `end`, or none answers.
+    /// Whether another voter stores the log up to `end`, or all of them are unreachable.
     ///
-    /// Every majority of three or more voters has a second copy. But the first one of two voters
-    /// has a majority alone, and a committed entry would be lost with its memory.
+    /// With three or more voters, every majority includes a second copy. But the first of two
+    /// voters is a majority on its own, and losing its memory would lose a committed entry.
     fn has_second_copy(&self, end: u64) -> bool {
-        let others = self.peers.iter().enumerate();
-        let mut others = others.filter(|(voter, _)| *voter != self.own);
+        let mut others = self
+            .peers
+            .iter()
+            .enumerate()
+            .filter(|(voter, _)| *voter != self.own);
         let is_stored = others.clone().any(|(_, peer)| peer.acked >= Some(end));
         is_stored || others.all(|(_, peer)| peer.is_away)
     }
@@ -248,18 +255,22 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     pub(super) fn advance_commit(&mut self) {
         let is_enough = |end| {
             let tally = self.count_acks(end);
-            // Acks of voters that do not count are enough only if all voters have begun the term
-            // together. Otherwise one of them may have a newer log by now, from a leader that it
-            // had elected before it lost its memory.
+            // Acks from unadmitted voters suffice only if all voters started the term together.
+            // Otherwise one of them may now have a newer log, from a leader that it elected before
+            // losing its memory.
             let is_decided = tally.is_majority() || self.is_elected_by_all && tally.is_complete();
             is_decided && self.has_second_copy(end)
         };
-        let ends = (0..self.peers.len()).filter_map(|voter| self.acked(voter));
-        let ends = ends.filter(|&end| end > self.durable.commit && is_enough(end));
-        // This log has all entries that were committed in earlier terms. So what is committed at
-        // another voter is committed here, too.
-        let commits = self.peers.iter().filter_map(|peer| peer.commit);
-        let commits = commits.filter(|commit| *commit <= self.durable.log.end());
+        let ends = (0..self.peers.len())
+            .filter_map(|voter| self.acked(voter))
+            .filter(|&end| end > self.durable.commit && is_enough(end));
+        // This log has every entry committed in earlier terms, so whatever another voter has
+        // committed is committed here too.
+        let commits = self
+            .peers
+            .iter()
+            .filter_map(|peer| peer.commit)
+            .filter(|commit| *commit <= self.durable.log.end());
         let commit = ends.chain(commits).max().unwrap_or(0);
         if commit > self.durable.commit {
             self.commit(commit);

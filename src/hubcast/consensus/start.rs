@@ -1,4 +1,4 @@
-//! The start of a voter: for the first time, with its records, or after a loss of memory.
+//! Starting a voter: for the first time, from its records, or after memory loss.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -6,34 +6,31 @@ use std::fmt::Debug;
 use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
-use super::turn::Scale;
+use super::turn::Weigher;
 use super::{Committed, Configuration, Founding, MAX_VOTERS, Replica};
 use crate::limits::Limits;
 
-/// The largest step from one incarnation to the next one that does not come from the clock.
-///
-/// Unit: that of the clock, about a second in microseconds. It is a prime, so that a clock that
-/// only gives round numbers still yields every step.
+/// The largest jump to an incarnation that is not read from the clock: about a second, in
+/// microseconds. It is prime, so that even a coarse clock yields every possible jump.
 const MAX_INCARNATION_STEP: u64 = 999_983;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Creates a voter without any records. Its index is `own`, from 0 to `voters` - 1.
+    /// Creates voter number `own`, counted from 0, with no records.
     ///
-    /// `incarnation` names the memory of the voter. It is 0 at the first start of the cluster.
-    /// After a loss of memory it is above 0, and was never used before. Then the voter does not count
-    /// until the others have admitted it. If they know a higher one, the voter learns it from their
-    /// messages, and takes one above it. The replica cannot distinguish the two cases, so the
-    /// caller must: a voter that starts with 0 by mistake may cause the loss of committed commands.
+    /// `incarnation` is 0 when the cluster first starts. After memory loss it must be nonzero and
+    /// never used before, and the voter does not count until the others admit it. If they know a
+    /// higher incarnation, the voter jumps past it. Only the caller can tell the two cases apart,
+    /// and wrongly passing 0 can lose committed commands.
     ///
     /// # Panics
     ///
-    /// If there are more than [`MAX_VOTERS`] voters, or `own` is none of them.
+    /// If `voters` exceeds [`MAX_VOTERS`], or `own` is not below `voters`.
     pub fn new(voters: usize, own: usize, incarnation: u64) -> Replica<C, S> {
         let mut replica = Replica::with_peers(voters, own, Peer::at_first_start);
         if incarnation > 0 {
             replica.lose_memory(incarnation);
         } else {
-            // The empty log names the number of voters. After a restart it may be another one.
+            // The empty log records the number of voters, which may differ after a restart.
             replica.record(Record::Log {
                 term: 0,
                 part: LogPart {
@@ -49,12 +46,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ///
     /// `known + 1` will not do: an earlier process may have taken it in response to the same
     /// message, and the others would credit this one with that process's acks and commit index. So
-    /// the step depends on the present incarnation, which stems from this process's own start time.
+    /// the step depends on the current incarnation, which comes from this process's own start time.
     pub(super) fn incarnation_above(&self, known: u64) -> u64 {
         known + 1 + self.incarnation() % MAX_INCARNATION_STEP
     }
 
-    /// Begins an incarnation without a log. The commands of this voter's clients remain.
+    /// Starts a new incarnation with no log, but keeps the pending commands.
     pub(super) fn lose_memory(&mut self, incarnation: u64) {
         let voter = self.own;
         self.record(Record::Incarnation { voter, incarnation });
@@ -63,20 +60,20 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.is_patient = true;
         self.is_elected_by_all = false;
         self.vote_start = None;
-        // The caller gets all commands again.
+        // The caller will receive every command again.
         self.committed.clear();
-        self.propose_again();
+        self.mark_unsent();
     }
 
-    /// Creates a voter whose state at the first start of the cluster is not empty. It has applied
-    /// `index` entries, at least 1, which led to `state`.
+    /// Creates a voter for a new cluster whose initial `state` is the result of `index` entries (at
+    /// least 1).
     ///
-    /// All voters need the same state. A voter without it starts as after a loss of memory, with
-    /// an incarnation above 0.
+    /// All voters need the same state. One that lacks it must start as after memory loss, with a
+    /// nonzero incarnation.
     ///
     /// # Panics
     ///
-    /// As [`new`](Replica::new).
+    /// Like [`new`](Replica::new).
     pub fn with_state(voters: usize, own: usize, index: u64, state: S) -> Replica<C, S> {
         let mut replica = Replica::with_peers(voters, own, Peer::new);
         let snapshot = Snapshot {
@@ -93,17 +90,17 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         replica
     }
 
-    /// Creates a voter after a restart, from all records that were stored, in order.
+    /// Restores a voter from all its stored records, in order.
     ///
-    /// [`poll_committed`](Replica::poll_committed) returns the last snapshot and all commands
-    /// after it again. If no record was stored, use [`new`](Replica::new).
+    /// [`poll_committed`](Replica::poll_committed) replays the last snapshot and the commands after
+    /// it. If there are no records, use [`new`](Replica::new).
     ///
-    /// The records may come from a cluster of more or fewer voters, whose indices have not changed.
-    /// See [changes of the configuration](super#another-number-of-voters).
+    /// The records may come from a larger or smaller cluster, provided that indices are unchanged.
+    /// See [reconfiguration](super#changing-the-number-of-voters).
     ///
     /// # Panics
     ///
-    /// As [`new`](Replica::new).
+    /// Like [`new`](Replica::new).
     pub fn restore(
         voters: usize,
         own: usize,
@@ -146,7 +143,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         Replica {
             own,
             limits: Limits::default(),
-            scale: Scale(|_| 0),
+            weigher: Weigher(|_| 0),
             durable: Durable::new(voters),
             founding: Founding::Never,
             peers: (0..voters).map(|_| peer()).collect(),

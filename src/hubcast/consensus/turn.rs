@@ -1,4 +1,4 @@
-//! A turn: messages arrive, and at its end each voter gets at most one message.
+//! A turn: messages arrive, and when it ends each voter is sent at most one.
 
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
@@ -11,35 +11,35 @@ use super::message::{Body, Message};
 use super::peer::{Peer, Vote};
 use crate::limits::Limit;
 
-/// Returns the size of a command in bytes. It is no part of a replica's state, so comparisons ignore
+/// Returns a command's size in bytes. It is not part of a replica's state, so comparisons ignore
 /// it.
 #[derive(Clone, Debug)]
-pub(super) struct Scale<C>(pub fn(&C) -> usize);
+pub(super) struct Weigher<C>(pub fn(&C) -> usize);
 
-impl<C> PartialEq for Scale<C> {
-    fn eq(&self, _: &Scale<C>) -> bool {
+impl<C> PartialEq for Weigher<C> {
+    fn eq(&self, _: &Weigher<C>) -> bool {
         true
     }
 }
 
-impl<C> Eq for Scale<C> {}
+impl<C> Eq for Weigher<C> {}
 
-impl<C> Hash for Scale<C> {
+impl<C> Hash for Weigher<C> {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Handles a message from the voter with the index `from`.
+    /// Handles a message from voter `from`.
     ///
-    /// Messages may be lost, duplicated and reordered. An invalid message changes nothing.
+    /// Messages may be dropped, duplicated or reordered. Invalid ones are ignored.
     pub fn handle_message(&mut self, from: usize, message: Message<C, S>) {
         let voters = self.peers.len();
         if from == self.own || from >= voters || !message.body.is_valid(voters) {
             return;
         }
         if self.is_dead(message.body.entries().iter()) {
-            // The answer brings the sender the cluster's ID.
-            return self.send_again(from);
+            // The reply tells the sender the cluster's ID.
+            return self.retransmit(from);
         }
         if message.peer > self.incarnation() {
             // The clock was set back, so this incarnation is below an earlier one.
@@ -47,22 +47,22 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
         self.update_incarnation(from, message.incarnation);
         if message.incarnation < self.durable.incarnations[from] {
-            // The message is void, because the voter has lost its memory since then. The voter may not
-            // know that it had a later incarnation. The answer names it.
-            self.send_again(from);
+            // The message is void, because its sender has since lost its memory. The sender may not
+            // know that it had a later incarnation, so the reply tells it.
+            self.retransmit(from);
             return;
         }
         self.peers[from].is_silent = false;
         self.peers[from].is_away = false;
         if message.peer != self.durable.incarnations[self.own] {
-            // The message is for the time before this voter lost its memory. A vote for that
-            // incarnation does not count for this one. The answer names the present one.
-            self.send_again(from);
+            // The message predates this voter's memory loss, and votes for the old incarnation do
+            // not count. The reply carries the current one.
+            self.retransmit(from);
             return;
         }
         for (voter, incarnation) in message.body.admissions() {
-            // An admission in the log proves that the voter has lost its memory, even if no
-            // message of its new incarnation has arrived here.
+            // An admission proves that the voter has lost its memory, even if its new incarnation
+            // has not been in touch.
             self.update_incarnation(voter, incarnation);
         }
         let Message {
@@ -72,16 +72,16 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             ..
         } = message;
         if term > self.durable.term && !matches!(message.body, Body::Append(_)) {
-            // A voter with an unproven memory may have led this term before. `min_term` alone does
-            // not rule that out, since the clock may have been set back.
+            // A voter whose journal is unverified may have led this term before. `min_term` alone
+            // does not rule that out, since the clock may have been set back.
             let may_have_led = self.min_term > 0 && self.leader_of(term) == self.own;
             self.begin_term(term + if may_have_led { voters as u64 } else { 0 });
         }
         if term < self.durable.term {
-            // A voter that takes part in a term does nothing for older ones. The answer names the
-            // present term.
+            // A voter that has entered a term ignores older ones. The reply carries the current
+            // term.
             self.update_commit(from, commit);
-            self.send_again(from);
+            self.retransmit(from);
             return;
         }
         if let Body::Append(part) = message.body {
@@ -98,7 +98,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.update_commit(from, commit);
         match message.body {
             Body::NewTerm if from == self.leader() => self.handle_vote_request(commit),
-            Body::NewTerm if self.own == self.leader() => self.send_again(from),
+            Body::NewTerm if self.own == self.leader() => self.retransmit(from),
             Body::Vote {
                 log_term,
                 log,
@@ -118,14 +118,14 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Stores the commit index of another voter, which is not in a later term than this one. So if
-    /// this replica leads, it has the same committed entries.
+    /// Stores the commit index of a voter whose term is no later than ours. If this replica leads,
+    /// it therefore has the same committed entries.
     fn update_commit(&mut self, voter: usize, commit: u64) {
         let peer = &mut self.peers[voter];
         peer.commit = peer.commit.max(Some(commit));
     }
 
-    /// Stores a higher incarnation of another voter. The answers of the earlier one are void.
+    /// Stores a voter's higher incarnation, which voids the replies from the old one.
     fn update_incarnation(&mut self, voter: usize, incarnation: u64) {
         let is_present = voter < self.peers.len() && voter != self.own;
         if is_present && incarnation > self.durable.incarnations[voter] {
@@ -135,17 +135,18 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Sends a voter at the end of the turn everything that it may lack.
-    pub(super) fn send_again(&mut self, voter: usize) {
+    /// Schedules a message with everything that a voter may be missing.
+    pub(super) fn retransmit(&mut self, voter: usize) {
         let peer = &mut self.peers[voter];
         if !peer.is_receiving {
-            peer.send_again();
+            peer.forget_sent();
             peer.is_due = true;
         }
     }
 
-    /// Says whether the caller is still delivering the last message to a voter. Meanwhile that voter
-    /// gets no other message, and neither timeouts nor its questions cause a retransmission.
+    /// Sets whether the caller is still delivering the last message to a voter. Until it is done,
+    /// that voter gets no other message, and neither timeouts nor its requests cause a
+    /// retransmission.
     pub(crate) fn set_receiving(&mut self, voter: usize, is_receiving: bool) {
         self.peers[voter].is_receiving = is_receiving;
     }
@@ -156,10 +157,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.peers[voter].is_receiving
     }
 
-    /// Ends a turn: decides what the inputs since the last turn lead to.
+    /// Ends the turn, acting on all inputs since the last one.
     ///
-    /// Then take all [records](Replica::poll_record) and store them, and only after that take the
-    /// [messages](Replica::poll_transmit) and the [committed](Replica::poll_committed) commands.
+    /// Afterwards, persist all [records](Replica::poll_record) before polling the
+    /// [messages](Replica::poll_transmit) and [committed](Replica::poll_committed) commands.
     pub fn end_turn(&mut self) {
         if self.own == self.leader() && !self.is_leading() {
             self.try_to_lead();
@@ -199,18 +200,18 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Whether this voter has to send commands to the leader now.
     ///
-    /// While earlier commands are on their way, new ones wait for the next ack, which the leader's
-    /// next entries elicit. So a busy voter sends one message per round trip (Nagle's algorithm,
-    /// RFC 896).
+    /// While earlier commands are in flight, new ones wait for the ack that the leader's next
+    /// entries trigger. A busy voter thus sends one message per round trip (Nagle's algorithm, RFC
+    /// 896).
     fn has_unsent_commands(&self) -> bool {
         let mut pending = self.pending.iter();
         !pending.clone().any(|pending| pending.is_sent) && pending.any(|pending| !pending.is_sent)
     }
 
-    /// Finds the voters for which this leader has something new.
+    /// Marks the voters for which this leader has something new.
     ///
-    /// Only as many voters as decide get new entries at once. The others get them with the next
-    /// timeout, all together, or sooner if they lack many.
+    /// Only a quorum gets new entries immediately. The others get them in one batch at the next
+    /// timeout, or sooner if they fall far behind.
     fn find_due_voters(&mut self) {
         let (end, commit) = (self.durable.log.end(), self.durable.commit);
         let quorum = self.choose_quorum();
@@ -223,26 +224,26 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let is_long = self.is_long(start);
             let peer = &mut self.peers[voter];
             let is_needed = quorum.contains(&voter) || is_long;
-            // New entries wait until the last ones are committed, and are sent with this news. To a
-            // voter that lacks many, they are not repeated. So they wait for its ack.
+            // New entries wait for the previous ones to commit, and travel with the commit index. A
+            // voter that is far behind gets no duplicates, so its entries wait for its ack.
             let awaited = if is_long { start } else { commit };
             let has_entries = end > peer.sent && peer.sent <= awaited && !peer.is_silent;
-            let has_news = peer
+            let has_new_commit = peer
                 .acked
                 .is_some_and(|acked| peer.sent_commit < commit.min(acked));
             let is_watch_over =
                 peer.is_watching && peer.acked >= Some(end) && released.contains(&voter);
-            peer.is_due |= has_entries && is_needed || has_news && peer.wants_news || is_watch_over;
+            peer.is_due |=
+                has_entries && is_needed || has_new_commit && peer.awaits_commit || is_watch_over;
         }
     }
 
-    /// The voters whose acks this leader needs to commit its log: those that have sent commands
-    /// and want news anyway, then those that answer.
+    /// Picks the voters whose acks will commit the log, preferring responsive ones, and among them
+    /// those that sent commands and need the commit index anyway.
     fn choose_quorum(&self) -> Vec<usize> {
         if self.durable.commit == self.durable.log.end() {
-            let voters = 0..self.peers.len();
-            return voters
-                .filter(|&voter| self.peers[voter].wants_news)
+            return (0..self.peers.len())
+                .filter(|&voter| self.peers[voter].awaits_commit)
                 .collect();
         }
         let mut voters: Vec<usize> = (0..self.peers.len()).filter(|v| *v != self.own).collect();
@@ -251,27 +252,29 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let is_catching_up = peer.is_receiving && peer.start() < Some(self.durable.commit);
             (
                 peer.is_silent || is_catching_up,
-                !peer.wants_news,
+                !peer.awaits_commit,
                 !self.durable.is_admitted(voter),
             )
         });
         let configuration = &self.durable.configuration;
         let needed: Vec<usize> = configuration.needed(self.durable.commit).collect();
-        let answers = |count: usize| {
-            let chosen = voters[..count].iter().chain([&self.own]);
-            let answers = chosen.map(|&voter| (voter, self.durable.is_admitted(voter)));
-            count_jointly(&needed, answers)
+        let tally = |count: usize| {
+            let acks = voters[..count]
+                .iter()
+                .chain([&self.own])
+                .map(|&voter| (voter, self.durable.is_admitted(voter)));
+            count_jointly(&needed, acks)
         };
-        // There is always a second copy, also where this leader has a majority alone.
-        let mut counts = 1..=voters.len();
-        let count = counts.find(|&count| answers(count).is_majority());
-        let count = count.unwrap_or(voters.len());
-        let with_news = |voter: &&usize| self.peers[**voter].wants_news;
-        let others = voters[count..].iter().filter(with_news);
+        // Always make a second copy, even if this leader is a majority on its own.
+        let count = (1..=voters.len())
+            .find(|&count| tally(count).is_majority())
+            .unwrap_or(voters.len());
+        let others = voters[count..]
+            .iter()
+            .filter(|voter| self.peers[**voter].awaits_commit);
         voters[..count].iter().chain(others).copied().collect()
     }
 
-    /// Writes a message to each voter that gets one.
     fn write_messages(&mut self) {
         for voter in 0..self.peers.len() {
             let peer = &mut self.peers[voter];
@@ -293,8 +296,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// The message for a voter. It depends only on the present state, so it may be sent at any
-    /// time, and again at any time.
+    /// Builds the message for a voter. It depends only on the current state, so it can be sent or
+    /// retransmitted at any time.
     fn write_body(&mut self, voter: usize) -> Body<C, S> {
         if self.is_leading() {
             return self.write_append(voter);
@@ -313,7 +316,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             Some(start) => Body::Vote {
                 log_term: self.durable.log_term,
                 log: LogPart {
-                    configuration: self.unusual_configuration(),
+                    configuration: self.explicit_configuration(),
                     ..self.durable.log.part(start)
                 },
                 is_admitted: self.durable.is_admitted(self.own),
@@ -322,8 +325,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// The commands for the leader: all new ones, and the oldest of those that were sent and are not
-    /// in the log yet. So each ack replaces a lost one at no cost.
+    /// The commands to forward: all new ones, plus the oldest that were sent but are not in the log
+    /// yet. Each ack thus makes up for a dropped one at no cost.
     fn take_commands(&mut self) -> Vec<C> {
         let log = &self.durable.log;
         let is_in_log = |command: &C| {
@@ -332,7 +335,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         };
         let (mut commands, mut bytes) = (Vec::new(), 0);
         for (index, pending) in self.pending.iter_mut().enumerate() {
-            bytes += self.scale.0(&pending.command);
+            bytes += self.weigher.0(&pending.command);
             let is_cheap = index < self.limits.get(Limit::RepeatedEntries)
                 && bytes <= self.limits.get(Limit::RepeatedBytes);
             let is_new = !std::mem::replace(&mut pending.is_sent, true);
@@ -343,9 +346,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         commands
     }
 
-    /// The entries that a voter has not acknowledged, or the question how much it has.
+    /// The entries that a voter has not acknowledged, or a probe that asks how much it has.
     fn write_append(&mut self, voter: usize) -> Body<C, S> {
-        let configuration = self.unusual_configuration();
+        let configuration = self.explicit_configuration();
         let Some(start) = self.peers[voter].start() else {
             return Body::NewTerm;
         };
@@ -353,34 +356,34 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let log = &self.durable.log;
         let peer = &mut self.peers[voter];
         if is_long && peer.is_silent {
-            // The voter may be unreachable for a long time. A question costs less than the log.
+            // The voter may be unreachable for a long time, and a probe is cheaper than the log.
             return Body::NewTerm;
         }
         let part = if is_long && peer.sent > start {
-            // The entries are in flight. This is only the news that some of them are committed.
+            // The entries are in flight, so send only the commit index.
             LogPart::empty(start)
         } else if peer.acked.is_none() && start > log.first() {
-            // The last committed entry of the voter shows it whether its log is still the same.
+            // Include the voter's last committed entry, so that it can check that the logs agree.
             log.part(start - 1)
         } else {
             log.part(start)
         };
         peer.sent = peer.sent.max(part.end());
         peer.sent_commit = self.durable.commit.min(part.end());
-        // The news of a commit ends the wait of the voter's clients.
-        peer.wants_news &= self.durable.commit < log.end();
+        // Once everything is committed, the voter's clients are no longer waiting.
+        peer.awaits_commit &= self.durable.commit < log.end();
         Body::Append(LogPart {
             configuration,
             ..part
         })
     }
 
-    /// Whether the log from `start` on is too long to be sent again without need.
+    /// Whether the log from `start` on is too long to retransmit speculatively.
     pub(super) fn is_long(&self, start: u64) -> bool {
         let log = &self.durable.log;
         let entries = log.end().saturating_sub(start) as usize;
         let weights = log.range(start, log.end()).map(|entry| match entry {
-            Entry::Command(command) => self.scale.0(command),
+            Entry::Command(command) => self.weigher.0(command),
             Entry::Admission { .. } => 0,
         });
         start < log.first()

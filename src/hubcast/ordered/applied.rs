@@ -1,4 +1,4 @@
-//! The commands that were applied, so that none is applied twice.
+//! Tracks applied commands, so that none is applied twice.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +9,14 @@ use crate::item::{Digest, Ranges, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
 
-/// The numbers of the applied commands, for the index and the epoch of each node.
+/// The applied command numbers, by node index and epoch.
 ///
-/// A command may be committed twice if its node had to send it again. Successive numbers share a
-/// range, so a process takes about 100 bytes, whatever the number of its commands.
+/// A retried command may be committed twice. Consecutive numbers share a range, so a process takes
+/// about 100 bytes however many commands it sends.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AppliedCommands(BTreeMap<[u64; 2], IntervalSet>);
 
-/// The maximum length of a range as JSON, with its process.
-///
-/// Unit: bytes. It has five numbers of up to 19 digits.
+/// The maximum bytes of JSON for a range and its process: five numbers of up to 19 digits.
 const MAX_RANGE: usize = 128;
 
 impl AppliedCommands {
@@ -28,7 +26,7 @@ impl AppliedCommands {
         numbers.insert(number.cast_signed())
     }
 
-    /// Adds all commands of the same process below this one.
+    /// Adds all earlier commands from the same process.
     pub fn insert_below(&mut self, [node, epoch, number]: Origin) {
         if number > 0 {
             self.insert_range([node, epoch], (0, number.cast_signed() - 1));
@@ -36,17 +34,17 @@ impl AppliedCommands {
     }
 
     fn insert_range(&mut self, process: [u64; 2], (first, last): (i64, i64)) {
-        let numbers = self.0.entry(process).or_default();
-        numbers.insert_range(first, last);
+        self.0.entry(process).or_default().insert_range(first, last);
     }
 
     /// Whether a command was applied.
     pub fn contains(&self, [node, epoch, number]: Origin) -> bool {
-        let numbers = self.0.get(&[node, epoch]);
-        numbers.is_some_and(|numbers| numbers.contains(number.cast_signed()))
+        self.0
+            .get(&[node, epoch])
+            .is_some_and(|numbers| numbers.contains(number.cast_signed()))
     }
 
-    /// The maximum length as JSON. Unit: bytes.
+    /// An upper bound on the JSON size, in bytes.
     pub fn weight(&self) -> usize {
         self.0
             .values()
@@ -55,7 +53,6 @@ impl AppliedCommands {
             * MAX_RANGE
     }
 
-    /// Adds the commands of a part.
     pub fn add_part(&mut self, part: AppliedCommands) {
         for (process, range) in part.into_ranges() {
             self.insert_range(process, range);
@@ -69,7 +66,6 @@ impl AppliedCommands {
         })
     }
 
-    /// Divides the commands into parts.
     pub fn into_parts(self) -> impl Iterator<Item = AppliedCommands> {
         group(self.into_ranges(), |_| MAX_RANGE)
     }
@@ -84,7 +80,7 @@ impl AppliedCommands {
         });
     }
 
-    /// Reads the field that [`write`](AppliedCommands::write) has written.
+    /// Reads the field written by [`write`](AppliedCommands::write).
     pub fn read(name: &str, json: &Json<'_>) -> Option<AppliedCommands> {
         let processes = Fields(json).list(name, "a node's commands", |json| {
             let Ranges(ranges) = Ranges::read(json.get("numbers")?)?;
@@ -98,7 +94,7 @@ impl AppliedCommands {
     }
 }
 
-/// The ranges of numbers, each with the index and the epoch of its node.
+/// Collects ranges of numbers, each with its node's index and epoch.
 impl FromIterator<([u64; 2], (i64, i64))> for AppliedCommands {
     fn from_iter<I: IntoIterator<Item = ([u64; 2], (i64, i64))>>(ranges: I) -> AppliedCommands {
         let mut commands = AppliedCommands::default();

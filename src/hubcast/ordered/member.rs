@@ -1,4 +1,4 @@
-//! The part that [`OrderedCommands`] play in their [cluster](crate::cluster).
+//! The [cluster](crate::cluster) membership of [`OrderedCommands`].
 
 use super::voter::Voter;
 use super::{OrderedCommands, StateMachine};

@@ -1,22 +1,22 @@
-//! One order for the commands of all clients: the common part of the services that need one.
+//! Totally ordered commands: the shared base of the services that need them.
 //!
-//! Such a service is a [`StateMachine`]. Each voter has one, and applies the same commands in the
-//! same order. An [`OrderedCommands`] brings the commands there, and the results back:
+//! Such a service is a [`StateMachine`]. Each voter has a copy, and applies the same commands in
+//! the same order. [`OrderedCommands`] carries the commands there and the results back:
 //!
-//! 1. A client's request becomes a command with an [`Origin`]. A [voter](voter) proposes it.
-//!    Another node sends it to a voter, and repeats it until it has the result.
-//! 2. When a majority of the voters stores the command, each voter applies it.
-//! 3. The client gets the result. If there is none shortly before the client's timeout, or after
+//! 1. A client's request becomes a command with an [`Origin`]. A [voter](voter) proposes it; a
+//!    non-voter forwards it to a voter, and retries until it has the result.
+//! 2. Once a majority has stored the command, every voter applies it.
+//! 3. The client gets the result. If there is none just before the client's timeout, or after
 //!    4.5 s, it gets an error that says what is missing. The command may still be applied later.
 //!
-//! The service decides how the result reaches a node without a vote: [`log`](crate::workload::log) spreads its entries
-//! to all nodes, and a [`service`](crate::workload::service) answers one node.
+//! The service decides how results reach a non-voter: [`log`](crate::workload::log) broadcasts its
+//! entries, while a [`service`](crate::workload::service) replies to one node.
 //!
-//! A snapshot replaces the log when that has outgrown the state ([`compaction`]).
+//! A snapshot replaces the log once the log has outgrown the state ([`compaction`]).
 
 mod applied;
 mod compaction;
-mod guests;
+mod forwarded;
 mod member;
 pub mod parts;
 pub mod requests;
@@ -37,15 +37,15 @@ use crate::message::{ErrorCode, Message, Refusal};
 use crate::time::Instant;
 pub use applied::AppliedCommands;
 use compaction::LogSize;
-use guests::Guests;
+use forwarded::ForwardedCommands;
 use requests::{Client, Requests};
 use restored::RestoredRecords;
 use transport::{Arrival, Transport};
 pub use voter::Origin;
 use voter::Voter;
 
-/// A deterministic state machine: the same commands in the same order lead to the same state and
-/// to the same results. As an [`Item`] it is a snapshot of itself.
+/// A deterministic state machine: the same commands in the same order yield the same state and
+/// results. As an [`Item`], it is its own snapshot.
 pub trait StateMachine: Item + Default {
     /// The input. Two commands are equal if they have the same [`Origin`].
     type Command: Item + Eq;
@@ -55,8 +55,8 @@ pub trait StateMachine: Item + Default {
     /// Follows a count in error messages, as in `3 sends are already waiting for offsets`.
     const WAITING: &'static str;
 
-    /// The limit on the bytes of the commands that wait on one node. The replicated log keeps them in
-    /// memory, and each voter has a copy.
+    /// The byte limit for commands waiting on one node. The replicated log keeps them in memory,
+    /// with a copy on each voter.
     const WAITING_BYTES: Limit;
 
     /// Applies a command. Returns `None` if it was applied before.
@@ -79,62 +79,59 @@ pub trait StateMachine: Item + Default {
     /// Whether a command was applied.
     fn has_applied(&self, command: &Self::Command) -> bool;
 
-    /// Divides the state into parts of about [`Limit::PartBytes`] each. Every part
-    /// is a small state of its own.
+    /// Splits the state into parts of about [`Limit::PartBytes`], each a small state in its own
+    /// right.
     fn into_parts(self) -> Vec<Self>;
 
-    /// Adds the next part. All parts in their order lead from the empty state to the whole one.
+    /// Adds the next part. Adding all parts in order to an empty state rebuilds the original.
     fn add_part(&mut self, part: Self);
 
-    /// The result of a command that was applied before, if the state machine still has it.
+    /// The result of an earlier command, if it is still cached.
     fn recall(&self, _command: &Self::Command) -> Option<Self::Output> {
         None
     }
 }
 
-/// The input of a state machine.
 pub type CommandOf<M> = <M as StateMachine>::Command;
-/// What nodes send to one another for a state machine.
+/// What nodes exchange on behalf of a state machine.
 pub type Packet<M> = voter::Packet<CommandOf<M>, M>;
 /// The content of a [`Packet`].
 pub type Letter<M> = voter::Letter<CommandOf<M>, M>;
-/// What a voter of a state machine stores in its journal.
+/// What a voter stores in its journal.
 pub type Record<M> = consensus::Record<CommandOf<M>, M>;
-/// The results of commands that were committed, each with its command.
+/// Committed commands and their results.
 pub type Results<M> = Vec<(CommandOf<M>, <M as StateMachine>::Output)>;
 
-/// The commands of one node's clients, and the node's part in their order.
+/// A node's client commands, and its role in ordering them.
 #[derive(Clone, Debug, Default)]
 pub struct OrderedCommands<M: StateMachine> {
     /// This node's index and epoch.
     own: (u64, u64),
     pub limits: Limits,
-    /// The number of voters.
     voters: usize,
     /// The cluster's ID, if it came from the journal or from another node.
     adopted: Option<ClusterId>,
     /// Whether this node proposes an ID if it leads.
     may_found: bool,
-    /// The number of commands of this node so far.
+    /// The number of commands that this node has created.
     sent: u64,
-    /// The requests of this node's clients, by the numbers of their commands.
+    /// Client requests, by command number.
     requests: Requests<CommandOf<M>>,
     /// The bytes of the commands that the voter still holds although their requests have expired.
     abandoned_bytes: usize,
 
-    /// This node's vote, if it has one.
+    /// `None` on a non-voter.
     voter: Option<Voter<CommandOf<M>, M>>,
-    /// The records of the voter in the journal, until the node has started.
+    /// The voter's journal records, until the node starts.
     restored: RestoredRecords<M>,
-    /// The state machine. Only voters use it.
+    /// Only voters use this.
     machine: M,
-    /// The size of the log that the state machine has applied.
+    /// The size of the applied log.
     log_size: LogSize,
-    /// Whether committed commands wait until the driver has taken the replies so far.
+    /// Whether committed commands are waiting for the driver to drain the earlier replies.
     has_backlog: bool,
 
-    /// The commands of other nodes that wait for an answer from this voter.
-    guests: Guests,
+    forwarded: ForwardedCommands,
     transport: Transport<M>,
 }
 
@@ -162,21 +159,21 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.requests.set_client_timeout(timeout, round_trip);
     }
 
-    /// The state machine. That of a node without a vote is empty.
+    /// The state machine, which stays empty on a non-voter.
     pub fn machine(&self) -> &M {
         &self.machine
     }
 
-    /// The lowest number of a command whose client still waits, or else the next number.
+    /// The lowest command number whose client is still waiting, or else the next number.
     pub fn first_waiting(&self) -> u64 {
         self.requests.first_waiting().unwrap_or(self.sent)
     }
 
-    /// Makes a command of a client's request, and proposes it.
+    /// Turns a client's request into a command, and proposes it.
     ///
     /// # Errors
     ///
-    /// A [`Refusal`] if too much waits already.
+    /// A [`Refusal`] if too many requests or bytes are already waiting.
     pub fn submit<I: From<Packet<M>>>(
         &mut self,
         request: &Message<'_>,
@@ -203,29 +200,28 @@ impl<M: StateMachine> OrderedCommands<M> {
             voter.propose(now, command);
         } else {
             self.propose([command.clone()], false, effects);
-            let command = Some(command);
-            self.requests.insert(now, number, request, bytes, command);
+            self.requests
+                .insert(now, number, request, bytes, Some(command));
         }
         Ok(())
     }
 
-    /// Without a vote: sends commands to a voter.
+    /// On a non-voter, forwards commands to a voter.
     fn propose<I: From<Packet<M>>>(
         &mut self,
         commands: impl IntoIterator<Item = M::Command>,
-        is_repeated: bool,
+        is_retry: bool,
         effects: &mut Effects<'_, I>,
     ) {
         for command in commands {
             let (target, letter) = (self.requests.target, Letter::Propose(command));
-            self.transport
-                .post(effects.now, target, letter, is_repeated);
+            self.transport.send(effects.now, target, letter, is_retry);
         }
         self.flush(effects);
     }
 
-    /// Without a vote: retries the commands that are overdue. The route may be at fault rather than
-    /// the voter, so this also searches for detours.
+    /// On a non-voter, retries the overdue commands. The route may be at fault rather than the
+    /// voter, so this also searches for detours.
     fn retry<I: From<Packet<M>>>(&mut self, effects: &mut Effects<'_, I>) {
         let failed = self.requests.target;
         let overdue = self.requests.take_overdue(effects.now);
@@ -259,7 +255,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         match (self.transport.receive(now, packet), &mut self.voter) {
             (Some(Arrival::Packet(mut packet)), Some(voter)) => {
                 if let Letter::<M>::Propose(command) = &packet.letter {
-                    self.guests.insert::<M>(now, M::origin(command), &packet);
+                    self.forwarded.insert::<M>(now, M::origin(command), &packet);
                 }
                 packet.letter.commands_mut().iter_mut().for_each(amend);
                 voter.handle_packet(now, &packet);
@@ -274,8 +270,8 @@ impl<M: StateMachine> OrderedCommands<M> {
                     leader,
                 } = packet.letter
                 {
-                    self.requests.handle_answer(origin[2], leader);
-                    self.answer(origin, &reply, effects);
+                    self.requests.handle_reply(origin[2], leader);
+                    self.reply(origin, &reply, effects);
                 }
             }
             (Some(Arrival::Pong(pong)), None)
@@ -289,9 +285,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.flush(effects);
     }
 
-    /// Sends the reply to a command to the client that waits on this node, or to the node that has
-    /// asked this one.
-    pub fn answer<I: From<Packet<M>>>(
+    /// Sends a command's reply to the local client, or to the node that forwarded the command.
+    pub fn reply<I: From<Packet<M>>>(
         &mut self,
         origin: Origin,
         reply: &Verbatim,
@@ -299,21 +294,21 @@ impl<M: StateMachine> OrderedCommands<M> {
     ) {
         match self.take_client(effects.now, origin) {
             Some(client) => effects.reply_body(&client.name, &client.msg_id, reply),
-            None => self.answer_guest(origin, false, || reply.clone(), effects),
+            None => self.reply_to_forwarder(origin, false, || reply.clone(), effects),
         }
     }
 
-    /// Sends the reply to a command to the node that has asked this one, if any has. If the result
-    /// `is_on_its_way` there anyway, only a node that has had trouble with the tree gets the reply.
-    pub fn answer_guest<I: From<Packet<M>>>(
+    /// Replies to the node that forwarded a command, if any. If the result `is_in_flight` there
+    /// anyway, replies only if that node has had trouble with the tree.
+    pub fn reply_to_forwarder<I: From<Packet<M>>>(
         &mut self,
         origin: Origin,
-        is_on_its_way: bool,
+        is_in_flight: bool,
         reply: impl FnOnce() -> Verbatim,
         effects: &mut Effects<'_, I>,
     ) {
-        if let Some(guest) = self.guests.take(origin)
-            && (guest.is_repeated || guest.has_left_tree || !is_on_its_way)
+        if let Some(command) = self.forwarded.take(origin)
+            && (command.is_retry || command.has_left_tree || !is_in_flight)
         {
             let leader = self.leader().unwrap_or(0);
             let letter = Letter::Answer {
@@ -322,12 +317,12 @@ impl<M: StateMachine> OrderedCommands<M> {
                 leader,
             };
             self.transport
-                .post(effects.now, origin[0] as usize, letter, guest.is_repeated);
+                .send(effects.now, origin[0] as usize, letter, command.is_retry);
             self.flush(effects);
         }
     }
 
-    /// The voter that leads the present term, or will lead it, if this node knows.
+    /// The current term's leader or candidate, if this node knows it.
     pub fn leader(&self) -> Option<usize> {
         self.voter.as_ref()?.leader()
     }
@@ -339,26 +334,25 @@ impl<M: StateMachine> OrderedCommands<M> {
         }
     }
 
-    /// The records of the journal, to which the reader adds more. Only this node's journal has
-    /// records, and only before the start.
+    /// The records restored so far, for the journal reader to add to. `None` once the node has
+    /// started, because only its own journal is a source of records.
     pub fn restored(&mut self) -> Option<&mut RestoredRecords<M>> {
         (self.own.1 == 0).then_some(&mut self.restored)
     }
 
-    /// The records that lead to the present state.
+    /// The records that rebuild the current state.
     pub fn records(&self) -> impl Iterator<Item = Record<M>> {
         self.voter.iter().flat_map(Voter::records)
     }
 
-    /// The same records as items for a short journal. Long ones are divided.
+    /// The same records as items for a compacted journal, with long ones split.
     pub fn stored_items<I: From<Record<M>>>(&self) -> impl Iterator<Item = I> {
-        let records = self
-            .records()
-            .flat_map(|record| parts::divide_record::<M>(record, &self.limits));
-        records.map(I::from)
+        self.records()
+            .flat_map(|record| parts::split_record::<M>(record, &self.limits))
+            .map(I::from)
     }
 
-    /// When [`end_turn`](OrderedCommands::end_turn) is due; `None` if nothing waits.
+    /// When [`end_turn`](OrderedCommands::end_turn) is due; `None` if idle.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let voter = self.voter.as_ref().and_then(Voter::poll_timeout);
         let backlog = self.has_backlog.then_some(Instant::ZERO);
@@ -371,10 +365,10 @@ impl<M: StateMachine> OrderedCommands<M> {
         timers.into_iter().flatten().min()
     }
 
-    /// Does what is due next, and returns the results of the commands that it has committed. The
-    /// caller repeats this until it returns `None`, and then calls
-    /// [`expire`](OrderedCommands::expire). If there is a [backlog](OrderedCommands::has_backlog),
-    /// it stops instead, and continues when its replies have been taken.
+    /// Runs the next due step, and returns the results of newly committed commands. Call this until
+    /// it returns `None`, then call [`expire`](OrderedCommands::expire). If there is a
+    /// [backlog](OrderedCommands::has_backlog), stop instead, and continue once the replies have
+    /// been drained.
     pub fn end_turn<I>(&mut self, effects: &mut Effects<'_, I>) -> Option<Results<M>>
     where
         I: From<Packet<M>> + From<Record<M>>,
@@ -390,16 +384,16 @@ impl<M: StateMachine> OrderedCommands<M> {
         let timers = [voter.poll_timeout(), self.transport.poll_timeout()];
         timers.into_iter().flatten().find(|at| *at <= now)?;
         let (records, packets) = voter.end_turn(now);
-        let records = records
+        records
             .into_iter()
-            .flat_map(|record| parts::divide_record::<M>(record, &self.limits));
-        records.for_each(|record| effects.spread(record.into()));
+            .flat_map(|record| parts::split_record::<M>(record, &self.limits))
+            .for_each(|record| effects.spread(record.into()));
         let transport = &mut self.transport;
         transport.retain_transfers(|to| voter.is_delivering(to));
         transport.handle_timeout(now);
         packets
             .into_iter()
-            .for_each(|packet| transport.send(now, packet));
+            .for_each(|packet| transport.send_packet(now, packet));
         transport
             .receivers()
             .for_each(|to| voter.begin_delivery(to));
@@ -445,8 +439,10 @@ impl<M: StateMachine> OrderedCommands<M> {
                     continue;
                 }
             };
-            let output = self.machine.apply(&command);
-            let output = output.or_else(|| self.machine.recall(&command));
+            let output = self
+                .machine
+                .apply(&command)
+                .or_else(|| self.machine.recall(&command));
             let output_bytes = output.as_ref().map_or(0, M::output_weight);
             self.machine.trim(&self.limits);
             // Compacting for the sake of a quick replay would drop the entries that a voter needs
@@ -469,8 +465,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         results
     }
 
-    /// Ends the wait for the result of a command. Returns its client if that still waits on this
-    /// node.
+    /// Completes a command's request. Returns its client if it is still waiting on this node.
     pub fn take_client(&mut self, now: Instant, origin: Origin) -> Option<Client> {
         if origin[..2] != [self.own.0, self.own.1] {
             return None;
@@ -478,8 +473,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.requests.take(now, origin[2])
     }
 
-    /// Answers the clients that have waited too long with an error. `reason` says what they have
-    /// waited for, and this function adds what is missing.
+    /// Sends an error to the clients that have waited too long. `reason` says what they were
+    /// waiting for, and this appends what is missing.
     pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: &str) {
         let (voter, target) = (&self.voter, self.requests.target);
         let count = self.requests.len();
@@ -507,7 +502,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.machine.assert_invariants();
     }
 
-    /// Whether a command waits, of this node's clients or, on a voter, of other nodes.
+    /// Whether any command is pending, from a local client or, on a voter, from another node.
     pub fn has_pending(&self) -> bool {
         match &self.voter {
             Some(voter) => voter.has_pending(),

@@ -1,8 +1,8 @@
-//! Long messages and records of the replicated log, in parts.
+//! Splitting the replicated log's long messages and records into parts.
 //!
-//! A line may have 16 MiB, and a JSON text two million values. A state, a log and the commands of
-//! a busy voter have no such limits. So what is long leaves this node in parts of about
-//! [`MAX_PART`] bytes each, and the receiver or the reader of the journal joins them:
+//! A line is limited to 16 MiB, and a JSON document to two million values. States, logs and a busy
+//! voter's commands have no such limits, so they are split into parts of about [`MAX_PART`] bytes,
+//! which the receiver or the journal reader reassembles:
 //!
 //! ```text
 //! part 0: some keys     | part 1: other keys   | the message without its 2 parts
@@ -11,8 +11,8 @@
 //!
 //! - **Messages.** The [transport](super::transport) delivers the parts, and a message counts only
 //!   as a whole.
-//! - **Records.** The parts are records, too, and follow in the same turn. Snapshots at one index are
-//!   one state, and entries are appended. The journal restores whole turns only.
+//! - **Records.** The parts are records too, written in the same turn. Snapshots with the same index
+//!   are merged, and entries are appended. The journal restores only whole turns.
 
 use std::mem;
 
@@ -22,14 +22,14 @@ use crate::consensus::{self, Body, Entry, LogPart, Message};
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
 
-/// The size of a part, without its last element.
+/// The size of a part in bytes of JSON, excluding its last element.
 ///
-/// Unit: bytes of JSON. An element has at most one value of a client, of 1 MiB. A part shares its
-/// line with at most 1 MiB of other items. So a line has less than 3 MiB, and at most half as many
-/// values, because each value takes two bytes with its comma.
+/// An element holds at most one client value of 1 MiB, and a part shares its line with at most 1
+/// MiB of other items. A line thus stays under 3 MiB, with at most half as many values, since each
+/// takes two bytes including its comma.
 pub const MAX_PART: usize = Limit::PartBytes.default_value();
 
-/// What may be long in a message or in a record.
+/// The fields of a message or record that can grow large.
 struct Content<'a, M: StateMachine> {
     state: Option<&'a mut M>,
     entries: Option<&'a mut Vec<Entry<M::Command>>>,
@@ -38,9 +38,8 @@ struct Content<'a, M: StateMachine> {
 
 impl<'a, M: StateMachine> Content<'a, M> {
     fn of_log(part: &'a mut LogPart<M::Command, M>) -> Content<'a, M> {
-        let snapshot = part.snapshot.as_mut();
         Content {
-            state: snapshot.map(|snapshot| &mut snapshot.state),
+            state: part.snapshot.as_mut().map(|snapshot| &mut snapshot.state),
             entries: Some(&mut part.entries),
             commands: None,
         }
@@ -84,10 +83,9 @@ impl<'a, M: StateMachine> Content<'a, M> {
         state + weights.sum::<usize>()
     }
 
-    /// Takes everything out, in parts. Returns none if all of it fits into one part.
+    /// Moves the content out in parts, or yields nothing if it fits in one.
     ///
-    /// A part is made when it is needed, because all of them together take as much memory as the
-    /// content.
+    /// Parts are built lazily, because together they take as much memory as the content.
     fn take_parts(self, limits: &Limits) -> impl Iterator<Item = Part<M::Command, M>> + use<M> {
         let is_long = limits.is_exceeded(Limit::PartBytes, self.weight());
         let content = is_long.then_some(self);
@@ -105,7 +103,7 @@ impl<'a, M: StateMachine> Content<'a, M> {
         states.chain(entries).chain(commands)
     }
 
-    /// Puts the parts back, in their order.
+    /// Puts the parts back, in order.
     fn add_parts(mut self, parts: impl IntoIterator<Item = Part<M::Command, M>>) {
         for part in parts {
             match (part, &mut self) {
@@ -133,8 +131,7 @@ impl<'a, M: StateMachine> Content<'a, M> {
     }
 }
 
-/// Divides elements into groups. The last element of a group makes it heavier than [`MAX_PART`],
-/// or there are no more.
+/// Splits elements into groups, closing each as soon as it exceeds [`MAX_PART`].
 pub fn group<T, G: FromIterator<T>>(
     elements: impl IntoIterator<Item = T>,
     weight: impl Fn(&T) -> usize,
@@ -142,7 +139,7 @@ pub fn group<T, G: FromIterator<T>>(
     group_by_size(MAX_PART, elements, weight)
 }
 
-/// As [`group`], with groups of about `size` bytes.
+/// Like [`group`], with groups of about `size` bytes.
 fn group_by_size<T, G: FromIterator<T>>(
     size: usize,
     elements: impl IntoIterator<Item = T>,
@@ -161,8 +158,8 @@ fn group_by_size<T, G: FromIterator<T>>(
     })
 }
 
-/// Returns the records that store a record: itself, and its parts if it is long.
-pub fn divide_record<M: StateMachine>(
+/// Returns the record, followed by its parts if it is long.
+pub fn split_record<M: StateMachine>(
     mut record: Record<M>,
     limits: &Limits,
 ) -> impl Iterator<Item = Record<M>> + use<M> {
@@ -171,24 +168,25 @@ pub fn divide_record<M: StateMachine>(
         consensus::Record::Compaction { index, .. } => *index,
         _ => 0,
     };
-    let parts = Content::of_record(&mut record).take_parts(limits);
-    let parts = parts.filter_map(move |part| match part {
-        Part::State(state) => Some(consensus::Record::Compaction { index, state }),
-        Part::Entries(entries) => Some(consensus::Record::Entries(entries)),
-        // Only messages have commands.
-        Part::Commands(_) => None,
-    });
+    let parts = Content::of_record(&mut record)
+        .take_parts(limits)
+        .filter_map(move |part| match part {
+            Part::State(state) => Some(consensus::Record::Compaction { index, state }),
+            Part::Entries(entries) => Some(consensus::Record::Entries(entries)),
+            // Only messages have commands.
+            Part::Commands(_) => None,
+        });
     [record].into_iter().chain(parts)
 }
 
-/// Adds the next record to those that were read. Joins the parts of a state, and those of a log. Drops
-/// the states that a new one replaces, because a journal may have several, and each is as long as the
-/// last one.
+/// Adds a record read from the journal, reassembling split states and logs. A new state clears the
+/// earlier ones, because a journal may hold several, each about as large as the last.
 pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record<M>) {
     if let (Some(consensus::Record::Log { part, .. }), consensus::Record::Entries(entries)) =
         (records.last_mut(), record)
     {
-        // The log may begin below a snapshot. Only as a whole it shows which of its entries that has.
+        // The log may start below a snapshot, and only the whole log shows which entries the
+        // snapshot covers.
         part.entries.extend(entries.iter().cloned());
         return;
     }
@@ -209,24 +207,25 @@ pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record
         _ => {
             let mut record = record.clone();
             if Content::of_record(&mut record).state.is_some() {
-                let earlier = records.iter_mut().map(Content::of_record);
-                let states = earlier.filter_map(|content| content.state);
-                states.for_each(|state| *state = M::default());
+                records
+                    .iter_mut()
+                    .filter_map(|record| Content::of_record(record).state)
+                    .for_each(|state| *state = M::default());
             }
             records.push(record);
         }
     }
 }
 
-/// Takes the content out of a message, in parts. Returns none if the message is short.
-pub fn divide_message<M: StateMachine>(
+/// Moves a long message's content out in parts. A short message yields none.
+pub fn split_message<M: StateMachine>(
     message: &mut Message<M::Command, M>,
     limits: &Limits,
 ) -> Vec<Part<M::Command, M>> {
     Content::of_message(message).take_parts(limits).collect()
 }
 
-/// Puts the parts of a message back, in their order.
+/// Reassembles a message from its parts, in order.
 pub fn join_message<M: StateMachine>(
     message: &mut Message<M::Command, M>,
     parts: impl IntoIterator<Item = Part<M::Command, M>>,
@@ -243,9 +242,9 @@ mod tests {
 
     type M = State<Registers>;
 
-    /// The leader of a new term sends entries that a snapshot has replaced in the journal.
+    /// A new leader sends entries that the journal's snapshot already covers.
     #[test]
-    fn long_log_that_begins_below_the_snapshot_keeps_its_place() {
+    fn long_log_that_starts_below_the_snapshot_keeps_its_position() {
         let commands = long_commands(9, MAX_PART / 2).into_iter();
         let part = LogPart {
             snapshot: None,
@@ -254,8 +253,7 @@ mod tests {
             configuration: None,
         };
         let record = consensus::Record::Log { term: 1, part };
-        let parts: Vec<Record<M>> =
-            divide_record::<M>(record.clone(), &Limits::default()).collect();
+        let parts: Vec<Record<M>> = split_record::<M>(record.clone(), &Limits::default()).collect();
         assert!(parts.len() > 2);
         let mut records = Vec::new();
         parts.iter().for_each(|part| add_record(&mut records, part));

@@ -1,4 +1,4 @@
-//! The requests of a node's clients, until the results of their commands arrive.
+//! Client requests that are waiting for their commands' results.
 //!
 //! A client waits only so long: 5 s by default (Maelstrom's `client.clj`), usually less in `lin-kv`.
 //! A late reply is useless, and on Maelstrom it is harmful: the client has been closed, and the
@@ -11,8 +11,8 @@
 //! earlier deadline would waste too many results, so the node sends no error on such a network. To a
 //! client, a timeout means the same.
 //!
-//! A node without a vote also keeps the commands, and retries each with the next voter until it has
-//! the result. The result names the leader, which gets the commands from then on.
+//! A non-voter also keeps the commands, and retries each with the next voter until it has the
+//! result. The result identifies the leader, which gets all further commands.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,40 +26,36 @@ use crate::time::Instant;
 /// How long a client waits by default.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a request is kept, and its latest deadline.
-///
-/// Unit: time. Half a second less than [`DEFAULT_TIMEOUT`], for slow machines and networks.
+/// How long a request is kept, and its latest deadline: half a second under [`DEFAULT_TIMEOUT`], to
+/// allow for slow machines and networks.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
-/// How long before a client's timeout its request expires.
-///
-/// Unit: time. It is short because every result that arrives within it is wasted.
+/// How long before a client's timeout its request expires. It is short because any result that
+/// arrives within it is wasted.
 const REPLY_MARGIN: Duration = Duration::from_millis(10);
 
 /// How long before a client's default timeout its request expires, on top of one latency.
 const SLOW_MARGIN: Duration = Duration::from_millis(250);
 
-/// The minimum time until a command is sent again, to the next voter.
-///
-/// Unit: time. On a slow network the time is longer: twice the last one from a command to its
-/// result.
+/// The shortest wait before retrying a command with the next voter. On a slow network, the wait is
+/// twice the last command's latency.
 const MIN_TIMEOUT: Duration = Duration::from_millis(600);
 
-/// The time until a command is sent again before any result has arrived (RFC 6298, section 2).
+/// The retry timeout until the first result arrives (RFC 6298, section 2).
 const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The longest time until a command is sent again, unless results are known to take longer. Three
-/// voters get it before its client gives up.
+/// The longest retry timeout, unless results are known to take longer. It lets a command reach
+/// three voters before its client gives up.
 const MAX_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// The bytes of waiting commands that are cheap to send again.
+/// How many bytes of waiting commands are cheap to retransmit.
 const CHEAP_BYTES: usize = 32 << 10;
 
 /// How long each further byte may take to reach a voter. Retries wait that much longer, so that they
 /// cannot swamp a link of 100 kB/s.
 const BYTE_TIME: Duration = Duration::from_micros(10);
 
-/// The requests by the numbers of their commands. Numbers ascend with time.
+/// Requests by command number, which increases with time.
 #[derive(Clone, Debug)]
 pub struct Requests<C> {
     requests: BTreeMap<u64, Request<C>>,
@@ -75,7 +71,7 @@ pub struct Requests<C> {
     /// How long after a request's arrival its client has certainly not given up.
     patience: Duration,
     /// Requests below this number have expired. They are kept until [`MAX_WAIT`] anyway, because
-    /// retrying their commands is how a node without a vote finds a working voter.
+    /// retrying their commands is how a non-voter finds a working voter.
     expired_below: u64,
 }
 
@@ -84,7 +80,7 @@ struct Request<C> {
     /// `None` if the client wants no reply.
     client: Option<Client>,
     created: Instant,
-    /// The weight of the command.
+    /// The command's weight.
     bytes: usize,
     /// `None` on a voter.
     proposal: Option<Proposal<C>>,
@@ -96,15 +92,14 @@ struct Proposal<C> {
     command: C,
     /// The voter that got it last.
     voter: usize,
-    repeat_at: Instant,
-    is_repeated: bool,
+    retry_at: Instant,
+    is_retry: bool,
 }
 
-/// A client that waits for a reply.
+/// A client waiting for a reply.
 #[derive(Clone, Debug)]
 pub struct Client {
     pub name: String,
-    /// The number of its request.
     pub msg_id: Json<'static>,
 }
 
@@ -145,8 +140,8 @@ impl<C: Clone> Requests<C> {
             proposal: command.map(|command| Proposal {
                 command,
                 voter: self.target,
-                repeat_at: now + self.retry_pause(),
-                is_repeated: false,
+                retry_at: now + self.retry_pause(),
+                is_retry: false,
             }),
         };
         self.requests.insert(number, request);
@@ -171,7 +166,6 @@ impl<C: Clone> Requests<C> {
         }
     }
 
-    /// The number of requests.
     pub fn len(&self) -> usize {
         self.requests.len()
     }
@@ -181,30 +175,30 @@ impl<C: Clone> Requests<C> {
         self.bytes
     }
 
-    /// Checks, in debug builds, that the byte counter equals the queue.
+    /// Checks the byte counter against the queue, in debug builds.
     pub fn assert_invariants(&self) {
         let weights = self.requests.values().map(|request| request.bytes);
         debug_assert_eq!(self.bytes, weights.sum::<usize>(), "the waiting bytes");
     }
 
-    /// The lowest number for which a client waits.
+    /// The lowest number that a client is waiting for.
     pub fn first_waiting(&self) -> Option<u64> {
-        let mut requests = self.requests.iter();
-        let first = requests.find(|(_, request)| request.client.is_some());
-        first.map(|(number, _)| *number)
+        self.requests
+            .iter()
+            .find_map(|(number, request)| request.client.is_some().then_some(*number))
     }
 
-    /// The result of a command has arrived. Returns the client that waits for it, if there is one.
+    /// Removes a request whose result has arrived, and returns its client if it is still waiting.
     ///
-    /// The result shows how long one takes. If the command was repeated, that is only an upper bound
-    /// (RFC 6298, 3), but the timeout has to grow or no command would ever get a clean sample.
+    /// This also samples the latency. For a retried command that is only an upper bound (RFC 6298,
+    /// 3), but the timeout has to grow or no command would ever get a clean sample.
     pub fn take(&mut self, now: Instant, number: u64) -> Option<Client> {
         let request = self.requests.remove(&number)?;
         self.bytes -= request.bytes;
         if let Some(proposal) = request.proposal {
             let time = now - request.created;
             let usual = (time * 2).clamp(MIN_TIMEOUT, MAX_TIMEOUT);
-            let at_least = if proposal.is_repeated {
+            let at_least = if proposal.is_retry {
                 self.timeout
             } else {
                 usual
@@ -215,39 +209,39 @@ impl<C: Clone> Requests<C> {
         request.client.filter(|_| is_in_time)
     }
 
-    /// Handles an answer from a voter, before the result is [taken](Requests::take). One that nobody
-    /// waits for shows that a retry was needless, or that the network is congested.
-    pub fn handle_answer(&mut self, number: u64, leader: usize) {
+    /// Handles a voter's reply, before the result is [taken](Requests::take). An unexpected one
+    /// means that a retry was needless, or that the network is congested.
+    pub fn handle_reply(&mut self, number: u64, leader: usize) {
         self.target = leader % VOTERS;
         if !self.requests.contains_key(&number) {
             self.timeout = MAX_WAIT.min(self.timeout * 2);
         }
     }
 
-    /// Returns the commands that have to be sent to the [target](Requests::target) again now. If the
-    /// target itself has not answered one of them, the next voter takes its place.
+    /// Returns the commands to retry now. If the [target](Requests::target) itself failed to reply
+    /// to one of them, the next voter becomes the target.
     pub fn take_overdue(&mut self, now: Instant) -> Vec<C> {
-        let is_overdue = |proposal: &Proposal<C>| proposal.repeat_at <= now;
+        let is_overdue = |proposal: &Proposal<C>| proposal.retry_at <= now;
         let mut proposals = self
             .requests
             .values()
             .filter_map(|request| request.proposal.as_ref());
         if proposals.any(|proposal| is_overdue(proposal) && proposal.voter == self.target) {
             self.target = (self.target + 1) % VOTERS;
-            // A longer timeout was about the previous voter.
+            // Any longer timeout applied to the previous voter.
             self.timeout = self.timeout.min(MAX_TIMEOUT);
         }
-        self.repeat(now, is_overdue)
+        self.retry(now, is_overdue)
     }
 
     /// Returns the commands whose last retry may not have reached the target, for lack of a route.
     pub fn take_retried(&mut self, now: Instant) -> Vec<C> {
-        self.repeat(now, |proposal| proposal.is_repeated)
+        self.retry(now, |proposal| proposal.is_retry)
     }
 
-    /// Returns the commands that are `is_due`, and notes that the target gets them now.
-    fn repeat(&mut self, now: Instant, is_due: impl Fn(&Proposal<C>) -> bool) -> Vec<C> {
-        let repeat_at = now + self.retry_pause();
+    /// Returns the commands that match `is_due`, and marks them as sent to the target.
+    fn retry(&mut self, now: Instant, is_due: impl Fn(&Proposal<C>) -> bool) -> Vec<C> {
+        let retry_at = now + self.retry_pause();
         self.requests
             .values_mut()
             .filter(|request| request.created + MAX_WAIT > now)
@@ -255,24 +249,29 @@ impl<C: Clone> Requests<C> {
             .filter(|proposal| is_due(proposal))
             .map(|proposal| {
                 proposal.voter = self.target;
-                proposal.repeat_at = repeat_at;
-                proposal.is_repeated = true;
+                proposal.retry_at = retry_at;
+                proposal.is_retry = true;
                 proposal.command.clone()
             })
             .collect()
     }
 
-    /// When a command has to be sent again or a client has waited too long; `None` if there is no
-    /// request.
+    /// When the next retry or deadline is due; `None` if there are no requests.
     pub fn poll_timeout(&self) -> Option<Instant> {
         let drop_at = self.requests.values().next()?.created + MAX_WAIT;
-        let unanswered = self.requests.range(self.expired_below..).next();
-        let error_at = unanswered.map(|(_, request)| request.created + self.deadline);
+        let error_at = self
+            .requests
+            .range(self.expired_below..)
+            .next()
+            .map(|(_, request)| request.created + self.deadline);
         // On a voter no request has a command, so the first one ends the search.
-        let requests = self.requests.values();
-        let proposals = requests.map_while(|request| request.proposal.as_ref());
-        let repeats = proposals.map(|proposal| proposal.repeat_at);
-        repeats.chain(error_at).chain([drop_at]).min()
+        self.requests
+            .values()
+            .map_while(|request| request.proposal.as_ref())
+            .map(|proposal| proposal.retry_at)
+            .chain(error_at)
+            .chain([drop_at])
+            .min()
     }
 
     /// Drops all requests, and returns the clients that have had no error yet.
@@ -312,7 +311,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_answered_once_or_gets_an_indefinite_error_that_says_what_it_waited_for() {
+    fn request_gets_one_result_or_an_indefinite_error() {
         let mut requests = Requests::<()>::default();
         for (at, number) in [(100, 3), (200, 4)] {
             let line = format!(r#"{{"src":"c{number}","dest":"n0","body":{{"msg_id":{number}}}}}"#);
@@ -336,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_result_of_a_repeated_command_lengthens_the_timeout() {
+    fn slow_result_of_a_retried_command_lengthens_the_timeout() {
         let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).expect("JSON");
         let request = Message::read(&json).expect("a message");
         let mut requests = Requests::default();
@@ -344,7 +343,7 @@ mod tests {
         assert_eq!(requests.take_overdue(Instant::ZERO + FIRST_TIMEOUT), ['a']);
         requests.take(Instant::from_millis(2000), 1);
 
-        // An equally slow result now arrives before the next command is repeated.
+        // An equally slow result now arrives before the next command is retried.
         requests.insert(Instant::from_millis(2000), 2, &request, 10, Some('b'));
         assert_eq!(requests.poll_timeout(), Some(Instant::from_millis(4500)));
     }

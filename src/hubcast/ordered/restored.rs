@@ -1,4 +1,4 @@
-//! The records of a voter in its journal, until the node starts.
+//! Holds a voter's journal records until the node starts.
 
 use super::parts::add_record;
 use super::voter::VOTERS;
@@ -6,11 +6,11 @@ use super::{Record, StateMachine};
 use crate::consensus::{self, Entry};
 use crate::item::NodeInfo;
 
-/// The records that were read so far.
+/// The records read so far.
 #[derive(Clone, Debug)]
 pub struct RestoredRecords<M: StateMachine> {
     records: Vec<Record<M>>,
-    /// How many of them belong to the snapshot at the beginning of the journal.
+    /// How many of them belong to the journal's initial snapshot.
     in_snapshot: usize,
 }
 
@@ -24,28 +24,27 @@ impl<M: StateMachine> Default for RestoredRecords<M> {
 }
 
 impl<M: StateMachine> RestoredRecords<M> {
-    /// Adds a record.
     pub fn add(&mut self, record: &Record<M>) {
         add_record(&mut self.records, record);
     }
 
-    /// Everything so far is the journal's snapshot, or a part of it.
+    /// Marks everything so far as part of the journal's snapshot.
     pub fn mark_snapshot(&mut self) {
         self.in_snapshot = self.records.len();
     }
 
-    /// Returns all records for the voter of this node.
+    /// Takes the records for this node's voter.
     pub fn take(&mut self, node: NodeInfo) -> Vec<Record<M>> {
-        self.drop_repeated_entries(node);
+        self.drop_duplicate_entries(node);
         std::mem::take(&mut self.records)
     }
 
-    /// Drops the entries that repeat the end of the snapshot.
+    /// Drops the entries that duplicate the end of the snapshot.
     ///
-    /// In format 3 of the journal, a leader could write a snapshot in the middle of a turn. Then the
-    /// new entries of this turn are in the snapshot, and again in the next records. A leader never
-    /// appends a command that it has above its commit index, so all such entries are repeated ones.
-    fn drop_repeated_entries(&mut self, node: NodeInfo) {
+    /// In journal format 3, a leader could write a snapshot mid-turn, so that turn's new entries
+    /// appear both in the snapshot and in the following records. A leader never appends a command
+    /// that it already has above its commit index, so all such entries are duplicates.
+    fn drop_duplicate_entries(&mut self, node: NodeInfo) {
         let (snapshot, turns) = self.records.split_at_mut(self.in_snapshot);
         let (mut log, mut commit, mut term) = (None, 0, 0);
         for record in &*snapshot {

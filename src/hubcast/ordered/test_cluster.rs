@@ -1,4 +1,4 @@
-//! A cluster for the tests of services that need one order: several nodes with their clients.
+//! A test cluster, with clients, for the services that need a total order.
 
 use std::collections::VecDeque;
 
@@ -11,18 +11,17 @@ use crate::workload::Workload;
 use crate::workload::lin_kv::Registers;
 use crate::workload::service::State;
 
-/// Some nodes. Their items arrive at once, in the order in which they were sent.
+/// Nodes whose items are delivered instantly and in order.
 pub struct Cluster<W: Workload> {
-    /// The nodes.
     pub nodes: Vec<W>,
-    /// What the journal of each node would store.
+    /// What each node's journal would store.
     pub journals: Vec<Vec<W::Item>>,
-    /// The nodes that no item leaves or reaches.
+    /// The nodes that are cut off completely.
     pub away: Vec<usize>,
     /// The nodes that only direct items reach, as if their hub were cut off.
     pub off_tree: Vec<usize>,
     in_transit: VecDeque<(usize, W::Item)>,
-    /// The length of the longest item so far. Unit: bytes of JSON.
+    /// The size of the longest item so far, in bytes of JSON.
     pub longest: usize,
     /// The time on all clocks.
     pub now: Instant,
@@ -30,7 +29,7 @@ pub struct Cluster<W: Workload> {
 }
 
 impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
-    /// Starts a cluster. `journals` has the items of the first nodes' journals.
+    /// Starts a cluster. `journals` holds the journals of the first nodes.
     pub fn start(nodes: usize, mut journals: Vec<Vec<I>>) -> Cluster<W> {
         journals.resize(nodes, Vec::new());
         let mut cluster = Cluster {
@@ -62,7 +61,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
         self.nodes[node].begin(info, self.now);
     }
 
-    /// Lets a node do something, and takes its items.
+    /// Runs `act` on a node, and collects the items it produces.
     pub fn act<T>(
         &mut self,
         node: usize,
@@ -84,7 +83,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
         result
     }
 
-    /// Hands a client's request to a node. Returns the reply, if there is one at once.
+    /// Sends a client request to a node. Returns the immediate reply, if any.
     pub fn request(&mut self, node: usize, body: &str) -> Result<String, Refusal> {
         let line = format!(r#"{{"src":"c1","dest":"n{node}","body":{{{body}}}}}"#);
         let json = Json::parse(line.as_bytes()).expect(&line);
@@ -99,7 +98,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
         String::from_utf8(std::mem::take(&mut self.replies)).expect("UTF-8")
     }
 
-    /// Delivers all items, and those that follow from them.
+    /// Delivers items until there are none left.
     pub fn deliver_all(&mut self) {
         while let Some((from, item)) = self.in_transit.pop_front() {
             for node in (0..self.nodes.len()).filter(|node| *node != from) {
@@ -121,7 +120,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
         }
     }
 
-    /// Lets time pass. Returns the replies to the clients.
+    /// Advances the clock, and returns the replies to clients.
     pub fn run_until(&mut self, millis: u64) -> String {
         let end = Instant::from_millis(millis);
         self.replies.clear();
@@ -140,7 +139,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
     }
 }
 
-/// Writes of `lin-kv` by node 1, each with a value of this many bytes.
+/// `lin-kv` writes from node 1, each with a value of this many bytes.
 pub fn long_commands(count: u64, bytes: usize) -> Vec<CommandOf<State<Registers>>> {
     let value = "x".repeat(bytes);
     let command = |number: u64| {

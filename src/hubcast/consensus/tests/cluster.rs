@@ -1,17 +1,16 @@
-//! Some voters with their callers, and the invariants that hold after every step.
+//! A set of voters with their callers, and the invariants that hold after every step.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::quorum::Tally;
 use super::super::{Committed, Entry, Founding, LogPart, Message, Record, Replica};
 
-/// A command of a client. It is proposed at one voter only.
+/// A client's command. Each is proposed at only one voter.
 pub type Command = u32;
 
-/// The state machine of each caller: the committed commands with their indices.
+/// A caller's state machine: the committed commands by index.
 pub type State = BTreeMap<u64, Command>;
 
-/// A message with its sender and its receiver.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Envelope<M = Message<Command, State>> {
     pub from: usize,
@@ -21,7 +20,7 @@ pub struct Envelope<M = Message<Command, State>> {
     pub message: M,
 }
 
-/// One voter with its caller.
+/// A voter and its caller.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Node {
     pub replica: Replica<Command, State>,
@@ -40,42 +39,41 @@ pub enum Input {
     Restart,
     /// The process restarts without its disk.
     Forget,
-    /// The process restarts without its disk, and its clock was set back.
+    /// The process restarts without its disk, and with its clock set back.
     Rewind,
-    /// The process restarts with these older records, and nobody who could tell answers it.
+    /// The process restarts with these stale records, and nobody who would notice replies.
     Restore(Vec<Record<Command, State>>),
     /// The process restarts with the disk of an earlier cluster, which had elected it in a late term
     /// but had no ID yet.
     Stale,
-    /// The caller hands in a snapshot of its state machine.
+    /// The caller supplies a snapshot.
     Compact,
-    /// The caller replaces the records on its disk by a shorter list.
+    /// The caller compacts the records on its disk.
     RewriteDisk,
-    /// The caller begins or ends the slow delivery of a message to this voter.
+    /// The caller starts or finishes slowly delivering a message to this voter.
     Delivering(usize, bool),
-    /// Nothing. The turn ends.
     EndOfTurn,
 }
 
-/// A broken invariant, in words.
+/// A description of a broken invariant.
 pub type Violation = String;
 
 /// All voters, and what they have shown to their clients.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Cluster {
     pub nodes: Vec<Node>,
-    /// The nodes after them that are not in the list now. They keep their disks.
+    /// The nodes that have been removed from the list. They keep their disks.
     removed: Vec<Node>,
     /// The committed commands, each with the term in which it was first shown.
     shown: BTreeMap<u64, (Command, u64)>,
-    /// The voters that have lost a command with their memory, and do not have it again.
+    /// For each command, the voters that lost it with their memory and have not regained it.
     lost_by: BTreeMap<Command, BTreeSet<usize>>,
     /// The commands that a majority has lost. They may disappear.
     excused: BTreeSet<Command>,
-    /// The number of losses of memory. Each leads to another incarnation, which is a small number if
-    /// the clock was set back.
+    /// The number of memory losses. Each yields a new incarnation, which is small if the clock was
+    /// set back.
     losses: u64,
-    /// Each voter with each incarnation that it has taken after a loss of memory.
+    /// Every (voter, incarnation) pair used after a memory loss.
     incarnations: BTreeSet<(usize, u64)>,
 }
 
@@ -88,7 +86,7 @@ impl Node {
         }
     }
 
-    /// Does what the caller of a replica does at the end of each turn.
+    /// Ends a turn as a real caller would.
     fn end_turn(&mut self, own: usize, sent: &mut Vec<Envelope>) {
         loop {
             self.replica.end_turn();
@@ -133,21 +131,22 @@ impl Node {
         }
     }
 
-    /// All commands in the log, with those that the snapshot replaces.
+    /// All commands in the log, including those covered by the snapshot.
     fn log(&self) -> Vec<(u64, Command)> {
         let durable = self.replica.durable();
-        let commands = durable.log.range(durable.commit, durable.log.end());
-        let commands = commands.zip(durable.commit..);
-        let commands = commands.filter_map(|(entry, index)| match entry {
-            Entry::Command(command) => Some((index, *command)),
-            Entry::Admission { .. } => None,
-        });
+        let commands = durable
+            .log
+            .range(durable.commit, durable.log.end())
+            .zip(durable.commit..)
+            .filter_map(|(entry, index)| match entry {
+                Entry::Command(command) => Some((index, *command)),
+                Entry::Admission { .. } => None,
+            });
         let state = self.state.iter().map(|(index, command)| (*index, *command));
         state.chain(commands).collect()
     }
 }
 
-/// Whether the votes of these voters are a majority.
 pub fn is_majority(voters: usize, members: impl Iterator<Item = usize>) -> bool {
     let tally = Tally::new(voters, members.map(|voter| (voter, true)));
     tally.received >= tally.needed()
@@ -167,14 +166,14 @@ impl Cluster {
         }
     }
 
-    /// Lets each voter propose a cluster ID of its own. Then no voter may lose its disk.
+    /// Lets each voter propose its own cluster ID. No voter may lose its disk afterwards.
     pub fn allow_founding(&mut self) {
         for (node, id) in self.nodes.iter_mut().zip(1..) {
             node.replica.set_founding(Founding::Proposing(id));
         }
     }
 
-    /// Hands an input to a voter. If that ends the turn, returns the messages that leave it.
+    /// Feeds an input to a voter. If that ends the turn, returns the messages it sends.
     pub fn step(
         &mut self,
         voter: usize,
@@ -211,10 +210,11 @@ impl Cluster {
             Input::Delivering(to, is_running) => node.replica.set_receiving(to, is_running),
             Input::Restart => {
                 let (records, founding) = (node.disk.iter().cloned(), node.replica.founding());
-                node.replica = match node.disk.is_empty() {
-                    // The process ended in its first turn.
-                    true => Replica::new(voters, voter, node.replica.durable().incarnations[voter]),
-                    false => Replica::restore(voters, voter, records),
+                node.replica = if node.disk.is_empty() {
+                    // The process died in its first turn.
+                    Replica::new(voters, voter, node.replica.durable().incarnations[voter])
+                } else {
+                    Replica::restore(voters, voter, records)
                 };
                 node.replica.set_founding(founding);
                 node.state.clear();
@@ -270,8 +270,8 @@ impl Cluster {
         Ok(sent)
     }
 
-    /// Starts all nodes again with their disks, and with another list of nodes. Nodes that were
-    /// never in the list are new.
+    /// Restarts all nodes from their disks with a new node list. Nodes that were never listed start
+    /// empty.
     pub fn change_list(&mut self, voters: usize) {
         let mut nodes = std::mem::take(&mut self.nodes);
         nodes.append(&mut self.removed);
@@ -293,17 +293,22 @@ impl Cluster {
     /// Records that a voter loses its memory.
     fn lose_commands(&mut self, voter: usize) {
         let voters = self.nodes.len();
-        let held = self.nodes.iter().flat_map(Node::log);
-        let held = held.map(|(_, command)| command);
+        let held = self
+            .nodes
+            .iter()
+            .flat_map(Node::log)
+            .map(|(_, command)| command);
         let shown = self.shown.values().map(|(command, _)| *command);
         for command in held.chain(shown).collect::<BTreeSet<_>>() {
             let lost_by = self.lost_by.entry(command).or_default();
             lost_by.insert(voter);
             let mut others = (0..voters).filter(|voter| !lost_by.contains(voter));
-            // Of two voters, each has to keep what both have stored. A copy at another index than
-            // the one that clients were shown is a different entry.
-            let mut shown = self.shown.iter();
-            let shown_at = shown.find_map(|(at, (other, _))| (*other == command).then_some(*at));
+            // With two voters, either must keep what both have stored. A copy at an index other
+            // than the one shown to clients is a different entry.
+            let shown_at = self
+                .shown
+                .iter()
+                .find_map(|(at, (other, _))| (*other == command).then_some(*at));
             let holds = |voter| {
                 let log = Node::log(&self.nodes[voter]);
                 log.iter()
@@ -316,7 +321,6 @@ impl Cluster {
         }
     }
 
-    /// Whether the present memory of a voter counts.
     pub fn is_admitted(&self, voter: usize) -> bool {
         self.nodes[voter].replica.durable().is_admitted(voter)
     }
@@ -369,10 +373,13 @@ impl Cluster {
         Ok(())
     }
 
-    /// Whether all voters except one have the same committed commands.
+    /// Whether all voters but `away` have the same committed commands.
     pub fn are_equal_without(&self, away: usize) -> bool {
-        let voters = self.nodes.iter().enumerate();
-        let mut present = voters.filter(|(voter, _)| *voter != away);
+        let mut present = self
+            .nodes
+            .iter()
+            .enumerate()
+            .filter(|(voter, _)| *voter != away);
         let first = present.next();
         present.all(|(_, node)| first.is_none_or(|(_, first)| node.state == first.state))
     }
@@ -389,19 +396,19 @@ impl Cluster {
         if !self.nodes.iter().all(is_complete) {
             return Err("all voters are silent, but not all have everything".to_owned());
         }
-        match first.replica.is_leading() {
-            true => Ok(()),
-            false => Err("all voters are silent, but the first one does not lead".to_owned()),
+        if !first.replica.is_leading() {
+            return Err("all voters are silent, but the first one does not lead".to_owned());
         }
+        Ok(())
     }
 
-    /// Checks that a restart with the records on the disk leads to the same durable state.
+    /// Checks that replaying the disk reproduces the durable state.
     pub fn check_disk(&self, voter: usize) -> Result<(), Violation> {
         let node = &self.nodes[voter];
         let restored = Replica::restore(self.nodes.len(), voter, node.disk.iter().cloned());
-        match restored.durable().records() == node.replica.durable().records() {
-            true => Ok(()),
-            false => Err(format!("voter {voter} is restored to another state")),
+        if restored.durable().records() != node.replica.durable().records() {
+            return Err(format!("voter {voter} is restored to another state"));
         }
+        Ok(())
     }
 }

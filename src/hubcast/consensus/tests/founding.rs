@@ -29,7 +29,7 @@ fn dead_log_in_a_message_is_ignored() {
 }
 
 #[test]
-fn voter_drops_its_dead_log_and_foreign_incarnations_but_keeps_its_promise() {
+fn voter_drops_dead_log_and_foreign_incarnations_but_keeps_its_term() {
     let (voter, incarnation) = (0, 5);
     let part = dead_log();
     let records = [

@@ -1,11 +1,11 @@
-//! The tests of the replicated log.
+//! Tests for the replicated log.
 //!
 //! | module | content |
 //! |---|---|
-//! | `scenarios` | situations in which a small mistake loses a command |
+//! | `scenarios` | situations in which a small bug loses a command |
 //! | `founding` | logs that propose another cluster ID |
 //! | `random` | long runs with faults of all kinds |
-//! | `model` | all orders of events within some bounds |
+//! | `model` | every order of events, within bounds |
 //! | `cluster`, `world` | the invariants, and the steps of a run as text |
 
 mod cluster;
@@ -20,23 +20,23 @@ use super::*;
 type TestReplica = Replica<u32, Vec<u32>>;
 
 fn replicas(voters: usize) -> Vec<TestReplica> {
-    let replicas = (0..voters).map(|own| Replica::new(voters, own, 0));
-    replicas.collect()
+    (0..voters)
+        .map(|own| Replica::new(voters, own, 0))
+        .collect()
 }
 
-/// Ends the turn of a replica, and returns its messages.
+/// Ends a replica's turn and returns its messages.
 fn end_turn(replica: &mut TestReplica) -> Vec<(usize, Message<u32, Vec<u32>>)> {
     replica.end_turn();
     while replica.poll_record().is_some() {}
     std::iter::from_fn(|| replica.poll_transmit()).collect()
 }
 
-/// Delivers all messages, and the answers to them. Returns the number of messages.
+/// Delivers messages until there are none left, and returns how many there were.
 fn deliver_all(replicas: &mut [TestReplica]) -> usize {
     let mut count = 0;
     loop {
-        let turns = replicas.iter_mut().map(end_turn).enumerate();
-        let sent: Vec<_> = turns.collect();
+        let sent: Vec<_> = replicas.iter_mut().map(end_turn).enumerate().collect();
         let before = count;
         for (from, messages) in sent {
             for (to, message) in messages {
@@ -50,8 +50,7 @@ fn deliver_all(replicas: &mut [TestReplica]) -> usize {
     }
 }
 
-/// Delivers all messages, and lets the timer of voter 0, the leader, expire until it waits for
-/// nothing.
+/// Delivers messages and times out the leader, voter 0, until it is idle.
 fn finish(replicas: &mut [TestReplica]) {
     deliver_all(replicas);
     for _ in 0..4 {
@@ -65,13 +64,14 @@ fn committed(replica: &mut TestReplica) -> Vec<Committed<u32, Vec<u32>>> {
     std::iter::from_fn(|| replica.poll_committed()).collect()
 }
 
-/// The committed commands from `start` on. The command at each index is equal to the index.
+/// The committed commands `start..end`, each equal to its index.
 fn commands(start: u32, end: u32) -> Vec<Committed<u32, Vec<u32>>> {
-    let commands = (start..end).map(|command| Committed::Command {
-        index: u64::from(command),
-        command,
-    });
-    commands.collect()
+    (start..end)
+        .map(|command| Committed::Command {
+            index: u64::from(command),
+            command,
+        })
+        .collect()
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn idle_voters_send_nothing_and_need_no_timer() {
 }
 
 #[test]
-fn ten_commands_in_one_turn_make_one_message_for_each_voter_that_is_needed() {
+fn ten_commands_in_one_turn_take_one_message_per_quorum_member() {
     let mut replicas = replicas(5);
     for command in 0..10 {
         assert!(replicas[0].propose(command));
@@ -95,15 +95,15 @@ fn ten_commands_in_one_turn_make_one_message_for_each_voter_that_is_needed() {
 }
 
 #[test]
-fn command_of_another_voter_is_committed_with_few_messages() {
+fn follower_command_commits_with_few_messages() {
     let mut replicas = replicas(3);
     replicas[1].propose(0);
-    // The command, its entry, the ack and the news of the commit.
+    // The command, its entry, the ack and the commit index.
     assert_eq!(deliver_all(&mut replicas), 4);
     assert_eq!(committed(&mut replicas[1]), commands(0, 1));
     assert_eq!(committed(&mut replicas[0]), commands(0, 1));
-    // The third voter is not needed, and follows with the next timeout. Its ack ends the watch of
-    // the second one.
+    // The third voter is not needed, and catches up at the next timeout. Its ack lets the second
+    // stop monitoring the leader.
     replicas[0].handle_timeout();
     assert_eq!(deliver_all(&mut replicas), 3);
     assert_eq!(committed(&mut replicas[2]), commands(0, 1));
@@ -112,9 +112,9 @@ fn command_of_another_voter_is_committed_with_few_messages() {
     }
 }
 
-/// No timer expires, as on a busy voter: each message restarts it.
+/// No timer expires, as on a busy voter, where each message restarts it.
 #[test]
-fn lost_command_is_sent_again_with_the_next_ack() {
+fn dropped_command_is_retransmitted_with_the_next_ack() {
     let mut replicas = replicas(3);
     replicas[1].propose(1);
     assert_eq!(end_turn(&mut replicas[1]).len(), 1, "this message is lost");
@@ -123,9 +123,9 @@ fn lost_command_is_sent_again_with_the_next_ack() {
     assert_eq!(committed(&mut replicas[1]), commands(0, 2));
 }
 
-/// The leader may have lost the ack in a change of the network, or in a restart.
+/// The leader may have lost the ack to a network change or a restart.
 #[test]
-fn voter_answers_entries_and_news_that_it_has_already() {
+fn follower_acknowledges_a_duplicate_append() {
     let mut replicas = replicas(3);
     replicas[1].propose(0);
     deliver_all(&mut replicas);
@@ -141,10 +141,10 @@ fn voter_answers_entries_and_news_that_it_has_already() {
     assert_eq!(end_turn(&mut replicas[1]).len(), 1);
 }
 
-/// Voter 2 has sent an ack, and the entries for it are lost. It gets them after some timeouts, and
-/// until then no message for each turn.
+/// Voter 2 has sent an ack, but its entries are dropped. It gets them after a few timeouts, rather
+/// than a message every turn.
 #[test]
-fn voter_that_lacks_many_entries_gets_them_once() {
+fn lagging_voter_gets_its_entries_once() {
     let mut replicas = replicas(3);
     replicas[2].propose(0);
     deliver_all(&mut replicas);
@@ -176,17 +176,17 @@ fn single_voter_commits_in_the_same_turn() {
 }
 
 #[test]
-fn single_voter_goes_on_after_a_loss_of_memory() {
+fn single_voter_continues_after_memory_loss() {
     let mut replica = TestReplica::new(1, 0, 7);
     replica.propose(1);
     assert_eq!(end_turn(&mut replica), []);
-    // The entry before it is the admission of the voter.
+    // The preceding entry is the voter's admission.
     assert_eq!(committed(&mut replica).len(), 1);
     assert_eq!(replica.awaited(), None);
 }
 
 #[test]
-fn restored_voter_returns_the_snapshot_and_the_later_commands_again() {
+fn restored_voter_replays_the_snapshot_and_later_commands() {
     let mut replica = TestReplica::new(1, 0, 0);
     let mut records = Vec::new();
     for command in 0..6 {
@@ -209,7 +209,7 @@ fn restored_voter_returns_the_snapshot_and_the_later_commands_again() {
 }
 
 #[test]
-fn voter_that_lacks_dropped_entries_gets_the_snapshot_and_the_rest_in_one_message() {
+fn lagging_voter_gets_the_snapshot_and_the_rest_in_one_message() {
     let mut replicas = replicas(3);
     let mut absent = replicas.pop().expect("there are three");
     for command in 0..6 {
@@ -224,14 +224,14 @@ fn voter_that_lacks_dropped_entries_gets_the_snapshot_and_the_rest_in_one_messag
             assert!(replicas[0].compact(u64::from(command) + 1, state));
         }
     }
-    // The voter does not answer for a whole timeout. So the leader does not send the snapshot
-    // again before the voter answers a question.
+    // The voter is silent for a whole timeout, so the leader holds back the snapshot until it
+    // replies to a probe.
     replicas[0].handle_timeout();
     assert!(end_turn(&mut replicas[0]).iter().all(|(to, _)| *to == 1));
     replicas[0].handle_timeout();
-    let (to, question) = end_turn(&mut replicas[0]).remove(0);
-    assert_eq!((to, &question.body), (2, &Body::NewTerm));
-    absent.handle_message(0, question);
+    let (to, probe) = end_turn(&mut replicas[0]).remove(0);
+    assert_eq!((to, &probe.body), (2, &Body::NewTerm));
+    absent.handle_message(0, probe);
     replicas.push(absent);
     deliver_all(&mut replicas);
     let snapshot = Committed::Snapshot {
@@ -260,7 +260,7 @@ fn new_entries_wait_for_the_ack_when_many_are_in_flight() {
     assert_eq!(committed(&mut replicas[1]), commands(0, count + 1));
 }
 
-/// Voter 1 gets only the news of a commit in the timeouts, and acknowledges none.
+/// The timeouts send voter 1 only the commit index, which it does not acknowledge.
 #[test]
 fn new_entries_are_sent_at_once_while_another_voter_is_away() {
     let mut replicas = replicas(3);
@@ -287,7 +287,7 @@ fn new_entries_are_sent_at_once_while_another_voter_is_away() {
 }
 
 #[test]
-fn voter_refuses_more_commands_than_it_can_keep() {
+fn voter_rejects_commands_beyond_its_limit() {
     let mut replica = TestReplica::new(3, 1, 0);
     for command in 0..MAX_PENDING as u32 {
         assert!(replica.propose(command));
@@ -297,8 +297,9 @@ fn voter_refuses_more_commands_than_it_can_keep() {
 
 #[test]
 fn voters_that_start_with_a_state_commit_after_it() {
-    let replicas = (0..3).map(|own| TestReplica::with_state(3, own, 4, vec![0, 1, 2, 3]));
-    let mut replicas: Vec<_> = replicas.collect();
+    let mut replicas: Vec<_> = (0..3)
+        .map(|own| TestReplica::with_state(3, own, 4, vec![0, 1, 2, 3]))
+        .collect();
     replicas[1].propose(4);
     finish(&mut replicas);
     assert!(replicas.iter().all(|replica| replica.awaited().is_none()));
@@ -308,7 +309,7 @@ fn voters_that_start_with_a_state_commit_after_it() {
 }
 
 #[test]
-fn tally_names_the_votes_that_are_needed() {
+fn tally_shows_how_many_votes_are_needed() {
     let mut replicas = replicas(5);
     replicas[0].propose(0);
     let messages = end_turn(&mut replicas[0]);
@@ -349,7 +350,7 @@ fn old_snapshot_does_not_replace_committed_commands() {
 
 /// A majority had lost the command, and elected the leader of term 3.
 #[test]
-fn voter_goes_on_without_a_committed_command_that_a_new_leader_lacks() {
+fn voter_discards_a_committed_command_that_a_new_leader_lacks() {
     for (entries, is_same) in [(vec![], false), (vec![9], false), (vec![0, 9], true)] {
         let mut replicas = replicas(3);
         replicas[0].propose(0);
@@ -377,9 +378,9 @@ fn voter_goes_on_without_a_committed_command_that_a_new_leader_lacks() {
     }
 }
 
-/// The acks of voter 1 have its commit index.
+/// Voter 1's acks carry its commit index.
 #[test]
-fn older_copy_of_a_journal_is_recognised_by_its_commit_index() {
+fn stale_journal_is_detected_by_its_commit_index() {
     let checksum = |entry: &Entry<u32>| match entry {
         Entry::Command(command) => u64::from(*command),
         Entry::Admission { .. } => u64::MAX,
@@ -400,7 +401,7 @@ fn older_copy_of_a_journal_is_recognised_by_its_commit_index() {
 }
 
 #[test]
-fn log_that_lacks_the_committed_entries_of_a_restarted_voter_confirms_them_in_the_same_term() {
+fn shorter_log_in_the_same_term_does_not_contradict_a_journal() {
     let checksum = |_: &Entry<u32>| 0;
     let mut replicas = replicas(3);
     replicas[1].propose(7);
@@ -410,7 +411,7 @@ fn log_that_lacks_the_committed_entries_of_a_restarted_voter_confirms_them_in_th
 }
 
 #[test]
-fn ack_of_entries_that_the_leader_does_not_have_commits_nothing() {
+fn ack_beyond_the_log_commits_nothing() {
     let mut replica = TestReplica::new(3, 0, 0);
     let message = Message {
         incarnation: 0,
@@ -473,14 +474,14 @@ fn invalid_messages_change_nothing() {
 }
 
 #[test]
-fn follower_repeats_small_commands_in_flight_but_not_large_ones() {
+fn follower_retransmits_small_commands_but_not_large_ones() {
     // Each command stands for that many bytes.
     for (first, second_message) in [(100, vec![100, 7]), (100_000, vec![7])] {
         let limits = crate::limits::Limits::default();
         let mut follower = TestReplica::new(3, 1, 0).with_limits(limits, |bytes| *bytes as usize);
         let mut propose = |command| {
             follower.propose(command);
-            follower.send_again(0);
+            follower.retransmit(0);
             match end_turn(&mut follower).pop() {
                 Some((
                     0,

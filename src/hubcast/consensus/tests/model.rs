@@ -1,12 +1,12 @@
-//! Every order of events that is possible within some bounds.
+//! Explores every order of events, within bounds.
 //!
 //! The [model checker](crate::hubcast::model_checker) visits all states that can be reached from a
 //! [`Situation`]. Messages arrive in any order, more than once or never. Timers expire at any time,
 //! and voters lose their memory at any time.
 //!
-//! After each step the invariants of [`Cluster`] hold. And from each state, a network without
-//! further faults leads to the end: everything is committed everywhere, and no voter waits. The
-//! messages in transit are lost then. If one of them arrives, that is another step.
+//! The invariants of [`Cluster`] must hold after each step. From each state, a fault-free network
+//! must also converge, with everything committed everywhere and no voter waiting. That check drops
+//! the messages in flight, since delivering one is a separate step.
 
 use std::fmt;
 use std::sync::Arc;
@@ -23,23 +23,23 @@ struct Bounds {
     commands: [u8; 3],
     /// The number of timeouts of each voter.
     timeouts: [u8; 3],
-    /// The number of restarts with the disk, of any voter.
+    /// The number of restarts with a disk, across all voters.
     restarts: u8,
-    /// The number of losses of memory, of any voter.
+    /// The number of memory losses, across all voters.
     losses: u8,
-    /// The number of losses of memory with the clock set back, of each voter.
+    /// The number of memory losses with the clock set back, per voter.
     rewinds: [u8; 3],
-    /// The number of snapshots, of any voter.
+    /// The number of snapshots, across all voters.
     snapshots: u8,
-    /// The number of messages that arrive once more.
+    /// The number of duplicated messages.
     duplicates: u8,
     /// The number of messages that are delivered slowly, so that their senders hold back others.
     transfers: u8,
-    /// The maximum number of messages in transit. Steps that would send more are left out.
+    /// Steps that would put more messages in flight are skipped.
     in_transit: usize,
 }
 
-/// Nothing happens except that messages arrive.
+/// Allows only message deliveries and drops.
 const NOTHING: Bounds = Bounds {
     commands: [0; 3],
     timeouts: [0; 3],
@@ -52,18 +52,17 @@ const NOTHING: Bounds = Bounds {
     in_transit: 3,
 };
 
-/// The maximum number of messages before the next timeout, in a network without faults.
+/// The most messages that a fault-free network may deliver between timeouts.
 const MAX_STEPS: usize = 1000;
 
 #[derive(Clone, Debug)]
 struct State {
     cluster: Cluster,
-    /// The messages in transit, each with its fingerprint.
+    /// The messages in flight, each with its fingerprint.
     in_transit: Vec<(u128, Arc<Envelope>)>,
     left: Bounds,
 }
 
-/// One step of the model.
 #[derive(Clone, Copy, Debug)]
 enum Step {
     Deliver(usize),
@@ -80,11 +79,13 @@ enum Step {
 }
 
 impl State {
-    /// All steps that are possible next.
     fn steps(&self) -> Vec<Step> {
         let messages = 0..self.in_transit.len();
-        let steps = messages.clone().map(Step::Deliver);
-        let mut steps: Vec<Step> = steps.chain(messages.clone().map(Step::Lose)).collect();
+        let mut steps: Vec<Step> = messages
+            .clone()
+            .map(Step::Deliver)
+            .chain(messages.clone().map(Step::Lose))
+            .collect();
         if self.left.duplicates > 0 {
             steps.extend(messages.clone().map(Step::Duplicate));
         }
@@ -105,8 +106,11 @@ impl State {
                 (self.left.rewinds[voter] > 0, Step::Rewind(voter)),
                 (self.left.snapshots > 0, Step::Compact(voter)),
             ];
-            let possible = possible.into_iter().filter(|(is_possible, _)| *is_possible);
-            steps.extend(possible.map(|(_, step)| step));
+            steps.extend(
+                possible
+                    .into_iter()
+                    .filter_map(|(is_possible, step)| is_possible.then_some(step)),
+            );
         }
         steps
     }
@@ -171,7 +175,7 @@ impl State {
             }
         };
         let sent = self.cluster.step(voter, input, true)?;
-        // The disk follows from the state.
+        // The disk can be derived from the state.
         self.cluster.nodes[voter].disk.clear();
         for envelope in sent {
             let print = fingerprint(&envelope);
@@ -183,7 +187,7 @@ impl State {
         Ok(())
     }
 
-    /// Lets all messages arrive, and all that are sent in answer.
+    /// Delivers all messages, including the replies.
     fn deliver_all(&mut self) -> Result<(), Violation> {
         for _ in 0..MAX_STEPS {
             if self.in_transit.is_empty() {
@@ -195,15 +199,16 @@ impl State {
     }
 }
 
-/// The messages in transit.
+/// Lists the messages in flight.
 impl fmt::Display for State {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut messages = self.in_transit.iter();
-        messages.try_for_each(|(_, envelope)| writeln!(f, "    {envelope:?}"))
+        self.in_transit
+            .iter()
+            .try_for_each(|(_, envelope)| writeln!(f, "    {envelope:?}"))
     }
 }
 
-/// What a search starts from.
+/// The starting point of a search.
 #[derive(Debug)]
 struct Situation {
     /// [Steps](super::world) that lead to it.
@@ -235,10 +240,13 @@ impl Model for Situation {
 
     const MAX_ROUNDS: usize = 23;
 
-    /// The order of the messages in transit does not matter.
+    /// The order of the messages in flight does not matter.
     fn fingerprint(&self, state: &State) -> u128 {
-        let messages = state.in_transit.iter().map(|(print, _)| *print);
-        let messages = messages.fold(0, u128::wrapping_add);
+        let messages = state
+            .in_transit
+            .iter()
+            .map(|(print, _)| *print)
+            .fold(0, u128::wrapping_add);
         fingerprint(&(&state.cluster, state.left, messages))
     }
 
@@ -257,11 +265,12 @@ impl Model for Situation {
         fingerprint(&state.cluster)
     }
 
-    /// All transfers end, the timers of all waiting voters expire, and all messages that follow arrive.
+    /// Ends all transfers, times out every waiting voter, and delivers the resulting messages.
     fn after_round(&self, state: &State) -> Result<Option<State>, Violation> {
-        let nodes = state.cluster.nodes.iter().enumerate();
-        let waiting = nodes.filter(|(_, node)| node.replica.awaited().is_some());
-        let waiting: Vec<usize> = waiting.map(|(voter, _)| voter).collect();
+        let nodes = &state.cluster.nodes;
+        let waiting: Vec<usize> = (0..nodes.len())
+            .filter(|&voter| nodes[voter].replica.awaited().is_some())
+            .collect();
         if waiting.is_empty() {
             return state.cluster.check_end().map(|()| None);
         }
@@ -281,12 +290,11 @@ impl Model for Situation {
     }
 }
 
-/// Visits all states that can be reached from a situation.
 fn check_all(situation: Situation) {
     check_all_states(&situation, situation.initial());
 }
 
-/// The leader gets a command. Another voter begins new terms.
+/// The leader gets a command while another voter starts new terms.
 const FIRST_START: Situation = Situation {
     steps: "",
     bounds: Bounds {
@@ -307,7 +315,7 @@ const OLD_LEADER: Situation = Situation {
     },
 };
 
-/// Voters 0 and 1 have committed a command. Then voter 1 has lost its memory.
+/// Voters 0 and 1 committed a command, and then voter 1 lost its memory.
 const LOSS_OF_MEMORY: Situation = Situation {
     steps: "client 0 a, 0>1 Append, 1>0 Ack, lose 0, forget 1",
     bounds: Bounds {
@@ -316,7 +324,7 @@ const LOSS_OF_MEMORY: Situation = Situation {
     },
 };
 
-/// Voter 1 has voted for voter 2 in term 2, and then lost its memory. The vote is in transit.
+/// Voter 1 voted for voter 2 in term 2, and then lost its memory. The vote is still in flight.
 const FORGOTTEN_VOTE: Situation = Situation {
     steps: "client 1 x, timeout 1 4, 1>2 NewTerm, 2>1 NewTerm, forget 1, client 0 a,
         keep 1>2 Vote",
@@ -327,7 +335,7 @@ const FORGOTTEN_VOTE: Situation = Situation {
     },
 };
 
-/// Voter 1 has lost its memory, and a message for its new incarnation is in transit. It loses its
+/// Voter 1 has lost its memory, and a message for its new incarnation is in flight. It loses its
 /// memory twice more, with its clock set back.
 const CLOCK_SET_BACK: Situation = Situation {
     steps: "client 0 a, forget 1, timeout 1, 1>0 NewTerm, keep 0>1 Append",
@@ -380,7 +388,7 @@ const STALE_DISK: Situation = Situation {
     },
 };
 
-/// Voter 0 has dropped an entry that voter 2 lacks.
+/// Voter 0 has compacted an entry that voter 2 lacks.
 const SNAPSHOT: Situation = Situation {
     steps: "client 0 a, 0>1 Append, 1>0 Ack, compact 0, client 0 b, 0>1 Append, 1>0 Ack,
         compact 0, lose 0",
@@ -399,13 +407,13 @@ fn every_state_after_the_first_start_is_safe_and_converges() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_state_after_the_return_of_an_old_leader_is_safe_and_converges() {
+fn every_state_after_an_old_leader_returns_is_safe_and_converges() {
     check_all(OLD_LEADER);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_state_after_a_loss_of_memory_is_safe_and_converges() {
+fn every_state_after_memory_loss_is_safe_and_converges() {
     check_all(LOSS_OF_MEMORY);
 }
 
@@ -423,7 +431,7 @@ fn every_state_of_a_founding_has_one_id_and_converges() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_state_with_a_disk_of_an_earlier_cluster_is_safe_and_converges() {
+fn every_state_with_an_old_cluster_disk_is_safe_and_converges() {
     check_all(STALE_DISK);
 }
 
@@ -434,7 +442,7 @@ fn every_state_after_a_clock_is_set_back_is_safe_and_converges() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_state_after_a_leader_restores_an_old_copy_is_safe_and_converges() {
+fn every_state_after_a_stale_restore_is_safe_and_converges() {
     OLD_COPIES.into_iter().for_each(check_all);
 }
 

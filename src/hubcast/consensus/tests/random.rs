@@ -14,17 +14,17 @@ fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usi
     let fault_rate = [2, 10, 20][random.below(3)];
     let timeout_rate = [5, 20][random.below(2)];
     let loss_rate = [0, 0, 30][random.below(3)];
-    // Some clients send more commands at once than a message repeats.
+    // Some clients send a bigger burst than a message will retransmit.
     let burst = if random.chance(3) {
         MAX_REPEATED as usize
     } else {
         1
     };
-    // A voter whose clock was set back loses its memory once more when it learns that.
+    // A voter whose clock was set back loses its memory again when it finds out.
     let mut may_lose_again = false;
     let mut is_cut = vec![false; voters * voters];
     let mut commands = 0;
-    let remember = |world: &World, without: usize| {
+    let has_majority_without = |world: &World, without: usize| {
         let admitted = (0..voters).filter(|&voter| world.cluster.is_admitted(voter));
         is_majority(voters, admitted.filter(|voter| *voter != without))
     };
@@ -39,7 +39,7 @@ fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usi
                     is_cut.fill_with(|| random.chance(share));
                 }
                 2 => world.step(&format!("restart {voter}{end}"))?,
-                3 if may_lose_all || remember(world, voter) => {
+                3 if may_lose_all || has_majority_without(world, voter) => {
                     let is_set_back = may_lose_all && random.chance(30);
                     let verb = if is_set_back { "rewind" } else { "forget" };
                     may_lose_again |= is_set_back;
@@ -63,7 +63,7 @@ fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usi
             let name = world.in_transit[index].clone();
             let (from, to) = World::way(&name);
             let is_lost = is_cut[from * voters + to];
-            // Otherwise the message arrives later, or once more.
+            // Otherwise the message arrives later, or twice.
             if random.chance(if is_lost { loss_rate } else { 90 }) {
                 world.in_transit.swap_remove(index);
             }
@@ -76,13 +76,13 @@ fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usi
         world.step(&format!("end {voter}"))?;
     }
     let away = random.below(voters);
-    if remember(world, away) && !may_lose_again {
+    if has_majority_without(world, away) && !may_lose_again {
         world.settle(random, Some(away))?;
     }
     world.settle(random, None)
 }
 
-/// Runs clusters of two to five voters with each of some seeds.
+/// Runs clusters of one to five voters with each seed.
 fn run_all(seeds: std::ops::Range<u64>) {
     let (mut steps, mut max_rounds) = (0, 0);
     for seed in seeds.clone() {
@@ -108,8 +108,8 @@ fn random_faults_violate_no_invariant() {
     run_all(0..150);
 }
 
-/// Changes the list of nodes again and again, while voters are cut off and restart. No voter loses
-/// its memory, and new ones are never a majority.
+/// Repeatedly changes the node list while voters are cut off and restarted. No voter loses its
+/// memory, and new ones are never a majority.
 fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violation> {
     let mut old = world.cluster.nodes.len();
     let mut undecided = Vec::new();
@@ -162,7 +162,7 @@ fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violati
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn changes_of_the_list_of_nodes_violate_no_invariant() {
+fn node_list_changes_violate_no_invariant() {
     for seed in 0..2000 {
         let mut world = World::new(1 + seed as usize % 5);
         if let Err(violation) = change_lists(&mut world, &mut Random::new(seed)) {

@@ -1,26 +1,27 @@
-//! Situations in which a small mistake loses or duplicates a command.
+//! Situations in which a small bug loses or duplicates a command.
 //!
-//! Each test is a list of [steps](super::world). All invariants are checked after each of them.
-//! Then the network works without faults, and everything must be committed everywhere.
+//! Each test is a list of [steps](super::world), with all invariants checked after each. The
+//! network then runs without faults, and everything must commit everywhere.
 
 use super::super::log::{Entry, LogPart};
 use super::super::{Body, Message, Replica};
 use super::world::{Random, World};
 
-/// Takes some steps, and then lets the network work without faults.
+/// Runs the steps, then lets the cluster settle.
 fn play(voters: usize, steps: &str) {
     let mut world = World::new(voters);
-    let mut steps = steps.split(',').map(str::trim);
-    let result = steps.try_for_each(|step| world.step(step));
-    let result = result.and_then(|()| world.settle(&mut Random::new(1), None));
+    let result = steps
+        .split(',')
+        .try_for_each(|step| world.step(step.trim()))
+        .and_then(|()| world.settle(&mut Random::new(1), None));
     if let Err(violation) = result {
         panic!("{violation}\n{}", world.steps.join(", "));
     }
 }
 
-/// The ID that voter 0 has proposed alone loses against that of the majority.
+/// The ID that voter 0 proposed in isolation loses to the majority's.
 #[test]
-fn cluster_is_founded_once_although_two_leaders_propose_an_id() {
+fn cluster_is_founded_once_when_two_leaders_propose_ids() {
     play(
         3,
         "journals, client 0 a, lose 0, client 1 b, timeout 1 2, 1>2 NewTerm, 2>1 Vote, 1>2 Append,
@@ -30,7 +31,7 @@ fn cluster_is_founded_once_although_two_leaders_propose_an_id() {
 
 /// Voter 0 has the longest log, but voters 1 and 2 have committed `c` in a later term.
 #[test]
-fn longer_log_of_an_older_term_does_not_replace_a_committed_command() {
+fn longer_log_from_an_older_term_loses_the_election() {
     play(
         3,
         "client 0 a, client 0 b, client 1 c, timeout 1 2, 1>2 NewTerm, 2>1 Vote,
@@ -40,7 +41,7 @@ fn longer_log_of_an_older_term_does_not_replace_a_committed_command() {
 
 /// Voter 0 has committed two commands. The next leader, which has committed none, sends its log.
 #[test]
-fn log_of_a_new_term_arrives_as_a_whole() {
+fn new_term_replaces_the_log_atomically() {
     play(
         5,
         "client 0 a, 0>1 Append, 0>2 Append, 1>0 Ack, client 0 b, 0>1 Append, 1>0 Ack, 2>0 Ack,
@@ -49,9 +50,9 @@ fn log_of_a_new_term_arrives_as_a_whole() {
     );
 }
 
-/// Voter 2 votes for voter 1, restarts, and gets a command of the old leader.
+/// Voter 2 votes for voter 1, restarts, and gets a command from the old leader.
 #[test]
-fn voter_that_has_voted_stores_nothing_for_an_older_term() {
+fn voter_rejects_older_terms_after_voting() {
     play(
         3,
         "client 1 x, timeout 1 2, 1>2 NewTerm, restart 2, client 0 a, 0>2 Append,
@@ -59,11 +60,10 @@ fn voter_that_has_voted_stores_nothing_for_an_older_term() {
     );
 }
 
-/// Voters 0 and 1 have stored `a` in term 0, and voter 2 has stored `c` in term 2. Then voter 0
-/// leads term 5, and gets the old ack of voter 1. The next leader is voter 2, whose log is newer
-/// than that of voter 1.
+/// Voters 0 and 1 stored `a` in term 0, and voter 2 stored `c` in term 2. Voter 0 then leads term
+/// 5, and gets voter 1's old ack. The next leader is voter 2, whose log is newer than voter 1's.
 #[test]
-fn ack_of_an_older_term_does_not_count() {
+fn ack_from_an_older_term_does_not_count() {
     play(
         5,
         "client 0 a, 0>1 Append, client 2 c, timeout 2 4, 2>3 NewTerm, 2>4 NewTerm, 3>2 Vote,
@@ -75,7 +75,7 @@ fn ack_of_an_older_term_does_not_count() {
 
 /// Voter 1 votes for voter 2, and loses its memory. Then it stores commands for voter 0.
 #[test]
-fn voter_without_its_memory_does_not_count_before_its_admission_is_committed() {
+fn wiped_voter_does_not_count_until_its_admission_commits() {
     play(
         3,
         "client 1 x, timeout 1 4, 1>2 NewTerm, 2>1 NewTerm,
@@ -84,10 +84,10 @@ fn voter_without_its_memory_does_not_count_before_its_admission_is_committed() {
     );
 }
 
-/// As before, but the admission is committed, and voter 1 counts. The vote of voter 4 has the
-/// admission. It arrives at voter 2 after the old vote of voter 1.
+/// As above, but the admission commits, so voter 1 counts. Voter 4's vote includes the admission,
+/// and reaches voter 2 after voter 1's old vote.
 #[test]
-fn vote_from_before_a_loss_of_memory_is_void_after_the_admission() {
+fn admission_voids_a_vote_from_before_memory_loss() {
     play(
         5,
         "client 1 x, timeout 1 4, 1>2 NewTerm, 2>1 NewTerm,
@@ -100,7 +100,7 @@ fn vote_from_before_a_loss_of_memory_is_void_after_the_admission() {
 
 /// Voter 1 leads term 1, and loses its memory. The vote and the ack arrive again.
 #[test]
-fn votes_for_the_incarnation_before_a_loss_of_memory_do_not_count() {
+fn votes_for_an_earlier_incarnation_do_not_count() {
     play(
         2,
         "client 1 a, timeout 1 2, 1>0 NewTerm, 0>1 Vote, 1>0 Append, 0>1 Ack, forget 1,
@@ -108,9 +108,9 @@ fn votes_for_the_incarnation_before_a_loss_of_memory_do_not_count() {
     );
 }
 
-/// Voters 0 and 1 have committed `a`. Without this memory, voter 1 wants to lead voter 2.
+/// Voters 0 and 1 have committed `a`. Voter 1 forgets that, and asks for voter 2's vote.
 #[test]
-fn loss_of_memory_is_no_first_start() {
+fn memory_loss_is_not_a_first_start() {
     play(
         3,
         "client 0 a, 0>1 Append, 1>0 Ack, forget 1, client 1 b, timeout 1 2,
@@ -119,7 +119,7 @@ fn loss_of_memory_is_no_first_start() {
 }
 
 #[test]
-fn all_voters_together_go_on_after_a_majority_has_lost_its_memory() {
+fn all_voters_together_recover_after_a_majority_is_wiped() {
     play(3, "client 0 a, forget 1, forget 2");
 }
 
@@ -127,7 +127,7 @@ fn all_voters_together_go_on_after_a_majority_has_lost_its_memory() {
 /// then joins term 2. Voter 2 loses its memory, too, and also acknowledges `a`. All voters have
 /// done so now, but voter 1 has a newer log without it.
 #[test]
-fn acks_of_all_voters_are_not_enough_if_they_have_not_begun_the_term_together() {
+fn unanimous_acks_need_a_unanimous_election() {
     play(
         3,
         "client 1 x, timeout 1 4, 1>2 NewTerm, 2>1 NewTerm, forget 1, client 0 a, 1>2 Vote,
@@ -136,10 +136,11 @@ fn acks_of_all_voters_are_not_enough_if_they_have_not_begun_the_term_together() 
     );
 }
 
-/// All voters have begun term 5, but voters 2, 3 and 4 also term 7. Then these three lose their
-/// memory, and acknowledge `e` in term 5. A message of term 7 is still in transit to voter 1.
+/// All voters have entered term 5, and voters 2, 3 and 4 term 7 as well. Those three then lose
+/// their memory, and acknowledge `e` in term 5. A message from term 7 is still in flight to voter
+/// 1.
 #[test]
-fn acks_of_all_voters_are_not_enough_after_another_loss_of_memory() {
+fn unanimous_acks_are_not_enough_after_another_memory_loss() {
     play(
         5,
         "client 1 z, timeout 1 10, 1>0 NewTerm, 0>1 NewTerm, 0>2 NewTerm, 0>3 NewTerm,
@@ -151,11 +152,11 @@ fn acks_of_all_voters_are_not_enough_after_another_loss_of_memory() {
 }
 
 #[test]
-fn voters_begin_a_new_term_after_the_leader_has_lost_its_memory() {
+fn voters_start_a_new_term_after_the_leader_loses_its_memory() {
     play(3, "client 1 a, forget 0");
 }
 
-/// Voter 2 has no clients, and waits for nothing.
+/// Voter 2 has no clients, so it is not waiting for anything.
 #[test]
 fn idle_voter_votes_for_a_new_leader() {
     play(
@@ -166,14 +167,14 @@ fn idle_voter_votes_for_a_new_leader() {
 }
 
 #[test]
-fn leader_repeats_lost_entries() {
+fn leader_retransmits_dropped_entries() {
     play(3, "client 0 a, lose 0");
 }
 
 /// Voter 1 leads term 1, and voter 0 stores its command. Then voter 1 loses its memory, and the
 /// others have no entry of term 1.
 #[test]
-fn leader_without_its_memory_does_not_lead_the_same_term_again() {
+fn wiped_leader_does_not_lead_the_same_term_again() {
     play(
         5,
         "client 1 a, timeout 1 2, 1>2 NewTerm, 1>3 NewTerm, 1>4 NewTerm, 2>1 Vote,
@@ -183,7 +184,7 @@ fn leader_without_its_memory_does_not_lead_the_same_term_again() {
     );
 }
 
-/// Voter 1 leads, and its log has the command for which its client still waits.
+/// Voter 1 leads, and its log already has the command that its client is waiting for.
 #[test]
 fn new_leader_does_not_append_a_command_again() {
     play(
@@ -192,13 +193,13 @@ fn new_leader_does_not_append_a_command_again() {
     );
 }
 
-/// The message with the command arrives at the leader again.
+/// The leader receives the command twice.
 #[test]
-fn only_the_voter_of_the_client_repeats_a_command() {
+fn only_the_originating_voter_retries_a_command() {
     play(3, "client 1 a, 1>0 Ack, 0>1 Append, 1>0 Ack, 1>0 Ack#1");
 }
 
-/// Voter 2 is ahead by two terms, voter 1 has a command, and their messages are lost.
+/// Voter 2 is two terms ahead, voter 1 has a command, and their messages are dropped.
 #[test]
 fn voters_in_different_terms_agree_on_a_leader() {
     play(
@@ -207,9 +208,9 @@ fn voters_in_different_terms_agree_on_a_leader() {
     );
 }
 
-/// The message with the command arrives at the leader again, after the entry was dropped.
+/// The leader receives the command again after compacting its entry.
 #[test]
-fn command_of_a_dropped_entry_is_not_appended_again() {
+fn compacted_command_is_not_appended_again() {
     play(
         3,
         "client 1 a, 1>0 Ack, 0>1 Append, 1>0 Ack, compact 0, client 0 b, 0>1 Append, 1>0 Ack,
@@ -217,10 +218,10 @@ fn command_of_a_dropped_entry_is_not_appended_again() {
     );
 }
 
-/// As in the test of the vote from before a loss of memory. But voter 4 has dropped the admission,
-/// and its vote has a snapshot in place of it.
+/// Like the admission test above, but voter 4 has compacted the admission, so its vote carries a
+/// snapshot instead.
 #[test]
-fn vote_from_before_a_loss_of_memory_is_void_after_a_snapshot() {
+fn snapshot_voids_a_vote_from_before_memory_loss() {
     play(
         5,
         "client 1 x, timeout 1 4, 1>2 NewTerm, 2>1 NewTerm, forget 1, timeout 1, 1>0 NewTerm,
@@ -234,7 +235,7 @@ fn vote_from_before_a_loss_of_memory_is_void_after_a_snapshot() {
     );
 }
 
-/// Voter 2 loses its memory twice. The others know the later incarnation, and wait for nothing.
+/// Voter 2 loses its memory twice. The others know the later incarnation, and are idle.
 #[test]
 fn voter_with_its_clock_set_back_gets_the_log_from_idle_voters() {
     play(
@@ -248,7 +249,7 @@ fn voter_with_its_clock_set_back_gets_the_log_from_idle_voters() {
 /// the same incarnation both times, voter 0 would go on believing that it has committed entries,
 /// and would never send it the start of the log.
 #[test]
-fn voter_with_its_clock_set_back_twice_does_not_reuse_an_incarnation() {
+fn setting_the_clock_back_twice_does_not_reuse_an_incarnation() {
     play(
         2,
         "client 0 a &, client 0 b &, client 0 c, forget 1, timeout 1, 1>0 NewTerm,
@@ -266,7 +267,7 @@ fn leader_follows_a_commit_index_that_an_old_copy_has_lowered() {
     play(3, steps);
 }
 
-/// Voter 0 has a majority alone, but its client waits for the copy of voter 1.
+/// Voter 0 is a majority on its own, but its client waits for voter 1's copy.
 #[test]
 fn either_of_two_voters_may_lose_its_memory() {
     for loser in ["0", "1"] {
@@ -277,9 +278,9 @@ fn either_of_two_voters_may_lose_its_memory() {
     }
 }
 
-/// After a restart, voter 0 does not know whether voter 1 answers.
+/// After a restart, voter 0 does not know whether voter 1 is reachable.
 #[test]
-fn first_of_two_voters_goes_on_alone_after_the_second_one_has_been_silent_for_a_timeout() {
+fn first_of_two_voters_continues_alone_after_a_timeout() {
     play(
         2,
         "client 0 a, lose 1, timeout 0, waiting 0 a, lose 1, timeout 0, answered 0 a,
@@ -315,26 +316,23 @@ fn voter_with_a_commit() -> Replica<u8, ()> {
     voter
 }
 
-/// The answer is the only way for that voter to learn that its clock was set back.
+/// The reply is the only way for that voter to learn that its clock was set back.
 #[test]
-fn message_of_an_earlier_incarnation_gets_an_answer_that_names_the_latest() {
+fn reply_to_an_old_incarnation_carries_the_latest() {
     let mut voter = Replica::new(3, 1, 0);
-    let mut answers = |incarnation| {
-        let question = message(0, 0, Body::NewTerm);
-        voter.handle_message(
-            2,
-            Message {
-                incarnation,
-                ..question
-            },
-        );
+    let mut replies_to = |incarnation| {
+        let request = Message {
+            incarnation,
+            ..message(0, 0, Body::NewTerm)
+        };
+        voter.handle_message(2, request);
         voter.end_turn();
-        let sent = std::iter::from_fn(|| voter.poll_transmit());
-        sent.map(|(to, answer)| (to, answer.peer))
+        std::iter::from_fn(|| voter.poll_transmit())
+            .map(|(to, reply)| (to, reply.peer))
             .collect::<Vec<_>>()
     };
-    answers(5);
-    assert_eq!(answers(3), [(2, 5)]);
+    replies_to(5);
+    assert_eq!(replies_to(3), [(2, 5)]);
 }
 
 /// Voters 1 and 2 were restored from old copies, and have committed 8 where voter 0 has 7.
@@ -358,7 +356,7 @@ fn new_leader_does_not_splice_another_history_onto_its_own() {
     assert!(voter.incarnation() > 0 && voter.durable().log.end() == 0);
 }
 
-/// Voter 1 has a log of a later term, but it has lost its memory in between, and does not know it.
+/// Voter 1 has a log from a later term, but has unknowingly lost its memory in between.
 #[test]
 fn log_that_lacks_committed_entries_does_not_replace_them() {
     let mut voter = voter_with_a_commit();
@@ -375,7 +373,7 @@ fn log_that_lacks_committed_entries_does_not_replace_them() {
 
 /// Voters 2, 3 and 4 have committed `a`. Then voters 0 and 1 are a majority of the list.
 #[test]
-fn fewer_voters_decide_only_with_a_majority_of_the_former_ones() {
+fn shrinking_needs_a_majority_of_the_old_voters() {
     play(
         5,
         "end 0, end 1, client 2 a, timeout 2 4, 2>3 NewTerm, 2>4 NewTerm, 3>2 Vote, 4>2 Vote,
@@ -386,7 +384,7 @@ fn fewer_voters_decide_only_with_a_majority_of_the_former_ones() {
 
 /// Voters 1 and 2 have committed `a`. Then voters 0, 3 and 4 are a majority of the list.
 #[test]
-fn new_voters_decide_only_with_a_majority_of_the_former_ones() {
+fn growing_needs_a_majority_of_the_old_voters() {
     play(
         3,
         "end 0, client 1 a, timeout 1 2, 1>2 NewTerm, 2>1 Vote, 1>2 Append, 2>1 Ack,
@@ -395,9 +393,9 @@ fn new_voters_decide_only_with_a_majority_of_the_former_ones() {
     );
 }
 
-/// After the change, the other two voters go on without voter 2.
+/// After the change, the other two voters continue without voter 2.
 #[test]
-fn former_voters_are_not_needed_any_more_when_the_change_is_committed() {
+fn old_voters_are_not_needed_once_the_change_commits() {
     play(
         5,
         "client 0 a, 0>1 Append, 0>2 Append, 1>0 Ack, 2>0 Ack, answered 0 a,
@@ -411,7 +409,7 @@ fn former_voters_are_not_needed_any_more_when_the_change_is_committed() {
 /// Voters 0 and 1 have committed `b` with three voters in the list. Then it has five again, and
 /// the other three are a majority. Only voter 2 has stored the change.
 #[test]
-fn commands_after_a_change_of_the_list_survive_the_next_one() {
+fn commands_after_one_reconfiguration_survive_the_next() {
     play(
         5,
         "client 0 a, 0>1 Append, 0>2 Append, 1>0 Ack, 2>0 Ack, answered 0 a, end 3, end 4,
@@ -424,7 +422,7 @@ fn commands_after_a_change_of_the_list_survive_the_next_one() {
 
 /// Voters 0 and 1 of five know nothing of `a`, and are asked to decide alone.
 #[test]
-fn all_present_voters_are_not_enough_if_they_can_have_no_majority_of_the_former_ones() {
+fn unanimity_cannot_replace_a_majority_of_the_old_voters() {
     play(
         5,
         "end 0, end 1, client 2 a, timeout 2 4, 2>3 NewTerm, 2>4 NewTerm, 3>2 Vote, 4>2 Vote,
@@ -434,9 +432,9 @@ fn all_present_voters_are_not_enough_if_they_can_have_no_majority_of_the_former_
 }
 
 /// Voter 0 leads two voters, and commits nothing. Then voters 1, 2 and 4 of five commit `a` and
-/// `b`. With four voters, voter 2 names its commit index, but has not voted yet.
+/// `b`. With four voters, voter 2 reports its commit index, but has not voted yet.
 #[test]
-fn commit_index_of_a_later_log_does_not_end_the_need_for_the_former_voters() {
+fn commit_index_of_a_later_log_does_not_end_joint_consensus() {
     play(
         3,
         "end 0, end 1, end 2, list 2, end 0, 0>1 NewTerm, 1>0 Vote,
@@ -447,7 +445,7 @@ fn commit_index_of_a_later_log_does_not_end_the_need_for_the_former_voters() {
     );
 }
 
-/// Voter 1 may have led term 4 and forgotten it. Its clock is right, or was set back to 0.
+/// Voter 1 may have led term 4 and forgotten it. Its clock is either correct or set back to 0.
 #[test]
 fn vote_for_a_forgotten_term_elects_nobody() {
     for clock in [1_000_000, 0] {

@@ -1,4 +1,4 @@
-//! A cluster with its network. Each step is a line of text, so a run can be printed and repeated.
+//! A cluster and its network. Each step is a line of text, so a run can be printed and replayed.
 //!
 //! | step | meaning |
 //! |---|---|
@@ -13,9 +13,9 @@
 //! | `stale 1` | voter 1 restarts with a disk from an earlier cluster that had no ID yet |
 //! | `compact 1`, `rewrite 1` | the caller of voter 1 takes a snapshot, or shortens its journal |
 //! | `end 1` | nothing happens, but the turn of voter 1 ends |
-//! | `lose 1` | all messages in transit from and to voter 1 are lost |
+//! | `lose 1` | all messages in flight to or from voter 1 are dropped |
 //! | `list 3` | all voters restart with their disks, and the list has three nodes now |
-//! | `keep 0>1 Vote` | all other messages in transit are lost |
+//! | `keep 0>1 Vote` | all other messages in flight are dropped |
 //! | `answered 1 a`, `waiting 1 a` | a check: voter 1 has committed `a`, or has not |
 
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 use super::super::{Body, Record};
 use super::cluster::{Cluster, Command, Envelope, Input, State, Violation};
 
-/// A small generator of random numbers (xorshift64*, Vigna 2016).
+/// A small random number generator (xorshift64*, Vigna 2016).
 #[derive(Clone, Debug)]
 pub struct Random(u64);
 
@@ -41,7 +41,6 @@ impl Random {
         (((number >> 32) * limit as u64) >> 32) as usize
     }
 
-    /// True in `percent` of 100 cases.
     pub fn chance(&mut self, percent: usize) -> bool {
         self.below(100) < percent
     }
@@ -49,13 +48,13 @@ impl Random {
 
 pub struct World {
     pub cluster: Cluster,
-    /// All messages that were ever sent, by their names.
+    /// Every message ever sent, by name.
     sent: BTreeMap<String, Envelope>,
-    /// The number of messages of each kind on each way.
+    /// The number of messages sent, by sender, receiver and kind.
     counts: BTreeMap<String, usize>,
     /// The last copy of each voter's disk.
     copies: BTreeMap<usize, Vec<Record<Command, State>>>,
-    /// The names of the messages in transit.
+    /// The names of the messages in flight.
     pub in_transit: Vec<String>,
     pub steps: Vec<String>,
 }
@@ -72,18 +71,17 @@ impl World {
         }
     }
 
-    /// The sender and the receiver of a message, from its name.
+    /// Parses the sender and receiver from a message's name.
     pub fn way(name: &str) -> (usize, usize) {
         let voter = |at: usize| usize::from(name.as_bytes()[at] - b'0');
         (voter(0), voter(2))
     }
 
-    /// The messages in transit.
     pub fn messages(&self) -> impl Iterator<Item = &Envelope> {
         self.in_transit.iter().map(|name| &self.sent[name])
     }
 
-    /// Takes one step. Its turn ends with it, unless the text ends with `&`.
+    /// Runs one step, which ends the turn unless the text ends with `&`.
     pub fn step(&mut self, text: &str) -> Result<(), Violation> {
         self.steps.push(text.to_owned());
         let (text, ends_turn) = match text.strip_suffix(" &") {
@@ -150,12 +148,14 @@ impl World {
             }
             "answered" | "waiting" => {
                 let command = command.expect("a command");
-                let mut state = self.cluster.nodes[voter].state.values();
-                let is_committed = state.any(|other| *other == command);
-                return match is_committed == (verb == "answered") {
-                    true => Ok(()),
-                    false => Err(format!("voter {voter}: {text} is not true")),
-                };
+                let is_committed = self.cluster.nodes[voter]
+                    .state
+                    .values()
+                    .any(|other| *other == command);
+                if is_committed != (verb == "answered") {
+                    return Err(format!("voter {voter}: {text} is not true"));
+                }
+                return Ok(());
             }
             _ => panic!("no step: {text}"),
         };
@@ -184,10 +184,9 @@ impl World {
         Ok(())
     }
 
-    /// Lets the network work without faults until all commands are committed everywhere and no
-    /// message is sent. Without the voter `away`, until all clients of the others are answered, and
-    /// the others have the same committed commands.
-    /// Returns how often the timers had to expire.
+    /// Runs without faults until everything is committed everywhere and the network is quiet. If a
+    /// voter is `away`, runs until the others agree and have nothing pending. Returns the number of
+    /// timeout rounds needed.
     pub fn settle(&mut self, random: &mut Random, away: Option<usize>) -> Result<usize, Violation> {
         let voters = self.cluster.nodes.len();
         for rounds in 0..8 * voters {
@@ -212,8 +211,9 @@ impl World {
             let is_done = match away {
                 None => waiting.is_empty(),
                 Some(away) => {
-                    let mut waiting = waiting.iter();
-                    waiting.all(|&voter| !nodes[voter].replica.has_pending())
+                    waiting
+                        .iter()
+                        .all(|&voter| !nodes[voter].replica.has_pending())
                         && self.cluster.are_equal_without(away)
                 }
             };

@@ -30,7 +30,7 @@ const RECENT_PACKETS: usize = 1024;
 /// How long after a transfer's last progress a node still reports that it is busy.
 const BUSY_TIME: Duration = Duration::from_secs(5);
 
-/// The sender, its epoch and its number for the packet.
+/// The sender, its epoch, and the packet's number.
 type PacketId = (usize, u64, u64);
 
 /// What an incoming packet means for this node.
@@ -38,15 +38,15 @@ type PacketId = (usize, u64, u64);
 pub enum Arrival<M: StateMachine> {
     /// A packet for this node. The parts of a long message have been joined.
     Packet(Box<Packet<M>>),
-    /// A transfer to this node, or one of the log from it, has made progress.
+    /// An incoming transfer, or an outgoing transfer of the log, has made progress.
     Progress(usize),
     /// The long message to this node has been delivered.
     Delivered(usize),
-    /// A node has answered a ping.
+    /// A node has replied to a ping.
     Pong(Pong),
 }
 
-/// The answer to a ping.
+/// The reply to a ping.
 #[derive(Clone, Copy, Debug)]
 pub struct Pong {
     pub from: usize,
@@ -54,11 +54,11 @@ pub struct Pong {
     pub sent_at: Instant,
     /// Whether that node is in the middle of a transfer of the log.
     pub is_busy: bool,
-    /// Whether the ping has found a detour, so that packets which were dropped may now arrive.
+    /// Whether the ping found a detour, so that dropped packets are worth retrying.
     pub has_new_route: bool,
 }
 
-/// One node's end of the packet traffic.
+/// One node's endpoint.
 #[derive(Clone, Debug, Default)]
 pub struct Transport<M: StateMachine> {
     node: NodeInfo,
@@ -68,9 +68,9 @@ pub struct Transport<M: StateMachine> {
     /// The most recent packets, as a set and in their order of arrival.
     seen: (BTreeSet<PacketId>, VecDeque<PacketId>),
     routes: Routes,
-    /// The transfers by their receivers.
+    /// The transfers by receiver.
     outgoing: BTreeMap<usize, Outgoing<M>>,
-    /// The latest transfer of each sender.
+    /// The latest transfer from each sender.
     incoming: BTreeMap<usize, Incoming<M>>,
     /// Until when this node reports that it is busy.
     busy_until: Instant,
@@ -86,15 +86,14 @@ impl<M: StateMachine> Transport<M> {
         }
     }
 
-    /// Takes the packets that are ready to leave.
     pub fn take_outbox(&mut self) -> Vec<Packet<M>> {
         std::mem::take(&mut self.outbox)
     }
 
-    /// Sends a letter. `is_retry` says that the sender has waited in vain for an answer.
-    pub fn post(&mut self, now: Instant, to: usize, letter: Letter<M>, is_retry: bool) {
-        let packet = self.address(to, letter);
-        self.send(
+    /// Sends a letter. `is_retry` means that an earlier one got no reply.
+    pub fn send(&mut self, now: Instant, to: usize, letter: Letter<M>, is_retry: bool) {
+        let packet = self.new_packet(to, letter);
+        self.send_packet(
             now,
             Packet::<M> {
                 checks_route: is_retry,
@@ -103,14 +102,14 @@ impl<M: StateMachine> Transport<M> {
         );
     }
 
-    /// Sends a packet of this node. A long message starts a transfer.
-    pub fn send(&mut self, now: Instant, mut packet: Packet<M>) {
+    /// Sends a packet from this node. A long message starts a transfer.
+    pub fn send_packet(&mut self, now: Instant, mut packet: Packet<M>) {
         let to = packet.to;
         if let Some(reach) = self.routes.handle_send(now, to, packet.checks_route) {
             self.ping(now, to, reach);
         }
         if let Letter::<M>::Log(message) = &mut packet.letter {
-            let parts = parts::divide_message::<M>(message, &self.limits);
+            let parts = parts::split_message::<M>(message, &self.limits);
             if !parts.is_empty() {
                 self.sent += 1;
                 let transfer = Outgoing::new(self.sent, packet.peer, message.clone(), parts);
@@ -141,8 +140,8 @@ impl<M: StateMachine> Transport<M> {
         self.send_with_reach(to, Letter::<M>::Ping(now), reach);
     }
 
-    /// Creates a packet of this node, which has no number or route yet.
-    fn address(&self, to: usize, letter: Letter<M>) -> Packet<M> {
+    /// Creates a packet from this node, with no number or route yet.
+    fn new_packet(&self, to: usize, letter: Letter<M>) -> Packet<M> {
         Packet::<M> {
             from: self.node.index,
             to,
@@ -161,14 +160,14 @@ impl<M: StateMachine> Transport<M> {
         let packet = Packet::<M> {
             number: self.sent,
             checks_route: true,
-            ..self.address(to, letter)
+            ..self.new_packet(to, letter)
         };
-        self.pass_on(&packet, Vec::new(), reach);
+        self.forward(&packet, Vec::new(), reach);
     }
 
     /// Sends a packet that has passed these `relays` to its receiver. A flood also goes to every
     /// voter that it has not passed.
-    fn pass_on(&mut self, packet: &Packet<M>, relays: Vec<usize>, reach: Reach) {
+    fn forward(&mut self, packet: &Packet<M>, relays: Vec<usize>, reach: Reach) {
         let is_flood = reach == Reach::Flood;
         let voters = (0..self.node.nodes.min(VOTERS))
             .filter(|voter| is_flood && ![packet.from, packet.to].contains(voter))
@@ -188,9 +187,11 @@ impl<M: StateMachine> Transport<M> {
 
     /// Returns whether a packet is valid and has not arrived before.
     pub fn is_new(&mut self, packet: &Packet<M>) -> bool {
-        let detour = packet.detour.iter();
-        let relays = detour.flat_map(|detour| detour.relays.iter().chain([&detour.next]));
-        let mut nodes = relays.chain([&packet.from, &packet.to]);
+        let mut nodes = packet
+            .detour
+            .iter()
+            .flat_map(|detour| detour.relays.iter().chain([&detour.next]))
+            .chain([&packet.from, &packet.to]);
         let id = (packet.from, packet.epoch, packet.number);
         let (set, order) = &mut self.seen;
         if nodes.any(|node| *node >= self.node.nodes) || !set.insert(id) {
@@ -232,12 +233,12 @@ impl<M: StateMachine> Transport<M> {
             }
             &Letter::<M>::Pong {
                 sent_at,
-                relays: ref way_there,
+                relays: ref outbound,
                 is_busy,
             } if sent_at <= now => {
                 self.routes.handle_pong(now, from, sent_at);
-                let has_new_route = self.routes.set_relays(now, from, way_there.clone());
-                self.post(now, from, Letter::<M>::WayBack(relays()?), false);
+                let has_new_route = self.routes.set_relays(now, from, outbound.clone());
+                self.send(now, from, Letter::<M>::WayBack(relays()?), false);
                 Some(Arrival::Pong(Pong {
                     from,
                     sent_at,
@@ -273,12 +274,12 @@ impl<M: StateMachine> Transport<M> {
         }
     }
 
-    /// Passes on a packet for another node. Those that follow the tree are left to the gossip.
+    /// Relays a packet for another node. Those that follow the tree are left to the gossip layer.
     fn relay(&mut self, packet: &Packet<M>) {
         let Some(detour) = &packet.detour else { return };
         let own = self.node.index;
         if detour.is_flood {
-            self.pass_on(packet, [&detour.relays[..], &[own]].concat(), Reach::Flood);
+            self.forward(packet, [&detour.relays[..], &[own]].concat(), Reach::Flood);
         } else {
             let mut remaining = detour.relays.iter().skip_while(|relay| **relay != own);
             let next = remaining.nth(1).copied().unwrap_or(packet.to);
@@ -313,7 +314,7 @@ impl<M: StateMachine> Transport<M> {
         }
         let message = incoming.add(packet);
         let receipt = incoming.receipt(round);
-        self.post(now, packet.from, receipt, false);
+        self.send(now, packet.from, receipt, false);
         let Some(message) = message else {
             // Even a voter that cannot lead receives commands, so they must not delay an election.
             if transfers::has_commands::<M>(&packet.letter) {
@@ -327,7 +328,7 @@ impl<M: StateMachine> Transport<M> {
             peer: packet.peer,
             from: packet.from,
             epoch: packet.epoch,
-            ..self.address(packet.to, Letter::<M>::Log(message))
+            ..self.new_packet(packet.to, Letter::<M>::Log(message))
         })))
     }
 
@@ -372,11 +373,11 @@ impl<M: StateMachine> Transport<M> {
         };
         let peer = transfer.peer;
         for letter in transfer.begin_round(now, have, &self.limits) {
-            self.send(
+            self.send_packet(
                 now,
                 Packet::<M> {
                     peer,
-                    ..self.address(to, letter)
+                    ..self.new_packet(to, letter)
                 },
             );
         }
@@ -401,25 +402,25 @@ impl<M: StateMachine> Transport<M> {
     pub fn poll_timeout(&self) -> Option<Instant> {
         self.outgoing
             .values()
-            .map(|transfer| transfer.repeat_at)
+            .map(|transfer| transfer.retry_at)
             .min()
     }
 
-    /// Asks again for the receipts that are overdue.
+    /// Requests the overdue receipts again.
     pub fn handle_timeout(&mut self, now: Instant) {
         let ends: Vec<_> = self
             .outgoing
             .iter_mut()
-            .filter(|(_, transfer)| transfer.repeat_at <= now)
+            .filter(|(_, transfer)| transfer.retry_at <= now)
             .map(|(to, transfer)| (*to, transfer.peer, transfer.end(now)))
             .collect();
         for (to, peer, end) in ends {
-            self.send(
+            self.send_packet(
                 now,
                 Packet::<M> {
                     peer,
                     checks_route: true,
-                    ..self.address(to, end)
+                    ..self.new_packet(to, end)
                 },
             );
         }

@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use crate::time::Instant;
 
-/// How long an answer may take before a search begins or widens, on top of the measured round trip.
-/// It is just under a voter's shortest timeout, so that each retry can take the search a step on.
+/// How long a reply may take before a search starts or widens, on top of the measured round trip.
+/// It is just under a voter's shortest timeout, so that each retry can advance the search.
 const MIN_PAUSE: Duration = Duration::from_millis(250);
 
 /// The longest time between two pings, while packets for a silent node keep coming.
@@ -44,7 +44,7 @@ pub enum Reach {
     Flood,
 }
 
-/// The way to one other node.
+/// The route to one other node.
 #[derive(Clone, Debug, Default)]
 struct Route {
     /// The relays of the detour, in order; `None` while packets follow the tree.
@@ -58,7 +58,7 @@ struct Route {
     next_shortcut: Instant,
     /// Until when a transfer keeps the route from changing.
     pinned_until: Instant,
-    /// The round trip of the last ping that was answered.
+    /// The round trip of the last successful ping.
     round_trip: Duration,
 }
 
@@ -74,7 +74,7 @@ impl Route {
     }
 }
 
-/// The ways from this node to the others, by their indices.
+/// The routes to other nodes, by index.
 #[derive(Clone, Debug, Default)]
 pub struct Routes(BTreeMap<usize, Route>);
 
@@ -132,7 +132,7 @@ impl Routes {
         }
     }
 
-    /// Notes that a node has answered the ping that was sent at `sent_at`.
+    /// Notes the reply to the ping sent at `sent_at`.
     pub fn handle_pong(&mut self, now: Instant, from: usize, sent_at: Instant) {
         let route = self.0.entry(from).or_default();
         route.searching_since = None;

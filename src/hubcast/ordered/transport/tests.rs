@@ -1,4 +1,4 @@
-//! Tests of two transports. Those of whole nodes on broken networks are in `node`.
+//! Tests with two transports. Whole nodes on broken networks are tested in `node`.
 
 use super::*;
 use crate::consensus::{Body, Entry, LogPart, Message};
@@ -11,7 +11,7 @@ type M = State<Registers>;
 
 const NOW: Instant = Instant::ZERO;
 
-/// The transport of a node whose parts have two commands, and whose rounds have three parts.
+/// A transport with two commands per part and three parts per round.
 fn transport(index: usize) -> Transport<M> {
     let node = NodeInfo {
         index,
@@ -66,7 +66,7 @@ fn part_indices(packets: &[Packet<M>]) -> Vec<u64> {
 #[test]
 fn parts_may_arrive_twice_and_in_any_order() {
     let (mut sender, mut receiver) = (transport(1), transport(0));
-    sender.post(NOW, 0, long_letter(6), false);
+    sender.send(NOW, 0, long_letter(6), false);
     let packets = sender.take_outbox();
     let shuffled: Vec<_> = packets.iter().rev().chain(&packets).cloned().collect();
     assert_eq!(deliver(&mut receiver, &shuffled), [long_letter(6)]);
@@ -75,7 +75,7 @@ fn parts_may_arrive_twice_and_in_any_order() {
 #[test]
 fn part_is_resent_only_when_a_later_round_shows_it_missing() {
     let (mut sender, mut receiver) = (transport(1), transport(0));
-    sender.post(NOW, 0, long_letter(8), false);
+    sender.send(NOW, 0, long_letter(8), false);
     let (mut rounds, mut letters) = (Vec::new(), Vec::new());
     while sender.receivers().next().is_some() {
         let mut packets = sender.take_outbox();
@@ -93,7 +93,7 @@ fn part_is_resent_only_when_a_later_round_shows_it_missing() {
 #[test]
 fn transfer_gets_through_a_queue_that_drops_whole_rounds() {
     let (mut sender, mut receiver) = (transport(1), transport(0));
-    sender.post(NOW, 0, long_letter(8), false);
+    sender.send(NOW, 0, long_letter(8), false);
     let mut letters = Vec::new();
     for _ in 0..20 {
         let mut packets = sender.take_outbox();
@@ -107,9 +107,9 @@ fn transfer_gets_through_a_queue_that_drops_whole_rounds() {
 }
 
 #[test]
-fn timer_repeats_the_end_but_no_part() {
+fn timer_retransmits_the_end_but_no_parts() {
     let mut sender = transport(1);
-    sender.post(NOW, 0, long_letter(6), false);
+    sender.send(NOW, 0, long_letter(6), false);
     sender.take_outbox();
     let times = [(); 5].map(|()| {
         let at = sender.poll_timeout().expect("a transfer");
@@ -140,9 +140,9 @@ fn sender_is_busy_until_a_transfer_of_the_log_stalls() {
         configuration: None,
     });
     let mut sender = transport(0);
-    sender.post(NOW, 2, long_letter(6), false);
+    sender.send(NOW, 2, long_letter(6), false);
     assert!(!sender.is_sending(NOW), "commands do not count");
-    sender.post(NOW, 1, Letter::<M>::Log(message), false);
+    sender.send(NOW, 1, Letter::<M>::Log(message), false);
     assert!(sender.is_sending(NOW + BUSY_TIME / 2));
     assert!(!sender.is_sending(NOW + BUSY_TIME));
 }
@@ -151,7 +151,7 @@ fn sender_is_busy_until_a_transfer_of_the_log_stalls() {
 fn parts_of_two_messages_are_never_joined() {
     let (mut sender, mut receiver) = (transport(1), transport(0));
     let [first, second] = [5, 6].map(|commands| {
-        sender.post(NOW, 0, long_letter(commands), false);
+        sender.send(NOW, 0, long_letter(commands), false);
         sender.take_outbox()
     });
     let packets = [&first[1..], &second[1..], &first[..1]].concat();
@@ -163,7 +163,7 @@ fn parts_of_two_messages_are_never_joined() {
 fn only_recent_packets_are_remembered() {
     let (mut sender, mut receiver) = (transport(1), transport(0));
     for _ in 0..=RECENT_PACKETS {
-        sender.post(NOW, 0, Letter::<M>::hello(false), false);
+        sender.send(NOW, 0, Letter::<M>::hello(false), false);
     }
     let packets = sender.take_outbox();
     assert_eq!(deliver(&mut receiver, &packets).len(), packets.len());
@@ -172,21 +172,22 @@ fn only_recent_packets_are_remembered() {
 }
 
 #[test]
-fn silent_node_gets_a_direct_ping_a_second_and_a_flood_every_three() {
+fn silent_node_is_pinged_every_second_and_flooded_every_three() {
     let mut sender = transport(1);
     let (mut pings, mut floods) = (0, 0);
     for millis in (0..30_000).step_by(100) {
-        sender.post(
+        sender.send(
             Instant::from_millis(millis),
             0,
             Letter::<M>::hello(true),
             true,
         );
-        let detours = sender
+        for detour in sender
             .take_outbox()
             .into_iter()
-            .filter_map(|packet| packet.detour);
-        for detour in detours.filter(|detour| detour.next == 0) {
+            .filter_map(|packet| packet.detour)
+            .filter(|detour| detour.next == 0)
+        {
             pings += 1;
             floods += usize::from(detour.is_flood);
         }

@@ -1,9 +1,9 @@
 //! Transfers: how a long message crosses a slow or lossy network about once.
 //!
-//! A voter repeats a short message whenever its timer expires. Doing that with a snapshot would
-//! bury a slow link in copies. So a long message travels in [parts](crate::ordered::parts),
-//! and no timer ever resends those. As in QUIC (RFC 9002, 6), data counts as lost only when
-//! something sent after it has been answered:
+//! A voter retransmits a short message whenever its timer expires. Doing that with a snapshot would
+//! bury a slow link in copies. So a long message travels in [parts](crate::ordered::parts), and no
+//! timer ever resends those. As in QUIC (RFC 9002, 6), data counts as lost only when something sent
+//! after it has been acknowledged:
 //!
 //! ```text
 //! sender     part 0   part 1   end of round 1      part 2   end of round 2     part 1
@@ -12,8 +12,8 @@
 //! ```
 //!
 //! 1. Each *round* sends a window of parts, followed by the short *end* of the message. Only the end
-//!    is repeated on a timer.
-//! 2. The receiver answers the end with a *receipt* that lists the parts it has.
+//!    is retransmitted on a timer.
+//! 2. The receiver replies to the end with a *receipt* that lists the parts it has.
 //! 3. The receipt starts the next round. A part is resent if it is missing from the receipt of a
 //!    later round, because within its own it may merely have been overtaken.
 //!
@@ -33,11 +33,11 @@ use crate::ordered::voter::Part;
 use crate::ordered::{CommandOf, Letter, Packet, StateMachine, parts};
 use crate::time::Instant;
 
-/// How long the sender waits for a receipt before it repeats the end. The time doubles with each
-/// repetition, up to [`MAX_PAUSE`].
+/// How long the sender waits for a receipt before retransmitting the end. It doubles each time, up
+/// to [`MAX_PAUSE`].
 const MIN_PAUSE: Duration = Duration::from_millis(300);
 
-/// The longest time between two repetitions of the end.
+/// The longest time between retransmissions of the end.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
 
 /// The first window in bytes, unless one round can carry the whole message. Clients wait for those.
@@ -69,19 +69,19 @@ pub struct Outgoing<M: StateMachine> {
     message: MessageOf<M>,
     /// Each part, with the round in which it was last sent.
     parts: Vec<(PartOf<M>, Option<u64>)>,
-    /// How many parts the last receipt has listed.
+    /// How many parts the last receipt listed.
     received: i64,
     /// The bytes of this round's parts, and how many parts had been received when it began.
     flight: (usize, i64),
     round: u64,
     /// When the round began.
     round_at: Instant,
-    /// How long the quickest round has taken.
+    /// The duration of the quickest round.
     quickest: Duration,
     /// The bytes that a round may send.
     window: usize,
-    /// When the end is repeated.
-    pub repeat_at: Instant,
+    /// When to retransmit the end.
+    pub retry_at: Instant,
     pause: Duration,
 }
 
@@ -105,7 +105,7 @@ impl<M: StateMachine> Outgoing<M> {
             } else {
                 FIRST_WINDOW
             },
-            repeat_at: Instant::ZERO,
+            retry_at: Instant::ZERO,
             pause: MIN_PAUSE,
         }
     }
@@ -120,13 +120,13 @@ impl<M: StateMachine> Outgoing<M> {
         have.0 == [(0, self.parts.len() as i64 - 1)]
     }
 
-    /// Notes which parts the receiver has. Returns whether they are more than before.
+    /// Notes which parts the receiver has. Returns whether that is more than before.
     pub fn handle_receipt(&mut self, have: &Ranges) -> bool {
-        let lengths = have
+        let received = have
             .0
             .iter()
-            .map(|(first, last)| last.saturating_sub(*first).saturating_add(1));
-        let received = lengths.fold(0, i64::saturating_add);
+            .map(|(first, last)| last.saturating_sub(*first).saturating_add(1))
+            .fold(0, i64::saturating_add);
         std::mem::replace(&mut self.received, received) < received
     }
 
@@ -137,7 +137,7 @@ impl<M: StateMachine> Outgoing<M> {
 
     /// Returns the letters of the next round, for a receiver that has these parts.
     pub fn begin_round(&mut self, now: Instant, have: &Ranges, limits: &Limits) -> Vec<Letter<M>> {
-        let (transfer, answered) = (self.id, self.round);
+        let (transfer, acked) = (self.id, self.round);
         let (sent, received) = self.flight;
         if sent > 0 {
             let took = now - self.round_at;
@@ -148,10 +148,10 @@ impl<M: StateMachine> Outgoing<M> {
                 self.window = self.window.saturating_mul(2);
             }
         }
-        (self.round, self.round_at) = (answered + 1, now);
+        (self.round, self.round_at) = (acked + 1, now);
         let (mut letters, mut bytes) = (Vec::new(), 0);
         for ((part, sent_in), index) in self.parts.iter_mut().zip(0..) {
-            let is_needed = sent_in.is_none_or(|round| round < answered) && !have.contains(index);
+            let is_needed = sent_in.is_none_or(|round| round < acked) && !have.contains(index);
             if !is_needed {
                 continue;
             }
@@ -171,9 +171,9 @@ impl<M: StateMachine> Outgoing<M> {
         letters
     }
 
-    /// Returns the end of the round, and schedules its repetition.
+    /// Returns the end of the round, and schedules its retransmission.
     pub fn end(&mut self, now: Instant) -> Letter<M> {
-        self.repeat_at = now + self.pause;
+        self.retry_at = now + self.pause;
         self.pause = (self.pause * 2).min(MAX_PAUSE);
         Letter::<M>::End {
             transfer: self.id,
@@ -226,7 +226,7 @@ impl<M: StateMachine> Incoming<M> {
         Some(message)
     }
 
-    /// Returns the receipt that answers the end of `round`; 0 for one that nobody has asked for.
+    /// Returns the receipt for the end of `round`, or an unsolicited one if `round` is 0.
     pub fn receipt(&self, round: u64) -> Letter<M> {
         let (epoch, transfer) = self.id;
         Letter::<M>::Receipt {

@@ -9,7 +9,7 @@ use crate::consensus::Replica;
 use crate::item::Item;
 use crate::time::Instant;
 
-/// How long another voter leads at least. An election delays commands by two round trips, so an
+/// The minimum time that another voter leads. An election delays commands by two round trips, so an
 /// unreliable first voter must not cause them often.
 const MIN_TENURE: Duration = Duration::from_secs(3);
 
@@ -20,7 +20,7 @@ const MAX_LAG: u32 = 6;
 /// Whether the first voter is keeping up with this leader.
 #[derive(Clone, Debug, Default)]
 pub struct HandBack {
-    /// Since when this voter has led.
+    /// When this voter became the leader.
     leading_since: Option<Instant>,
     /// The end of the log at a recent time, and that time.
     mark: Option<(u64, Instant)>,

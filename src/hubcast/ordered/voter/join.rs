@@ -1,10 +1,10 @@
 //! Joining: how a voter without a journal finds out whether it has lost its memory.
 //!
 //! Such a voter cannot tell a new cluster from one it has forgotten. It asks the other voters and
-//! waits about [`JOIN_TIME`] for their answers. If any of them remembers an earlier process of this
+//! waits about [`JOIN_TIME`] for their replies. If any of them remembers an earlier process of this
 //! node, the voter starts a new incarnation, which has to be admitted before it counts.
 //!
-//! If some do not answer, the voter assumes that the cluster is new. It may be wrong, and an absent
+//! If some do not reply, the voter assumes that the cluster is new. It may be wrong, and an absent
 //! voter may hold entries from the terms it would lead. So it takes those terms from the clock.
 //!
 //! The journal records that joining has begun, as a lone `Term(0)`. If the process is killed now,
@@ -22,20 +22,17 @@ use crate::consensus::{Message, Replica, is_majority};
 use crate::item::Item;
 use crate::time::Instant;
 
-/// How long a voter without a memory waits for the others at its start.
-///
-/// Unit: time. If some voters are cut off from the start, the first commands take this much longer.
+/// How long a voter with no journal waits for the others at startup. If some are cut off from the
+/// start, the first commands are delayed by this much.
 const JOIN_TIME: Duration = Duration::from_secs(1);
 
-/// How long it waits while nobody has answered, unless it is a majority on its own.
-///
-/// Unit: time. It can commit nothing alone, and the network may just be slow. Starting without the
-/// answers would cost an election.
+/// How long it waits if nobody has replied, unless it is a majority on its own. It can commit
+/// nothing alone, the network may just be slow, and starting without the replies would cost an
+/// election.
 const MAX_JOIN_TIME: Duration = Duration::from_secs(4);
 
-/// How long a voter without a memory waits before it asks again those that have not answered.
-///
-/// Unit: time. On most networks all answers are there by then, so the question costs no message.
+/// How long it waits before retrying the silent voters. On most networks all replies have arrived
+/// by then, so retries cost nothing.
 const JOIN_PAUSE: Duration = Duration::from_millis(500);
 
 /// A voter that asks the others whether they remember it.
@@ -43,23 +40,23 @@ const JOIN_PAUSE: Duration = Duration::from_millis(500);
 pub(super) struct Joining<C, S> {
     started: Instant,
     pub until: Instant,
-    /// When the voter asks again those that have not answered.
+    /// When to retry the silent voters.
     pub ask_at: Instant,
-    answered: BTreeSet<usize>,
-    /// The commands of this voter's clients meanwhile.
+    replied: BTreeSet<usize>,
+    /// Client commands, buffered until the voter has joined.
     pub commands: Vec<C>,
-    /// The messages of the other voters meanwhile.
+    /// Messages from other voters, buffered likewise.
     pub messages: Vec<(usize, Message<C, S>)>,
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
-    /// Begins to take part, if the voter does not yet.
+    /// Starts joining, if the voter is new.
     pub(super) fn join(&mut self, now: Instant) {
         if !matches!(self.stage, Stage::New) {
             return;
         }
-        let is_alone_enough = is_majority(self.voters, [self.node.index].into_iter());
-        let wait = if is_alone_enough {
+        let is_majority_alone = is_majority(self.voters, [self.node.index].into_iter());
+        let wait = if is_majority_alone {
             JOIN_TIME
         } else {
             MAX_JOIN_TIME
@@ -68,42 +65,42 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             started: now,
             until: now + wait,
             ask_at: now + JOIN_PAUSE,
-            answered: BTreeSet::new(),
+            replied: BTreeSet::new(),
             commands: Vec::new(),
             messages: Vec::new(),
         });
         for voter in 0..self.voters {
             if voter != self.node.index {
-                self.post(voter, Letter::hello(true));
+                self.send(voter, Letter::hello(true));
             }
         }
         self.finish_joining(now);
     }
 
-    /// Counts another voter's answer, if this one is still joining.
-    pub(super) fn add_answer(&mut self, now: Instant, voter: usize) {
+    /// Counts another voter's reply, if this one is still joining.
+    pub(super) fn add_reply(&mut self, now: Instant, voter: usize) {
         let Stage::Joining(joining) = &mut self.stage else {
             return;
         };
-        joining.answered.insert(voter);
+        joining.replied.insert(voter);
         let time = now - joining.started;
-        if time > JOIN_TIME && self.node.index > 0 && !joining.answered.contains(&0) {
+        if time > JOIN_TIME && self.node.index > 0 && !joining.replied.contains(&0) {
             // The first leader is away, so the delay came from the search for a backup hub, and
             // an election is needed anyway.
             joining.until = now;
             return;
         }
-        // The first answer may be the hub's. Those that pass through it take twice as long.
+        // The first reply may be the hub's. Those that pass through it take twice as long.
         joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
-        self.timer.set_answer_time(time);
+        self.timer.set_round_trip(time);
         if time > JOIN_TIME {
             // The default timeout would depose the first leader before its first message arrives.
             self.timer.restart(true);
         }
     }
 
-    /// Asks again, since the network may have lost a question or its answer. Without any answer this
-    /// voter would pass for one at its first start.
+    /// Retries, since a request or its reply may have been dropped. With no replies, this voter
+    /// would assume that it is starting for the first time.
     pub(super) fn continue_joining(&mut self, now: Instant) {
         let Stage::Joining(joining) = &mut self.stage else {
             return;
@@ -112,24 +109,24 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             return;
         }
         joining.ask_at = now + JOIN_PAUSE;
-        let silent = |voter: &usize| *voter != self.node.index && !joining.answered.contains(voter);
+        let silent = |voter: &usize| *voter != self.node.index && !joining.replied.contains(voter);
         let silent: Vec<usize> = (0..self.voters).filter(silent).collect();
         for voter in silent {
-            self.post(voter, Letter::hello(true));
+            self.send(voter, Letter::hello(true));
         }
     }
 
-    /// Takes part from now on, if all voters have answered or the time is over.
+    /// Becomes active if every voter has replied or time is up.
     pub(super) fn finish_joining(&mut self, now: Instant) {
         if let Stage::Joining(joining) = &self.stage
-            && (joining.until <= now || joining.answered.len() + 1 == self.voters)
+            && (joining.until <= now || joining.replied.len() + 1 == self.voters)
         {
             self.start(0);
         }
     }
 
-    /// Takes part with an empty log. `incarnation` is 0 at the first start of the cluster, and
-    /// above 0 after a loss of memory.
+    /// Becomes active with an empty log. `incarnation` is 0 in a new cluster, and nonzero after
+    /// memory loss.
     pub(super) fn start(&mut self, incarnation: u64) {
         let mut replica = Replica::new(self.voters, self.node.index, incarnation)
             .with_limits(self.limits.clone(), C::weight);
@@ -137,7 +134,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         match std::mem::replace(&mut self.stage, Stage::New) {
             Stage::New => {}
             Stage::Joining(joining) => {
-                if incarnation == 0 && joining.answered.len() + 1 < self.voters {
+                if incarnation == 0 && joining.replied.len() + 1 < self.voters {
                     replica.assume_new_cluster(self.node.epoch);
                 }
                 for command in joining.commands {

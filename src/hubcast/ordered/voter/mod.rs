@@ -5,7 +5,7 @@
 //! This module drives that log and knows nothing about any workload.
 //!
 //! - **Messages** travel as packets, through the [transport](super::transport). They are sent at
-//!   once and dropped if the receiver does not answer. The log retransmits what matters.
+//!   once and dropped if the receiver is unresponsive. The log retransmits what matters.
 //! - **Turns.** Inputs wait in an inbox. Only [`end_turn`](Voter::end_turn) changes the replica,
 //!   and it returns a record of every change. Between turns a voter's state therefore matches its
 //!   journal exactly, and the journal can be compacted at any time.
@@ -17,7 +17,7 @@
 //! | module | job |
 //! |---|---|
 //! | `join` | starting without a journal |
-//! | `proof` | restarting with a journal |
+//! | `recovery` | restarting with a journal |
 //! | `packets` | sending and receiving |
 //! | `timer` | timeouts, which run only while the log is waiting for something |
 //! | `prevote` | whether a timeout may begin a new term |
@@ -28,7 +28,7 @@ mod hand_back;
 mod join;
 mod packets;
 mod prevote;
-mod proof;
+mod recovery;
 #[cfg(test)]
 mod tests;
 mod timer;
@@ -47,53 +47,48 @@ use crate::time::Instant;
 use hand_back::HandBack;
 use join::Joining;
 use prevote::PreVote;
-use proof::Proof;
+use recovery::RecoveryCheck;
 use timer::Timer;
 pub use wire::{Detour, Letter, Origin, Packet, Part, entry_weight, read_record, write_record};
 
-/// How many nodes vote, the first ones in the list of `init`. In a smaller cluster all nodes do.
-///
-/// Unit: nodes. Five voters go on while two of them are away.
+/// How many nodes vote, counting from the start of `init`'s node list. In a smaller cluster, all
+/// do. Five voters tolerate two failures.
 pub const VOTERS: usize = MAX_VOTERS;
 
-/// How long a leader waits for more answers after the first one.
-///
-/// Unit: time. The answers to one round of messages arrive close together. The leader handles them
-/// in one turn, so the next round has the commands in all of them.
-const GATHERING_TIME: Duration = Duration::from_millis(2);
+/// How long a leader waits for more replies after the first. Replies to one round arrive close
+/// together, and handling them in one turn batches all their commands into the next round.
+const BATCH_DELAY: Duration = Duration::from_millis(2);
 
-/// The records and the packets of a turn. The records must be on disk before the packets leave.
+/// A turn's records and packets. The records must be on disk before the packets are sent.
 pub type TurnOutput<C, S> = (Vec<Record<C, S>>, Vec<Packet<C, S>>);
 
-/// The state of a voter.
 #[derive(Clone, Debug)]
 pub struct Voter<C, S> {
     node: NodeInfo,
     voters: usize,
     limits: Limits,
     stage: Stage<C, S>,
-    /// What the voter knows about the cluster's ID. It outlasts a loss of memory.
+    /// What the voter knows about the cluster's ID. It survives memory loss.
     founding: Founding,
-    /// Whether the memory of the voter comes from a journal.
+    /// Whether the voter was restored from a journal.
     has_records: bool,
-    /// The proof of that memory; `None` if there is nothing to prove.
-    proof: Option<Proof<C, S>>,
-    /// Whether the state machine has to begin anew.
-    must_reset: bool,
-    /// The first process of each other node that has sent a packet to this one, by its epoch. A
-    /// later process of that node learns from it that it has lost a memory.
+    /// The check of that journal; `None` if there is nothing to check.
+    recovery: Option<RecoveryCheck<C, S>>,
+    /// Whether the state machine must be reset.
+    needs_reset: bool,
+    /// The first epoch seen from each other node. From this, a later process of that node learns
+    /// that it has lost its memory.
     epochs: BTreeMap<usize, u64>,
     /// The number of the last packet.
     sent: u64,
-    /// What has happened since the last turn.
+    /// The inputs since the last turn.
     inbox: Vec<Input<C, S>>,
-    /// When the turn ends in which something has happened.
+    /// When the current turn ends, if there has been any input.
     turn_ends_at: Option<Instant>,
-    /// It runs while the log waits for something.
     timer: Timer<C>,
     prevote: PreVote,
     hand_back: HandBack,
-    /// Whether the other voters are to be pinged.
+    /// Whether to ping the other voters.
     needs_pings: bool,
     outbox: Vec<Packet<C, S>>,
 }
@@ -101,32 +96,31 @@ pub struct Voter<C, S> {
 /// Something that a voter handles at the end of the turn.
 #[derive(Clone, Debug)]
 enum Input<C, S> {
-    /// A command of a client.
+    /// A client's command.
     Command(C),
     /// A packet for this node.
     Packet(Box<Packet<C, S>>),
-    /// News of the cluster's ID.
+    /// An update about the cluster's ID.
     Founding(Founding),
-    /// The restart of this node.
+    /// The node with this index has restarted.
     Restart(usize),
     /// The state after the commands below this index.
     Snapshot(u64, S),
 }
 
-/// How far a voter has come.
+/// The voter's lifecycle.
 #[derive(Clone, Debug)]
 enum Stage<C, S> {
     /// The voter has no memory, and nothing has happened yet.
     New,
     /// It asks the others whether they remember it.
     Joining(Joining<C, S>),
-    /// It takes part.
+    /// It is running the protocol.
     Active(Box<Replica<C, S>>),
 }
 
 impl<C: Item + Eq, S: Item> Voter<C, S> {
-    /// Creates the voter of a node, from the records in its journal. `None` if the node has no
-    /// vote.
+    /// Creates a node's voter from its journal records; `None` if the node does not vote.
     pub fn new(node: NodeInfo, limits: Limits, records: Vec<Record<C, S>>) -> Option<Voter<C, S>> {
         let voters = node.nodes.min(VOTERS);
         (node.index < voters).then(|| Voter {
@@ -134,8 +128,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             voters,
             founding: Founding::Never,
             has_records: !records.is_empty(),
-            proof: (!records.is_empty() && voters > 1).then(Proof::new),
-            must_reset: false,
+            recovery: (!records.is_empty() && voters > 1).then(RecoveryCheck::new),
+            needs_reset: false,
             stage: match records[..] {
                 [] => Stage::New,
                 // The previous process was killed while it was joining.
@@ -152,7 +146,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             epochs: BTreeMap::new(),
             sent: 0,
             inbox: Vec::new(),
-            // A restored voter returns its committed commands again.
+            // A restored voter replays its committed commands.
             turn_ends_at: Some(Instant::ZERO),
             timer: Timer::new(),
             prevote: PreVote::new(voters, node.index),
@@ -162,22 +156,23 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         })
     }
 
-    /// Proposes a command. It is dropped if too many wait already.
+    /// Proposes a command, or drops it if too many are pending.
     pub fn propose(&mut self, now: Instant, command: C) {
         self.inbox.push(Input::Command(command));
         self.end_turn_at(now);
     }
 
-    /// Takes a packet for this node from another one.
+    /// Queues a packet from another node.
     pub fn handle_packet(&mut self, now: Instant, packet: &Packet<C, S>) {
         self.inbox.push(Input::Packet(Box::new(packet.clone())));
-        self.end_turn_at(match self.is_leading() {
-            true => now + GATHERING_TIME,
-            false => now,
+        self.end_turn_at(if self.is_leading() {
+            now + BATCH_DELAY
+        } else {
+            now
         });
     }
 
-    /// Handles the restart of another node, as the links have noticed it.
+    /// Handles another node's restart, as detected by the links.
     pub fn handle_restart(&mut self, now: Instant, node: usize) {
         let is_active = matches!(self.stage, Stage::Active(_));
         if is_active && node < self.voters && node != self.node.index {
@@ -188,7 +183,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
 
     /// Sets what the node knows about the cluster's ID.
     pub fn set_founding(&mut self, founding: Founding) {
-        // Packets that arrived before the news are checked against it, too.
+        // Packets that arrived before the update are checked against it too.
         self.inbox
             .retain(|input| !matches!(input, Input::Founding(_)));
         self.inbox.insert(0, Input::Founding(founding));
@@ -208,7 +203,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         matches!(&self.stage, Stage::Active(replica) if replica.is_admitted())
     }
 
-    /// The numbers of voters whose majorities the log depends on.
+    /// The sizes of the configurations that the log depends on.
     pub fn lists(&self) -> BTreeSet<usize> {
         match &self.stage {
             Stage::Active(replica) => replica.lists().collect(),
@@ -216,13 +211,13 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Replaces the log below `index` with the `state` of the state machine after it.
+    /// Replaces the log below `index` with a snapshot.
     pub fn compact(&mut self, now: Instant, index: u64, state: S) {
         self.inbox.push(Input::Snapshot(index, state));
         self.end_turn_at(now);
     }
 
-    /// Lets the turn end at this time at the latest.
+    /// Ends the turn no later than `at`.
     fn end_turn_at(&mut self, at: Instant) {
         self.turn_ends_at = Some(self.turn_ends_at.map_or(at, |before| before.min(at)));
     }
@@ -258,14 +253,14 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Whether the state machine has to begin anew now, because the voter has lost its memory.
-    /// Returns it once.
+    /// Whether the state machine must be reset because the voter has lost its memory. Clears the
+    /// flag.
     pub fn take_reset(&mut self) -> bool {
-        std::mem::take(&mut self.must_reset)
+        std::mem::take(&mut self.needs_reset)
     }
 
-    /// Handles the progress of a long message from or to another voter. That takes time, so the
-    /// leader's silence meanwhile is no reason for an election.
+    /// Notes that a long message to or from another voter has made progress. Transfers take time,
+    /// so the leader's silence meanwhile is no reason for an election.
     pub fn handle_transfer(&mut self, now: Instant, voter: usize) {
         if self
             .leader()
@@ -278,14 +273,13 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Handles the answer to a ping.
     pub fn handle_pong(&mut self, now: Instant, pong: Pong) {
         if let Stage::Active(replica) = &self.stage {
             self.prevote.handle_pong(now, pong, replica);
         }
     }
 
-    /// Returns the voters that are to be pinged now.
+    /// Returns the voters to ping now.
     pub fn take_pings(&mut self) -> impl Iterator<Item = usize> + use<C, S> {
         let (own, is_due) = (self.node.index, std::mem::take(&mut self.needs_pings));
         (0..self.voters).filter(move |voter| is_due && *voter != own)
@@ -315,7 +309,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         matches!(&self.stage, Stage::Active(replica) if replica.is_receiving(voter))
     }
 
-    /// The voter that leads the present term, or will lead it; `None` until this one takes part.
+    /// The current term's leader or candidate; `None` until this voter is active.
     pub fn leader(&self) -> Option<usize> {
         match &self.stage {
             Stage::Active(replica) => Some(replica.leader()),
@@ -327,8 +321,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         matches!(&self.stage, Stage::Active(replica) if replica.is_leading())
     }
 
-    /// Ends a turn: handles everything that has happened since the last one. Returns what that
-    /// has created: records for the journal and packets to other voters, in this order.
+    /// Handles all inputs since the last turn, and returns the resulting records and packets.
     pub fn end_turn(&mut self, now: Instant) -> TurnOutput<C, S> {
         self.turn_ends_at = None;
         let was_new = matches!(self.stage, Stage::New);
@@ -336,8 +329,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             match (input, &mut self.stage) {
                 (Input::Command(command), _) => self.add_command(now, command, self.reserve()),
                 (Input::Packet(packet), _) => self.open_packet(now, *packet),
-                // Without a journal that voter has lost its memory, and learns it from this.
-                (Input::Restart(node), _) => self.post(node, Letter::hello(false)),
+                // If that voter has no journal, this tells it that it has lost its memory.
+                (Input::Restart(node), _) => self.send(node, Letter::hello(false)),
                 (Input::Snapshot(index, state), Stage::Active(replica)) => {
                     replica.compact(index, state);
                 }
@@ -350,17 +343,17 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 }
             }
         }
-        self.continue_proof(now);
-        let needs_proof = self.needs_proof();
+        self.continue_recovery(now);
+        let is_recovering = self.is_recovering();
         if self.timer.take_expired(now) {
             self.continue_joining(now);
             self.finish_joining(now);
             if let Stage::Active(replica) = &mut self.stage
-                && !needs_proof
+                && !is_recovering
             {
                 replica.set_commands_delivered(self.timer.awaits_echo(now));
                 self.prevote.update(now, replica);
-                self.needs_pings = self.timer.has_doubts(replica);
+                self.needs_pings = self.timer.suspects_leader(replica);
                 let may_begin_term = self.prevote.is_won(now, replica);
                 self.timer.handle_timeout(replica, may_begin_term);
             }
@@ -370,9 +363,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             records = self.records();
         }
         if let Stage::Active(replica) = &mut self.stage {
-            if !needs_proof {
-                let timeout = self.timer.answer_time();
-                self.timer.repeat_stuck_commands(now, replica);
+            if !is_recovering {
+                let timeout = self.timer.base_timeout();
+                self.timer.retry_stuck_commands(now, replica);
                 self.hand_back.update(now, timeout, replica);
                 replica.end_turn();
             }
@@ -383,10 +376,11 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 messages = std::iter::from_fn(|| replica.poll_transmit()).collect();
             }
             records.extend(std::iter::from_fn(|| replica.poll_record()));
-            let mut changes = records.iter();
-            self.must_reset |= changes.any(|record| matches!(record, Record::MemoryLoss));
+            self.needs_reset |= records
+                .iter()
+                .any(|record| matches!(record, Record::MemoryLoss));
             for (voter, message) in messages {
-                self.post(voter, Letter::Log(message));
+                self.send(voter, Letter::Log(message));
             }
         }
         if let Stage::Active(replica) = &self.stage {
@@ -402,23 +396,22 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         match &self.stage {
             Stage::New => {}
             Stage::Joining(joining) => self.timer.set(joining.until.min(joining.ask_at)),
-            // The questions have a time of their own.
-            Stage::Active(_) if self.needs_proof() => {}
+            // The recovery check has its own timer.
+            Stage::Active(_) if self.is_recovering() => {}
             Stage::Active(replica) => self.timer.update(now, replica),
         }
     }
 
-    /// When [`end_turn`](Voter::end_turn) is due; `None` if the voter waits for nothing.
+    /// When [`end_turn`](Voter::end_turn) is due; `None` if the voter is idle.
     pub fn poll_timeout(&self) -> Option<Instant> {
-        let ask_at = self.proof.as_ref().map(|proof| proof.ask_at);
+        let ask_at = self.recovery.as_ref().map(|recovery| recovery.ask_at);
         [self.turn_ends_at, self.timer.poll_timeout(), ask_at]
             .into_iter()
             .flatten()
             .min()
     }
 
-    /// Whether commands of this voter's clients are not committed yet, or something waits for the
-    /// end of the turn.
+    /// Whether any client command is uncommitted, or any input is queued.
     pub fn has_pending(&self) -> bool {
         let is_pending = match &self.stage {
             Stage::New => false,
@@ -428,7 +421,6 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         is_pending || !self.inbox.is_empty()
     }
 
-    /// The next result for the state machine.
     pub fn poll_committed(&mut self) -> Option<Committed<C, S>> {
         match &mut self.stage {
             Stage::Active(replica) => replica.poll_committed(),
@@ -436,8 +428,8 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// The records that lead to the state after the last turn, for a short journal. They replace
-    /// all records that [`end_turn`](Voter::end_turn) has returned so far.
+    /// The records that rebuild the state as of the last turn, for compacting the journal. They
+    /// supersede all those that [`end_turn`](Voter::end_turn) has returned.
     pub fn records(&self) -> Vec<Record<C, S>> {
         match &self.stage {
             Stage::New => Vec::new(),
@@ -446,7 +438,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// What is missing for a command to be committed, for error texts.
+    /// Describes what is blocking a commit, for error messages.
     pub fn describe_missing(&self) -> String {
         match &self.stage {
             Stage::New | Stage::Joining(_) => "the other voters have not replied".into(),

@@ -1,13 +1,13 @@
-//! Packets in and out: addressing, and dispatch to joining, the proof or the replica.
+//! Packets in and out: addressing, and dispatch to joining, the recovery check or the replica.
 //!
 //! Every packet names the sender's epoch and the first epoch it has seen of the receiver. That is
 //! how a process learns that it had a predecessor whose memory is gone.
 //!
-//! A packet that repeats an unanswered one also checks its route: each node on the way pings the
-//! next, so a dead hub is soon replaced by a backup hub, and the transport looks for a detour.
+//! A retransmitted packet also checks its route: each node on the way pings the next, so a dead hub
+//! is soon replaced by a backup hub, and the transport looks for a detour.
 
 use super::join::Joining;
-use super::proof::Proof;
+use super::recovery::RecoveryCheck;
 use super::wire::message_weight;
 use super::{Letter, Packet, Stage, Voter};
 use crate::item::Item;
@@ -25,17 +25,18 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
         let was_new = matches!(self.stage, Stage::New);
         let is_first_contact = !self.epochs.contains_key(&from);
-        // A sender that has no packet of this node may have lost its memory. After a restart, this
-        // node cannot know. Then the sender counts as one that has, unless it has a journal.
-        let may_be_forgetful = packet.peer == 0 && self.has_restarted();
-        self.epochs.entry(from).or_insert(match may_be_forgetful {
-            true => UNKNOWN_EPOCH,
-            false => packet.epoch,
+        // A sender that has never heard from this node may have lost its memory. After a restart
+        // this node cannot tell, so it assumes so unless the sender has a journal.
+        let may_have_forgotten = packet.peer == 0 && self.has_restarted();
+        self.epochs.entry(from).or_insert(if may_have_forgotten {
+            UNKNOWN_EPOCH
+        } else {
+            packet.epoch
         });
         self.join(now);
 
-        // The sender has received messages from an earlier process of this node, whose memory is
-        // lost. That may show only after this process has begun to take part.
+        // Whether the sender has heard from an earlier process of this node, whose memory is gone.
+        // That may come to light only after this process is active.
         let is_remembered = match packet.peer {
             UNKNOWN_EPOCH => self.is_joining() || is_first_contact && !self.has_committed(),
             peer => peer != 0 && peer != self.node.epoch,
@@ -44,21 +45,21 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             self.start(self.node.epoch);
         }
         if from < self.voters && packet.peer != 0 {
-            self.add_answer(now, from);
+            self.add_reply(now, from);
         }
         let is_log = matches!(packet.letter, Letter::Log(_));
         match packet.letter {
-            Letter::Log(_) if may_be_forgetful => {
-                // The answer shows the sender whether its memory is lost. Then it repeats this.
-                self.post(from, Letter::hello(false));
+            Letter::Log(_) if may_have_forgotten => {
+                // The reply tells the sender whether it has lost its memory. It then retransmits.
+                self.send(from, Letter::hello(false));
             }
-            // A voter that joins now has asked the sender itself.
+            // A voter that has only just started joining has sent its own hello.
             Letter::Hello { asks, memory, .. } if asks && !was_new => {
-                self.answer_hello(from, memory.as_ref());
+                self.reply_to_hello(from, memory.as_ref());
             }
             Letter::Hello { is_complete, .. } => match (is_complete, &mut self.stage) {
-                (Some(true), _) => self.confirm_memory(from),
-                (Some(false), _) => self.contradict_memory(from),
+                (Some(true), _) => self.handle_verified(from),
+                (Some(false), _) => self.handle_stale_journal(from),
                 (None, Stage::Active(replica)) if is_first_contact => replica.repeat_messages(),
                 (None, _) => {}
             },
@@ -69,9 +70,9 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
             {
                 self.add_command(now, command, 0);
             }
-            Letter::Log(message) => match (&mut self.proof, &mut self.stage) {
+            Letter::Log(message) => match (&mut self.recovery, &mut self.stage) {
                 (
-                    Some(Proof {
+                    Some(RecoveryCheck {
                         has_majority: false,
                         messages,
                         ..
@@ -89,7 +90,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 (_, Stage::Active(replica)) => replica.handle_message(from, message),
                 (_, Stage::New) => {}
             },
-            // A command that finds no room is retried, and the transport handles the other letters.
+            // A rejected command is retried, and the transport handles the other letters.
             _ => {}
         }
         self.finish_joining(now);
@@ -99,12 +100,13 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    pub(super) fn post(&mut self, to: usize, letter: Letter<C, S>) {
+    pub(super) fn send(&mut self, to: usize, letter: Letter<C, S>) {
         self.sent += 1;
-        // After a restart this voter has no epoch of the others, which may have been before.
-        let unknown = match self.has_restarted() {
-            true => UNKNOWN_EPOCH,
-            false => 0,
+        // After a restart, this voter has forgotten any epochs that it had seen.
+        let unknown = if self.has_restarted() {
+            UNKNOWN_EPOCH
+        } else {
+            0
         };
         self.outbox.push(Packet {
             from: self.node.index,
@@ -121,7 +123,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         });
     }
 
-    /// Whether this is not the first process of the node, as far as it has noticed.
+    /// Whether this process knows that it had a predecessor.
     fn has_restarted(&self) -> bool {
         match &self.stage {
             Stage::Active(replica) => self.has_records || replica.incarnation() > 0,

@@ -5,10 +5,10 @@
 //! than the voter believes. So the voter pings the others (compare Ongaro, 2014, section 9.6), and
 //! waits until all of these hold:
 //!
-//! - Enough voters to elect a leader have recently answered.
-//! - Nothing has been achieved for [`ROUND_TRIPS`] of the round trip that those answers took.
+//! - Enough voters to elect a leader have recently replied.
+//! - There has been no progress for [`ROUND_TRIPS`] times the round trip of those replies.
 //! - The leader is not in the middle of a long transfer, which a new term would have to start over.
-//! - The leader has stopped answering, or has achieved nothing for [`LEADER_PATIENCE`].
+//! - The leader has stopped replying, or has made no progress for [`LEADER_PATIENCE`].
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,15 +24,16 @@ use crate::time::Instant;
 /// leader may be twice as long as the paths that were measured.
 const ROUND_TRIPS: u32 = 4;
 
-/// How long a leader that answers pings may take to commit. It can be stuck for good, for example if
-/// most voters have lost their memory, but usually it is looking for routes or for another quorum.
+/// How long a leader that replies to pings may take to commit. It can be stuck for good, for
+/// example if most voters have lost their memory, but usually it is looking for routes or for
+/// another quorum.
 const LEADER_PATIENCE: Duration = Duration::from_secs(4);
 
 /// How long a pong shows that its sender is alive: the longest time between two pings.
 const PONG_LIFETIME: Duration = Duration::from_secs(1);
 
-/// How long an answer counts towards the majority: a little more than the time between two floods.
-const ANSWER_LIFETIME: Duration = Duration::from_millis(3500);
+/// How long a pong counts towards the majority: a little more than the time between two floods.
+const SUPPORT_LIFETIME: Duration = Duration::from_millis(3500);
 
 /// How long a transfer counts as running after a sign of it. That spans the time between two floods,
 /// which are the only pings that get past a queue of parts.
@@ -56,14 +57,14 @@ pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits
 pub struct PreVote {
     voters: usize,
     own: usize,
-    /// The term, the log's term and the commit index; `None` if the replica waits for nothing.
+    /// The term, the log's term and the commit index; `None` if the replica is idle.
     progress: Option<(u64, Option<u64>, u64)>,
     /// When that last changed.
     since: Instant,
     /// Until when the leader gets the benefit of the doubt.
     held_until: Instant,
-    /// For each voter that has answered a ping sent since then, when it last did and how long that
-    /// took.
+    /// For each voter that has replied to a ping sent since then, the time of its last pong and the
+    /// round trip.
     round_trips: BTreeMap<usize, (Instant, Duration)>,
 }
 
@@ -79,7 +80,7 @@ impl PreVote {
         }
     }
 
-    /// Begins a new wait if the replica has got anywhere.
+    /// Restarts the wait if the replica has made progress.
     pub fn update<C: Item + Eq, S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
         let durable = replica.durable();
         let progress = replica
@@ -101,7 +102,6 @@ impl PreVote {
         self.held_until = now + PONG_LIFETIME;
     }
 
-    /// Counts the answer to a ping.
     pub fn handle_pong<C: Item + Eq, S: Item>(
         &mut self,
         now: Instant,
@@ -130,14 +130,14 @@ impl PreVote {
 
     /// Whether the voter may begin a new term at `now`.
     pub fn is_won<C: Item + Eq, S: Item>(&self, now: Instant, replica: &Replica<C, S>) -> bool {
-        let answered = self
+        let replied = self
             .round_trips
             .iter()
-            .filter(|(_, (answered_at, _))| now < *answered_at + ANSWER_LIFETIME)
+            .filter(|(_, (replied_at, _))| now < *replied_at + SUPPORT_LIFETIME)
             .filter(|(_, (_, round_trip))| self.since + *round_trip * ROUND_TRIPS <= now)
             .map(|(voter, _)| *voter);
-        let has_all = answered.clone().count() + 1 == self.voters;
+        let has_all = replied.clone().count() + 1 == self.voters;
         let own = replica.is_admitted().then_some(self.own);
-        self.held_until <= now && (has_all || is_majority(self.voters, answered.chain(own)))
+        self.held_until <= now && (has_all || is_majority(self.voters, replied.chain(own)))
     }
 }

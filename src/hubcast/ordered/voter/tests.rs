@@ -1,4 +1,4 @@
-//! Tests of a voter inside a node: how it starts, and what it accepts.
+//! Tests for a voter inside a node: how it starts, and what it accepts.
 
 use super::*;
 use crate::consensus::{Entry, LogPart, Message};
@@ -12,7 +12,7 @@ fn ms(millis: u64) -> Instant {
     Instant::from_millis(millis)
 }
 
-/// The voter of node `index` in a cluster of three, with the epoch of its process.
+/// Voter `index` in a cluster of three.
 fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
     let node = NodeInfo {
         index,
@@ -23,17 +23,17 @@ fn voter(index: usize, epoch: u64, records: Vec<TestRecord>) -> TestVoter {
     Voter::new(node, Limits::default(), records).expect("the first nodes vote")
 }
 
-/// Three voters at the first start of the cluster.
+/// Three voters in a new cluster.
 fn voters() -> Vec<TestVoter> {
     (0..3).map(|index| voter(index, 10, Vec::new())).collect()
 }
 
-/// Lets time pass. All packets arrive at once. Returns the records of each voter.
+/// Advances the clock, delivering packets instantly. Returns each voter's records.
 fn run(voters: &mut [TestVoter], millis: std::ops::Range<u64>) -> Vec<Vec<TestRecord>> {
     run_without(None, voters, millis)
 }
 
-/// Lets time pass while no packet reaches the voter that is `away`, or leaves it.
+/// Like [`run`], with the voter that is `away` cut off.
 fn run_without(
     away: Option<usize>,
     voters: &mut [TestVoter],
@@ -77,16 +77,16 @@ fn pong(from: usize, sent_at: Instant) -> Pong {
 
 /// The newly committed commands.
 fn committed(voter: &mut TestVoter) -> Vec<i64> {
-    let committed = std::iter::from_fn(|| voter.poll_committed());
-    let commands = committed.map(|committed| match committed {
-        Committed::Command { command, .. } => command,
-        Committed::Snapshot { .. } => panic!("no voter has a snapshot"),
-    });
-    commands.collect()
+    std::iter::from_fn(|| voter.poll_committed())
+        .map(|committed| match committed {
+            Committed::Command { command, .. } => command,
+            Committed::Snapshot { .. } => panic!("no voter has a snapshot"),
+        })
+        .collect()
 }
 
 #[test]
-fn voters_without_a_memory_take_part_when_all_have_answered() {
+fn new_voters_start_once_all_have_replied() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run(&mut voters, 0..1);
@@ -94,7 +94,7 @@ fn voters_without_a_memory_take_part_when_all_have_answered() {
 }
 
 #[test]
-fn voter_without_a_memory_asks_for_four_seconds_and_takes_part_if_there_is_no_answer() {
+fn new_voter_starts_alone_after_four_seconds_of_retries() {
     let mut voter = voter(0, 10, Vec::new());
     voter.propose(ms(0), 7);
     let is_hello = |packet: &TestPacket| packet.letter == Letter::hello(true);
@@ -119,7 +119,7 @@ fn cluster_on_a_slow_network_starts_without_an_election() {
 }
 
 #[test]
-fn late_answer_does_not_delay_the_election_if_the_first_voter_is_away() {
+fn late_reply_does_not_delay_replacing_an_absent_first_voter() {
     let mut voters = voters();
     voters[2].propose(ms(0), 7);
     run_without(Some(2), &mut voters, 0..1500);
@@ -128,20 +128,20 @@ fn late_answer_does_not_delay_the_election_if_the_first_voter_is_away() {
 }
 
 #[test]
-fn voter_with_its_records_takes_part_at_once_and_returns_its_commands_again() {
+fn restored_voter_replays_its_commands_and_resumes_at_once() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     let mut records = run(&mut voters, 0..2000);
     voters[0] = voter(0, 20, records.swap_remove(0));
     assert_eq!(committed(&mut voters[0]), [7]);
     voters[0].propose(ms(2000), 8);
-    // It does not wait until it may join, nor for a timeout.
+    // It waits neither to join nor for a timeout.
     run(&mut voters, 2000..2001);
     assert_eq!(committed(&mut voters[0]), [8]);
 }
 
 #[test]
-fn voter_that_has_lost_its_memory_gets_the_log_and_is_admitted_again() {
+fn wiped_voter_gets_the_log_and_is_readmitted() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run(&mut voters, 0..2000);
@@ -170,13 +170,13 @@ fn voter_that_has_lost_its_memory_gets_the_log_and_is_admitted_again() {
 
 /// The other voters have their journals, but no longer know the processes of voter 0.
 #[test]
-fn voter_that_restarts_in_an_idle_cluster_gets_the_log_without_any_command() {
+fn voter_restarted_in_an_idle_cluster_gets_the_log() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run(&mut voters, 0..1000);
     for restarted in [2, 0, 1] {
         voters[restarted] = voter(restarted, 20, Vec::new());
-        // The links notice it.
+        // The links detect the restart.
         let neighbour = (restarted + 1) % 3;
         voters[neighbour].handle_restart(ms(1000), restarted);
         run(&mut voters, 1000..3000);
@@ -185,15 +185,15 @@ fn voter_that_restarts_in_an_idle_cluster_gets_the_log_without_any_command() {
     }
 }
 
-/// The last epoch of voter 1 is below that of its second life.
+/// Voter 1's third epoch is below its second.
 #[test]
-fn voter_with_its_clock_set_back_gets_the_log_without_any_command() {
+fn voter_with_its_clock_set_back_gets_the_log_while_idle() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run(&mut voters, 0..1000);
     for (start, epoch) in [(1000, 20), (3000, 15)] {
         voters[1] = voter(1, epoch, Vec::new());
-        // The links notice it.
+        // The links detect the restart.
         voters[0].handle_restart(ms(start), 1);
         run(&mut voters, start..start + 2000);
         assert_eq!(committed(&mut voters[1]), [7], "epoch {epoch}");
@@ -202,7 +202,7 @@ fn voter_with_its_clock_set_back_gets_the_log_without_any_command() {
 }
 
 #[test]
-fn loss_of_memory_is_noticed_if_all_other_voters_have_restarted_too() {
+fn memory_loss_is_detected_when_all_voters_restart() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     let records = run(&mut voters, 0..2000);
@@ -220,9 +220,9 @@ fn loss_of_memory_is_noticed_if_all_other_voters_have_restarted_too() {
     }
 }
 
-/// The answers of the others arrive only when voter 0 has begun to lead.
+/// The others' replies arrive only after voter 0 has started to lead.
 #[test]
-fn loss_of_memory_is_noticed_before_a_restarted_voter_accepts_a_message() {
+fn memory_loss_is_detected_before_restarted_voters_accept_messages() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     let records = run(&mut voters, 0..2000);
@@ -239,7 +239,7 @@ fn loss_of_memory_is_noticed_before_a_restarted_voter_accepts_a_message() {
 }
 
 #[test]
-fn voter_acknowledges_only_entries_that_are_in_the_records_of_the_same_turn() {
+fn entries_are_recorded_in_the_turn_that_acknowledges_them() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run(&mut voters, 0..2000);
@@ -257,11 +257,11 @@ fn voter_acknowledges_only_entries_that_are_in_the_records_of_the_same_turn() {
 }
 
 #[test]
-fn commands_of_other_nodes_do_not_delay_the_next_term() {
+fn forwarded_commands_do_not_delay_the_next_term() {
     let mut voters = voters();
     voters[1].propose(ms(0), 7);
     run(&mut voters, 0..2000);
-    // Voter 0, the leader, is away. Another node goes on to send commands.
+    // Voter 0, the leader, is down. Another node keeps sending commands.
     let term = |voter: &TestVoter| match &voter.stage {
         Stage::Active(replica) => replica.durable().term,
         _ => panic!("the voter has joined"),
@@ -287,7 +287,7 @@ fn commands_of_other_nodes_do_not_delay_the_next_term() {
 }
 
 #[test]
-fn voters_that_wait_for_nothing_have_no_timer() {
+fn idle_voters_have_no_timer() {
     let mut voters = voters();
     voters[2].propose(ms(0), 7);
     run(&mut voters, 0..9000);
@@ -299,7 +299,7 @@ fn read_packet(text: &str) -> Option<TestPacket> {
 }
 
 #[test]
-fn malformed_packets_are_refused() {
+fn malformed_packets_are_rejected() {
     let head = r#""from":2,"to":0,"epoch":17,"number":5"#;
     let log = r#""term":4,"commit":8,"lives":[0,6]"#;
     for text in [
@@ -322,7 +322,7 @@ fn malformed_packets_are_refused() {
 }
 
 #[test]
-fn packets_that_name_nodes_that_do_not_exist_change_nothing() {
+fn packets_that_name_unknown_nodes_change_nothing() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run(&mut voters, 0..9000);
@@ -407,9 +407,9 @@ fn voters_on_a_slow_network_commit_and_become_silent() {
     assert_eq!(count, [3; 3]);
 }
 
-/// The epoch of a voter is below its last incarnation, because its clock was set back.
+/// The voter's epoch is below its last incarnation, because its clock was set back.
 #[test]
-fn voter_without_memory_gets_an_incarnation_above_the_one_that_others_know() {
+fn wiped_voter_jumps_past_the_incarnation_that_others_know() {
     let mut voter = voter(1, 7, Vec::new());
     voter.join(ms(0));
     voter.start(7);
@@ -441,7 +441,7 @@ fn voter_without_memory_gets_an_incarnation_above_the_one_that_others_know() {
     assert_eq!(records.first(), Some(&incarnation));
 }
 
-/// The replica of a voter that takes part.
+/// An active voter's replica.
 fn replica(voter: &TestVoter) -> &Replica<i64, i64> {
     match &voter.stage {
         Stage::Active(replica) => replica,
@@ -449,22 +449,25 @@ fn replica(voter: &TestVoter) -> &Replica<i64, i64> {
     }
 }
 
-/// Voters that have committed 7 and then 8, with the journal of each before the 8 and after it.
+/// Voters that have committed 7 and then 8, with their journals from before and after the 8.
 fn voters_with_copies() -> (Vec<TestVoter>, [Vec<Vec<TestRecord>>; 2]) {
     let mut voters = voters();
     voters[1].propose(ms(0), 7);
     let copies = run(&mut voters, 0..2000);
     voters[1].propose(ms(2000), 8);
     let later = run(&mut voters, 2000..4000);
-    let journals = copies.iter().cloned().zip(later);
-    let journals = journals.map(|(copy, later)| [copy, later].concat());
-    let journals = journals.collect();
+    let journals = copies
+        .iter()
+        .cloned()
+        .zip(later)
+        .map(|(copy, later)| [copy, later].concat())
+        .collect();
     (voters, [copies, journals])
 }
 
-/// Voter 0 leads. It has the acks of voter 1, and voter 1 has its entries.
+/// Voter 0 leads. It has voter 1's acks, and voter 1 has its entries.
 #[test]
-fn older_copy_of_a_journal_is_recognised_by_the_leader_and_by_its_voters() {
+fn leader_and_followers_detect_a_stale_journal() {
     for restarted in [1, 0] {
         let (mut voters, [mut copies, _]) = voters_with_copies();
         voters[restarted] = voter(restarted, 20, copies.swap_remove(restarted));
@@ -477,20 +480,20 @@ fn older_copy_of_a_journal_is_recognised_by_the_leader_and_by_its_voters() {
 
 /// The others' logs are longer than the leader's, and it must not take them for the stale ones.
 #[test]
-fn leader_with_an_older_copy_does_not_reject_the_journals_of_restarted_voters() {
+fn stale_leader_does_not_reject_complete_journals() {
     let (_, [mut copies, mut journals]) = voters_with_copies();
     journals[0] = copies.swap_remove(0);
     let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
-    let (_, questions) = voters[1].end_turn(ms(5000));
-    voters[0].handle_packet(ms(5000), &questions[0]);
+    let (_, hellos) = voters[1].end_turn(ms(5000));
+    voters[0].handle_packet(ms(5000), &hellos[0]);
     run(&mut voters, 5000..12_000);
     assert_eq!(committed(&mut voters[0]), [7, 8]);
     assert_eq!(replica(&voters[1]).incarnation(), 0);
 }
 
-/// Only the leader has the acks that voter 1 no longer remembers. Voter 2 confirms its memory.
+/// Only the leader has the acks that voter 1 has forgotten. Voter 2 finds nothing missing.
 #[test]
-fn older_copy_of_a_journal_is_recognised_by_a_leader_that_was_away_at_the_restart() {
+fn leader_that_missed_the_restart_detects_a_stale_journal() {
     let (mut voters, [mut copies, _]) = voters_with_copies();
     voters[1] = voter(1, 20, copies.swap_remove(1));
     run_without(Some(0), &mut voters, 4000..8000);
@@ -503,7 +506,7 @@ fn older_copy_of_a_journal_is_recognised_by_a_leader_that_was_away_at_the_restar
 
 /// Voters 0 and 1 have restarted with older copies, and are a majority. Only voter 2 has the 8.
 #[test]
-fn what_a_majority_has_committed_after_its_restart_stays_when_the_last_voter_comes_back() {
+fn commits_by_a_stale_majority_survive_the_last_voter_returning() {
     let (mut voters, [copies, _]) = voters_with_copies();
     for (index, copy) in copies.into_iter().enumerate().take(2) {
         voters[index] = voter(index, 20, copy);
@@ -519,10 +522,10 @@ fn what_a_majority_has_committed_after_its_restart_stays_when_the_last_voter_com
     }
 }
 
-/// The first of two voters decides alone. It has restarted with an older copy, and has led a later term
-/// before. The other one has an entry of that term.
+/// The first of two voters decides alone. It has restarted with an old copy, after leading a later
+/// term from which the other still has an entry.
 #[test]
-fn two_voters_have_the_same_log_after_the_first_one_has_decided_alone_with_an_older_copy() {
+fn two_voters_converge_after_the_first_decides_with_a_stale_journal() {
     let pair = |index: usize, epoch: u64, records: Vec<TestRecord>| {
         let node = NodeInfo {
             index,
@@ -537,7 +540,7 @@ fn two_voters_have_the_same_log_after_the_first_one_has_decided_alone_with_an_ol
     voters[0].propose(ms(0), 7);
     let mut copies = run(&mut voters, 0..2000);
     let copy = copies.swap_remove(0);
-    // It restarts twice. The first time it has everything, and begins a term.
+    // It restarts twice. The first time it has everything, and starts a term.
     let complete = replica(&voters[0]).durable().records();
     voters[0] = pair(0, 2 * second, complete);
     voters[0].propose(ms(2000), 8);
@@ -558,7 +561,7 @@ fn two_voters_have_the_same_log_after_the_first_one_has_decided_alone_with_an_ol
 /// Voters 0 and 2 have lost their journals and cannot reach voter 1, so they assume that the cluster
 /// is new. Voter 1 has restarted and cannot name their earlier processes. It has a 7 from term 0.
 #[test]
-fn voters_that_wrongly_assume_a_new_cluster_do_not_reuse_its_first_term() {
+fn wrongly_assuming_a_new_cluster_does_not_reuse_its_first_term() {
     let (_, [mut journals, _]) = voters_with_copies();
     let journals = [Vec::new(), journals.swap_remove(1), Vec::new()];
     let restart = |(index, journal)| voter(index, 4_000_000, journal);
@@ -584,14 +587,14 @@ fn first_voter_leads_a_cluster_that_starts_in_a_partition() {
 
 /// Voter 1 remembers the first processes of the others, which were killed while they joined.
 #[test]
-fn voters_killed_while_joining_commit_nothing_that_they_might_have_to_give_up() {
+fn voters_killed_while_joining_commit_nothing_they_might_lose() {
     let mut voters = voters();
     for index in [0, 2] {
         voters[index].propose(ms(0), 7);
-        let (journal, questions) = voters[index].end_turn(ms(0));
+        let (journal, hellos) = voters[index].end_turn(ms(0));
         assert_eq!(journal, voters[index].records());
-        let question = questions.iter().find(|packet| packet.to == 1);
-        voters[1].handle_packet(ms(0), question.expect("it asks every voter"));
+        let hello = hellos.iter().find(|packet| packet.to == 1);
+        voters[1].handle_packet(ms(0), hello.expect("it asks every voter"));
         voters[index] = voter(index, 4_000_000, journal);
     }
     voters[0].propose(ms(0), 9);
@@ -603,7 +606,7 @@ fn voters_killed_while_joining_commit_nothing_that_they_might_have_to_give_up() 
 
 /// Every journal was deleted after the copy was made, so its terms are in use again.
 #[test]
-fn copy_from_before_the_cluster_was_wiped_is_recognised_by_the_leader() {
+fn leader_detects_a_copy_from_before_the_cluster_was_wiped() {
     let (_, [copies, journals]) = voters_with_copies();
     let is_uncommitted = |record: &&TestRecord| !matches!(record, Record::Commit(_));
     let uncommitted = copies[2].iter().filter(is_uncommitted).cloned().collect();
@@ -629,7 +632,7 @@ fn copy_from_before_the_cluster_was_wiped_is_recognised_by_the_leader() {
 
 /// Voter 1's copy dates from its election, after which it gave voter 0 a 7.
 #[test]
-fn candidate_with_an_older_copy_does_not_lead_its_term_a_second_time() {
+fn stale_candidate_does_not_lead_its_term_twice() {
     let first_log = Replica::<i64, i64>::new(3, 0, 0).durable().records();
     let in_term_1 = |more: &[TestRecord]| [&first_log, &[Record::Term(1)][..], more].concat();
     let part = LogPart {
@@ -649,33 +652,33 @@ fn candidate_with_an_older_copy_does_not_lead_its_term_a_second_time() {
 }
 
 #[test]
-fn voter_with_a_complete_journal_keeps_it_and_a_leader_begins_a_new_term() {
+fn complete_journal_is_kept_and_its_leader_starts_a_new_term() {
     for restarted in [1, 0] {
         let (mut voters, [_, mut journals]) = voters_with_copies();
         let term = replica(&voters[0]).durable().term;
         voters[restarted] = voter(restarted, 20, journals.swap_remove(restarted));
         run(&mut voters, 4000..12_000);
         assert_eq!(replica(&voters[restarted]).incarnation(), 0);
-        assert!(voters[restarted].proof.is_none());
+        assert!(voters[restarted].recovery.is_none());
         let has_new_term = replica(&voters[restarted]).durable().term > term;
         assert_eq!(has_new_term, restarted == 0);
     }
 }
 
 #[test]
-fn restarted_voter_takes_no_part_without_a_majority() {
+fn restarted_voter_waits_for_a_majority() {
     let (_, [_, mut journals]) = voters_with_copies();
     let mut voter = voter(1, 20, journals.swap_remove(1));
     voter.propose(ms(0), 9);
     for now in (0..20_000).step_by(100) {
         let (_, packets) = voter.end_turn(ms(now));
-        let is_question = |packet: &TestPacket| matches!(packet.letter, Letter::Hello { .. });
-        assert!(packets.iter().all(is_question), "{packets:?}");
+        let is_hello = |packet: &TestPacket| matches!(packet.letter, Letter::Hello { .. });
+        assert!(packets.iter().all(is_hello), "{packets:?}");
     }
 }
 
 #[test]
-fn voters_that_all_restart_at_once_go_on() {
+fn voters_recover_from_a_simultaneous_restart() {
     let (_, [_, journals]) = voters_with_copies();
     let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
     voters[2].propose(ms(5000), 9);
@@ -685,9 +688,9 @@ fn voters_that_all_restart_at_once_go_on() {
     }
 }
 
-/// All voters have stopped. The others cannot name the earlier process of voter 1.
+/// All voters have stopped, so the others cannot identify voter 1's earlier process.
 #[test]
-fn voter_without_its_journal_learns_from_restarted_voters_that_it_has_lost_its_memory() {
+fn wiped_voter_learns_of_its_memory_loss_from_restarted_voters() {
     let (_, [_, mut journals]) = voters_with_copies();
     journals[1].clear();
     let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
@@ -696,10 +699,10 @@ fn voter_without_its_journal_learns_from_restarted_voters_that_it_has_lost_its_m
     assert_eq!(committed(&mut voters[1]), [7, 8]);
 }
 
-/// All voters have stopped. The questions of the others are the first packets that voter 1 gets, so
-/// it can name their processes from then on. Its own question to voter 2 is lost.
+/// All voters have stopped. The others' hellos are the first packets that voter 1 gets, so it knows
+/// their epochs from then on. Its own hello to voter 2 is dropped.
 #[test]
-fn restarted_voters_do_not_confirm_that_a_voter_without_its_journal_is_new() {
+fn restarted_voters_do_not_treat_a_wiped_voter_as_new() {
     let (_, [_, mut journals]) = voters_with_copies();
     journals[1].clear();
     let mut voters: Vec<TestVoter> = (0..3).zip(journals).map(|(i, j)| voter(i, 20, j)).collect();
@@ -720,7 +723,7 @@ fn restarted_voters_do_not_confirm_that_a_voter_without_its_journal_is_new() {
     assert_eq!(committed(&mut voters[1]), [7, 8]);
 }
 
-/// Two questions, two answers, and the question to the leader whether the log is everywhere.
+/// Two requests, two replies, and asking the leader whether the log is everywhere.
 #[test]
 fn idle_cluster_is_silent_after_the_few_messages_of_a_restart() {
     let (mut voters, [_, mut journals]) = voters_with_copies();

@@ -1,7 +1,7 @@
-//! The timer of a voter: when it repeats its messages, and when it gives up its leader.
+//! A voter's timer: when to retransmit, and when to give up on the leader.
 //!
-//! It follows the network. The first timeout is a little longer than the last measured round trip
-//! between voters. A leader then waits longer and longer for a voter that stays away.
+//! It adapts to the network. The base timeout is a little longer than the last measured round trip
+//! between voters, and a leader backs off while a voter stays unreachable.
 
 use std::time::Duration;
 
@@ -9,62 +9,55 @@ use crate::consensus::Replica;
 use crate::item::Item;
 use crate::time::Instant;
 
-/// The minimum time until a voter repeats its messages.
-///
-/// Unit: time. Three of them pass until a dead leader is replaced. The links repeat lost messages
-/// by themselves, so a shorter time would only bring needless terms. On a slow network the time
-/// is a little longer than a round trip.
+/// The shortest retransmission timeout. Replacing a dead leader takes three. The links do their own
+/// retransmission, so a shorter one would only cause needless elections. On a slow network, the
+/// timeout is a little longer than a round trip.
 const MIN_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The number of timeouts of a leader before the time between them begins to double.
-///
-/// Unit: timeouts. A hub that does not answer is replaced within this time.
+/// How many timeouts pass before a leader starts backing off. An unresponsive hub is replaced
+/// within this time.
 const QUICK_TIMEOUTS: u32 = 3;
 
-/// The maximum time until a voter repeats its messages.
-///
-/// Unit: time. A voter that stays away costs the leader a message in this time.
+/// The longest retransmission timeout. An unreachable voter costs the leader one message per
+/// period.
 const MAX_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Half of the maximum time that a voter waits for its leader before it begins the next term.
-///
-/// Unit: time. It is longer than a round trip on any network on which a client gets its offset in
-/// time.
+/// Half the longest wait for a leader before starting the next term. It exceeds the round trip of
+/// any network on which a client gets its offset in time.
 const MAX_PATIENCE: Duration = Duration::from_millis(1600);
 
-/// How long delivered commands are not repeated after the last sign of a transfer. The leader has
-/// them, and they take as long again to come back as entries.
+/// How long delivered commands are not retransmitted after the last sign of a transfer. The leader
+/// has them, and they take as long again to come back as entries.
 const ECHO_TIME: Duration = Duration::from_secs(4);
 
 /// How long that may go on: 2 MB at 100 kB/s.
 const MAX_ECHO_TIME: Duration = Duration::from_secs(20);
 
-/// The timer, and what its length depends on.
+/// The timer, and the measurements that set its duration.
 #[derive(Clone, Debug)]
 pub struct Timer<C> {
-    /// When the timer expires. It runs while the log waits for something.
+    /// `None` unless the log is waiting for something.
     expires_at: Option<Instant>,
-    /// The time from the start of the timer to its end. A leader doubles it after some timeouts.
+    /// The current duration. A leader doubles it after a few timeouts.
     timeout: Duration,
-    /// The first timeout: a little more than the last measured round trip between voters.
-    answer_time: Duration,
+    /// A little more than the last measured round trip between voters.
+    base_timeout: Duration,
     /// The term and the commit index at the last timeout.
     progress: (u64, u64),
-    /// The number of timeouts since one of these has changed.
+    /// The number of timeouts since either changed.
     timeouts: u32,
-    /// The replica handles one of so many timeouts, but never the first one. With the others it
-    /// only repeats its messages. The number doubles with each term that this voter begins.
-    /// Otherwise a voter on a slow network would end each term before the leader can commit.
+    /// Only every nth timeout reaches the replica, and never the first; the rest just retransmit.
+    /// This doubles with each term that the voter starts, or on a slow network it would end every
+    /// term before the leader could commit.
     patience: u32,
-    /// The command that is measured, when it was proposed, and the term of that time.
+    /// The command being timed, when it was proposed, and the term at that time.
     measured: Option<(C, Instant, u64)>,
-    /// The oldest pending command, and since when it has been the oldest or was last repeated.
+    /// The oldest pending command, and when it became the oldest or was last retransmitted.
     oldest: Option<(C, Instant)>,
-    /// Until when commands are not repeated, because a transfer has delivered them.
+    /// Commands are not retransmitted before this time, because a transfer has delivered them.
     echo_until: Instant,
 }
 
-/// The term and the commit index of a replica.
 fn progress<C: Item + Eq, S: Item>(replica: &Replica<C, S>) -> (u64, u64) {
     (replica.durable().term, replica.durable().commit)
 }
@@ -74,7 +67,7 @@ impl<C: Item + Eq> Timer<C> {
         Timer {
             expires_at: None,
             timeout: MIN_TIMEOUT,
-            answer_time: MIN_TIMEOUT,
+            base_timeout: MIN_TIMEOUT,
             progress: (0, 0),
             timeouts: 0,
             patience: 1,
@@ -88,7 +81,7 @@ impl<C: Item + Eq> Timer<C> {
         self.expires_at
     }
 
-    /// Whether the timer has expired. Then it stops.
+    /// Stops the timer and returns true if it has expired.
     pub fn take_expired(&mut self, now: Instant) -> bool {
         self.expires_at.take_if(|at| *at <= now).is_some()
     }
@@ -97,52 +90,50 @@ impl<C: Item + Eq> Timer<C> {
         self.expires_at = Some(expires_at);
     }
 
-    /// Starts the timer if it does not run and `replica` waits for something, and stops it if
-    /// `replica` waits for nothing.
+    /// Keeps the timer running while `replica` is waiting for something, and stops it otherwise.
     pub fn update<S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
         if replica.awaited().is_none() {
-            (self.expires_at, self.timeout) = (None, self.answer_time);
+            (self.expires_at, self.timeout) = (None, self.base_timeout);
         } else {
-            let time = match replica.is_only_watching() {
-                // The leader's news is on its way, and nobody waits for it. Later the watch costs a
-                // question now and then.
-                true => {
-                    (self.timeout * (2 << self.count_timeouts(replica).min(4))).min(MAX_TIMEOUT)
-                }
-                false => self.timeout,
+            let time = if replica.is_only_watching() {
+                // The leader's announcement is on its way, and no client is waiting for it. Later,
+                // monitoring costs an occasional probe.
+                (self.timeout * (2 << self.count_timeouts(replica).min(4))).min(MAX_TIMEOUT)
+            } else {
+                self.timeout
             };
-            // A command must not wait for the long timer of a watch.
+            // A command must not wait for the long monitoring timeout.
             let expires_at = self.expires_at.get_or_insert(now + time);
             *expires_at = (now + time).min(*expires_at);
         }
     }
 
-    /// A voter has answered, so this one waits for the leader's next answer from now on. The
-    /// leader's timer runs on, for the voters that have not answered.
+    /// Restarts the wait after a reply. A leader's timer keeps running, for the voters that have
+    /// not replied.
     pub fn restart(&mut self, is_leading: bool) {
-        self.timeout = self.answer_time;
+        self.timeout = self.base_timeout;
         if !is_leading {
             self.expires_at = None;
         }
     }
 
-    /// The number of timeouts since the last progress of `replica`.
+    /// The number of timeouts since `replica` last made progress.
     fn count_timeouts<S: Item>(&self, replica: &Replica<C, S>) -> u32 {
-        match self.progress == progress(replica) {
-            true => self.timeouts,
-            false => 0,
+        if self.progress == progress(replica) {
+            self.timeouts
+        } else {
+            0
         }
     }
 
-    /// Whether the timeout that is about to be handled suggests that the leader has failed. The first
-    /// one does not, because a leader sends news that nobody needs at once on its own timer.
-    pub fn has_doubts<S: Item>(&self, replica: &Replica<C, S>) -> bool {
+    /// Whether the upcoming timeout suggests that the leader has failed. The first does not,
+    /// because a leader sends non-urgent updates on its own timer.
+    pub fn suspects_leader<S: Item>(&self, replica: &Replica<C, S>) -> bool {
         let is_stuck = self.count_timeouts(replica) > 0 && !replica.is_only_watching();
         !replica.is_leading() && (is_stuck || replica.is_silent(replica.leader()))
     }
 
-    /// Handles a timeout: the replica repeats its messages, or begins the next term if it
-    /// `may_begin_term`.
+    /// Handles a timeout by retransmitting, or by starting the next term if `may_begin_term`.
     pub fn handle_timeout<S: Item>(&mut self, replica: &mut Replica<C, S>, may_begin_term: bool) {
         self.timeouts = self.count_timeouts(replica) + 1;
         self.progress = progress(replica);
@@ -166,14 +157,13 @@ impl<C: Item + Eq> Timer<C> {
         let term = replica.durable().term;
         replica.handle_timeout();
         let has_begun_term = replica.durable().term > term;
-        if has_begun_term && self.answer_time * self.patience * 2 <= MAX_PATIENCE {
+        if has_begun_term && self.base_timeout * self.patience * 2 <= MAX_PATIENCE {
             self.patience *= 2;
         }
     }
 
-    /// The first timeout: a little more than a round trip between voters.
-    pub fn answer_time(&self) -> Duration {
-        self.answer_time
+    pub fn base_timeout(&self) -> Duration {
+        self.base_timeout
     }
 
     /// Notes that a long message has reached the leader.
@@ -193,22 +183,22 @@ impl<C: Item + Eq> Timer<C> {
         now < self.echo_until
     }
 
-    /// Repeats the pending commands if the oldest has waited for two round trips.
+    /// Retransmits the pending commands if the oldest has waited for two round trips.
     ///
-    /// Other voters' traffic keeps restarting the timer, and acks repeat only short commands. So
-    /// nothing else would replace a long command that the network or the leader has dropped.
-    pub fn repeat_stuck_commands<S: Item>(&mut self, now: Instant, replica: &mut Replica<C, S>) {
+    /// Other voters' traffic keeps restarting the timer, and acks retransmit only short commands.
+    /// So nothing else would replace a long command that the network or the leader has dropped.
+    pub fn retry_stuck_commands<S: Item>(&mut self, now: Instant, replica: &mut Replica<C, S>) {
         let oldest = replica.pending_commands().next();
         let patience = if self.awaits_echo(now) {
             MAX_ECHO_TIME
         } else {
-            self.answer_time * 2
+            self.base_timeout * 2
         };
         match &mut self.oldest {
             Some((command, since)) if Some(&*command) == oldest => {
                 if now >= *since + patience && !replica.is_leading() {
                     *since = now;
-                    replica.repeat_commands();
+                    replica.retry_commands();
                 }
             }
             _ => self.oldest = oldest.map(|command| (command.clone(), now)),
@@ -218,14 +208,13 @@ impl<C: Item + Eq> Timer<C> {
         }
     }
 
-    /// Measures the time until `command` is committed, unless another command is measured.
+    /// Starts timing `command`, unless another is being timed.
     pub fn begin_measuring(&mut self, now: Instant, command: &C, term: u64) {
         self.measured
             .get_or_insert_with(|| (command.clone(), now, term));
     }
 
-    /// Ends the measurement when its command is committed. It counts if the term is still the
-    /// same.
+    /// Ends the measurement once its command commits. It counts only if the term is unchanged.
     pub fn end_measuring<S: Item>(&mut self, now: Instant, replica: &Replica<C, S>) {
         let is_committed = |(command, ..): &mut (C, Instant, u64)| {
             !replica.pending_commands().any(|pending| pending == command)
@@ -233,15 +222,15 @@ impl<C: Item + Eq> Timer<C> {
         if let Some((_, start, term)) = self.measured.take_if(is_committed)
             && term == replica.durable().term
         {
-            // A command of the leader takes one round trip, and one of another voter takes two.
+            // A leader's command takes one round trip, and a follower's takes two.
             let trips = if replica.is_leading() { 1 } else { 2 };
-            self.set_answer_time((now - start) / trips);
+            self.set_round_trip((now - start) / trips);
         }
     }
 
-    /// Sets the first timeout to a little more than the time that an answer has taken.
-    pub fn set_answer_time(&mut self, time: Duration) {
-        self.answer_time = (time * 5 / 4).clamp(MIN_TIMEOUT, MAX_PATIENCE);
+    /// Sets the base timeout to a little more than this round trip.
+    pub fn set_round_trip(&mut self, time: Duration) {
+        self.base_timeout = (time * 5 / 4).clamp(MIN_TIMEOUT, MAX_PATIENCE);
         self.patience = 1;
     }
 }

@@ -1,4 +1,4 @@
-//! The packets between voters and the records in the journal, as JSON.
+//! JSON encoding of the packets between voters and the records in the journal.
 //!
 //! ```text
 //! {"from":2,"to":0,"epoch":17,"number":5,"term":0,"commit":8,"lives":[0,0],"ack":9,"commands":[]}
@@ -14,25 +14,23 @@ use crate::json::{self, Json, Object};
 use crate::message::Fields;
 use crate::time::Instant;
 
-/// The request that a command comes from: the index of its node, the epoch of the node, and the
-/// number of the request.
+/// Identifies a command's request by its node's index, that node's epoch, and the request's number.
 pub type Origin = [u64; 3];
 
-/// A letter from one node to another, with the address on it.
+/// An addressed [`Letter`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Packet<C, S> {
-    /// The index of the sender.
+    /// The sender's index.
     pub from: usize,
-    /// The index of the receiver.
+    /// The receiver's index.
     pub to: usize,
-    /// The epoch of the sender's process.
+    /// The sender's epoch.
     pub epoch: u64,
-    /// The epoch of the receiver's first process that has sent a packet to the sender; 0 if none.
+    /// The first epoch that the sender has seen from the receiver; 0 if none.
     pub peer: u64,
-    /// The number of the packet, in the sender's order.
+    /// The sender's sequence number for the packet.
     pub number: u64,
-    /// Whether the sender has waited in vain for an answer, or has never had one. See
-    /// [`Item::checks_route`].
+    /// Whether the sender has missed a reply, or has never had one. See [`Item::checks_route`].
     pub checks_route: bool,
     /// The route, unless the packet follows the tree.
     pub detour: Option<Detour>,
@@ -54,33 +52,33 @@ pub struct Detour {
 /// The content of a packet.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Letter<C, S> {
-    /// The sender says that it is there.
+    /// Announces the sender.
     Hello {
-        /// Whether it wants an answer. The answer shows whether the receiver remembers it.
+        /// Whether it wants a reply, which shows whether the receiver remembers it.
         asks: bool,
-        /// The log of the sender, if it has restarted and has to prove that this is all of it.
+        /// A summary of the sender's log, if it has restarted and needs it verified.
         memory: Option<Memory>,
-        /// The answer to such a proof: whether it is all that the sender knows of.
+        /// In the reply to such a summary, whether nothing is known to be missing.
         is_complete: Option<bool>,
     },
-    /// A command of a client, from a node without a vote.
+    /// A client's command, forwarded by a non-voter.
     Propose(C),
-    /// The result of a command, for the node without a vote that has sent it.
+    /// A command's result, for the non-voter that forwarded it.
     Answer {
-        /// The origin of the command.
+        /// The command's origin.
         origin: Origin,
         /// The body of the reply.
         reply: Verbatim,
         /// The leader, which is the fastest place to send the next command.
         leader: usize,
     },
-    /// A message of the replicated log.
+    /// A message for the replicated log.
     Log(Message<C, S>),
     /// A part of a long message. See [`parts`](crate::ordered::parts).
     Part {
         /// The sender's number for the transfer.
         transfer: u64,
-        /// The place of the part, from 0 on.
+        /// The part's position, counted from 0.
         index: u64,
         /// The content.
         part: Part<C, S>,
@@ -89,27 +87,27 @@ pub enum Letter<C, S> {
     End {
         /// The sender's number for the transfer.
         transfer: u64,
-        /// The round, from 1 on.
+        /// The round, counted from 1.
         round: u64,
-        /// The number of the parts.
+        /// The number of parts.
         parts: u64,
         /// The message.
         message: Message<C, S>,
     },
-    /// The answer to a part or an end.
+    /// Acknowledges a part or an end.
     Receipt {
         /// The epoch of the transfer's sender.
         epoch: u64,
         /// Its number for the transfer.
         transfer: u64,
-        /// The round of the end; 0 for a part.
+        /// The round being acknowledged; 0 for a part.
         round: u64,
         /// The indices of the parts that have arrived.
         have: Ranges,
     },
     /// A search for a route, with the time on the sender's clock.
     Ping(Instant),
-    /// The answer to a ping.
+    /// The reply to a ping.
     Pong {
         /// The time in the ping.
         sent_at: Instant,
@@ -134,7 +132,7 @@ pub enum Part<C, S> {
 }
 
 impl<C, S> Letter<C, S> {
-    /// The sender says that it is there, and may ask for an answer.
+    /// A plain hello, which requests a reply if `asks`.
     pub fn hello(asks: bool) -> Letter<C, S> {
         Letter::Hello {
             asks,
@@ -251,7 +249,7 @@ impl<C: Item, S: Item> Packet<C, S> {
         }
     }
 
-    /// Reads a packet. Returns `None` if the object is none.
+    /// Reads a packet. Returns `None` if the object is not one.
     pub fn read(json: &Json<'_>) -> Option<Packet<C, S>> {
         let fields = Fields(json);
         let letter = if json.get("hello").is_some() {
@@ -368,8 +366,10 @@ fn write_nodes(nodes: &[usize], out: &mut Vec<u8>) {
 }
 
 fn read_nodes(json: &Json<'_>) -> Option<Vec<usize>> {
-    let nodes = json.as_array()?.iter();
-    nodes.map(|node| Some(node.as_count()? as usize)).collect()
+    json.as_array()?
+        .iter()
+        .map(|node| Some(node.as_count()? as usize))
+        .collect()
 }
 
 /// The variable part of a message's length, in bytes.
@@ -384,7 +384,7 @@ pub fn message_weight<C: Item, S: Item>(message: &Message<C, S>) -> usize {
     }
 }
 
-/// The variable part of an entry's length. Unit: bytes.
+/// The variable part of an entry's length, in bytes.
 pub fn entry_weight<C: Item>(entry: &Entry<C>) -> usize {
     match entry {
         Entry::Command(command) => command.weight(),
@@ -392,7 +392,7 @@ pub fn entry_weight<C: Item>(entry: &Entry<C>) -> usize {
     }
 }
 
-/// The checksum of an entry, by which two voters compare their logs.
+/// An entry's checksum, which voters use to compare their logs.
 pub fn checksum<C: Item>(entry: &Entry<C>) -> u64 {
     let mut text = Vec::new();
     write_entry(entry, &mut text);
@@ -517,8 +517,11 @@ fn read_log<C: Item, S: Item>(json: &Json<'_>) -> Option<LogPart<C, S>> {
 fn write_configuration(configuration: &Configuration, out: &mut Object<'_>) {
     out.count("voters", configuration.voters);
     if !configuration.former.is_empty() {
-        let former = configuration.former.iter();
-        let former: Vec<u64> = former.map(|voters| *voters as u64).collect();
+        let former: Vec<u64> = configuration
+            .former
+            .iter()
+            .map(|voters| *voters as u64)
+            .collect();
         write_numbers(&former, out.field("former"));
         out.count("since", configuration.start);
     }
@@ -567,7 +570,7 @@ fn read_entry<C: Item>(json: &Json<'_>) -> Option<Entry<C>> {
     })
 }
 
-/// Writes a record of the log for the journal, as fields of an object.
+/// Writes a journal record as fields of an object.
 pub fn write_record<C: Item, S: Item>(record: &Record<C, S>, out: &mut Object<'_>) {
     match record {
         Record::Incarnation { voter, incarnation } => {
@@ -588,7 +591,7 @@ pub fn write_record<C: Item, S: Item>(record: &Record<C, S>, out: &mut Object<'_
     }
 }
 
-/// Reads a record. Returns `None` if the object is none.
+/// Reads a record. Returns `None` if the object is not one.
 pub fn read_record<C: Item, S: Item>(json: &Json<'_>) -> Option<Record<C, S>> {
     let fields = Fields(json);
     let has = |name: &str| json.get(name).is_some();

@@ -207,7 +207,7 @@ impl Log {
         let is_root_leading = self.sends.leader() == Some(0);
         let is_on_its_way = is_root_leading && self.is_root;
         self.sends
-            .answer_guest(command.origin, is_on_its_way, || send_ok(offset), effects);
+            .reply_to_forwarder(command.origin, is_on_its_way, || send_ok(offset), effects);
         effects.may_parent_lack_items |= !is_root_leading;
         let entry = LogItem::Entry(command.origin, command.key, offset, command.msg);
         if self.merge(&entry) {
@@ -240,8 +240,12 @@ impl Log {
                 .iter()
                 .rposition(|(origin, _)| *origin == command.origin)
         {
-            self.sends
-                .answer_guest(command.origin, false, || send_ok(offset as u64), effects);
+            self.sends.reply_to_forwarder(
+                command.origin,
+                false,
+                || send_ok(offset as u64),
+                effects,
+            );
         }
     }
 

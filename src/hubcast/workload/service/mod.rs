@@ -187,7 +187,7 @@ impl<S: Service> Workload for OrderedService<S> {
     fn handle_timeout(&mut self, effects: &mut Effects<'_, ServiceItem<S>>) {
         while let Some(results) = self.commands.end_turn(effects) {
             for (command, reply) in results {
-                self.commands.answer(command.origin, &reply, effects);
+                self.commands.reply(command.origin, &reply, effects);
             }
             if self.commands.has_backlog() {
                 return;

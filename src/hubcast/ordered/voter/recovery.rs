@@ -1,0 +1,188 @@
+//! The recovery check: how a restarted voter finds out whether its journal is complete.
+//!
+//! The journal may be an old copy. The voter therefore describes its log to the others
+//! ([`Memory`]) and does not vote until a majority has confirmed that nothing is missing. If
+//! something is, it carries on like a voter without a journal.
+//!
+//! It keeps asking until every voter has replied, because an absent leader may hold acks that
+//! nobody else knows about.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::{Letter, Stage, Voter, wire};
+use crate::consensus::{Memory, Message, is_majority};
+use crate::item::Item;
+use crate::time::Instant;
+
+/// How long a restarted voter waits for everyone before settling for a majority. The others may
+/// suspect it after its absence and drop their first reply, so this allows for several retries.
+const MAX_CHECK_TIME: Duration = Duration::from_secs(2);
+
+/// The time before the first retry. It doubles with each one.
+const MIN_RETRY_PAUSE: Duration = Duration::from_millis(300);
+
+/// The longest time between retries, which matches how often a leader probes an unreachable voter.
+const MAX_RETRY_PAUSE: Duration = Duration::from_secs(3);
+
+/// A restarted voter's progress in asking the others whether its journal is complete.
+#[derive(Clone, Debug)]
+pub(super) struct RecoveryCheck<C, S> {
+    /// Whether a majority has verified the journal. Until then, the voter stays out of every term.
+    pub has_majority: bool,
+    /// The log's term when the voter resumed.
+    log_term: Option<u64>,
+    /// When a majority becomes enough; `None` before the first request.
+    ends_at: Option<Instant>,
+    /// When to retry.
+    pub ask_at: Instant,
+    pause: Duration,
+    /// The voters that have verified the journal.
+    verified_by: BTreeSet<usize>,
+    /// Messages from other voters, buffered until then.
+    pub messages: Vec<(usize, Message<C, S>)>,
+}
+
+impl<C, S> RecoveryCheck<C, S> {
+    pub fn new() -> RecoveryCheck<C, S> {
+        RecoveryCheck {
+            has_majority: false,
+            log_term: None,
+            ends_at: None,
+            ask_at: Instant::ZERO,
+            pause: MIN_RETRY_PAUSE,
+            verified_by: BTreeSet::new(),
+            messages: Vec::new(),
+        }
+    }
+}
+
+impl<C: Item + Eq, S: Item> Voter<C, S> {
+    /// Replies to a hello. If its sender has restarted, the reply says whether its journal is
+    /// complete.
+    pub(super) fn reply_to_hello(&mut self, from: usize, memory: Option<&Memory>) {
+        let is_complete = memory.filter(|_| from < self.voters).map(|memory| {
+            // A voter with no log knows of nothing that could be missing.
+            !matches!(&self.stage, Stage::Active(replica)
+                if replica.has_more_than(from, memory, wire::checksum))
+        });
+        self.send(
+            from,
+            Letter::Hello {
+                asks: false,
+                memory: None,
+                is_complete,
+            },
+        );
+    }
+
+    /// Asks the other voters whether this one's journal is complete.
+    fn request_verification(&mut self, now: Instant) {
+        let Stage::Active(replica) = &self.stage else {
+            return;
+        };
+        let Some(memory) = replica.memory(wire::checksum) else {
+            self.resume();
+            self.recovery = None;
+            return;
+        };
+        let Some(recovery) = &mut self.recovery else {
+            return;
+        };
+        recovery.ends_at.get_or_insert(now + MAX_CHECK_TIME);
+        recovery.ask_at = now + recovery.pause;
+        recovery.pause = (recovery.pause * 2).min(MAX_RETRY_PAUSE);
+        let is_asked =
+            |voter: &usize| *voter != self.node.index && !recovery.verified_by.contains(voter);
+        let asked: Vec<usize> = (0..self.voters).filter(is_asked).collect();
+        for voter in asked {
+            let memory = Some(memory.clone());
+            self.send(
+                voter,
+                Letter::Hello {
+                    asks: true,
+                    memory,
+                    is_complete: None,
+                },
+            );
+        }
+    }
+
+    /// Notes that `voter` found nothing missing from the journal.
+    pub(super) fn handle_verified(&mut self, voter: usize) {
+        if let Some(recovery) = &mut self.recovery
+            && voter < self.voters
+        {
+            recovery.verified_by.insert(voter);
+            if recovery.verified_by.len() + 1 == self.voters {
+                self.resume();
+                self.recovery = None;
+                if let Stage::Active(replica) = &mut self.stage {
+                    replica.trust_memory();
+                }
+            }
+        }
+    }
+
+    /// Resumes if a majority is enough by now, and retries any missing replies.
+    pub(super) fn continue_recovery(&mut self, now: Instant) {
+        let Some(recovery) = &self.recovery else {
+            return;
+        };
+        let is_over = recovery.ends_at.is_some_and(|at| at <= now);
+        let is_due = recovery.ask_at <= now;
+        let verified_by = recovery
+            .verified_by
+            .iter()
+            .copied()
+            .chain([self.node.index]);
+        if is_over && is_majority(self.voters, verified_by) {
+            self.resume();
+        }
+        if is_due {
+            self.request_verification(now);
+        }
+    }
+
+    /// Starts participating, with the state from the journal.
+    fn resume(&mut self) {
+        if let Some(recovery) = self
+            .recovery
+            .as_mut()
+            .filter(|recovery| !recovery.has_majority)
+            && let Stage::Active(replica) = &mut self.stage
+        {
+            recovery.has_majority = true;
+            recovery.log_term = replica.durable().log_term;
+            let is_verified = recovery.verified_by.len() + 1 == self.voters;
+            replica.resume((!is_verified).then_some(self.node.epoch));
+            for (voter, message) in recovery.messages.drain(..) {
+                replica.handle_message(voter, message);
+            }
+        }
+    }
+
+    /// Whether the voter is still waiting for a majority to verify its journal.
+    pub(super) fn is_recovering(&self) -> bool {
+        self.recovery
+            .as_ref()
+            .is_some_and(|recovery| !recovery.has_majority)
+    }
+
+    /// Whether the voter has joined a later term than its journal's. A majority may rely on this
+    /// log, and no leader relies on the earlier acks any more.
+    fn has_later_log(&self) -> bool {
+        matches!((&self.recovery, &self.stage), (Some(recovery), Stage::Active(replica))
+            if recovery.has_majority && replica.durable().log_term > recovery.log_term)
+    }
+
+    /// Handles a report that the journal was incomplete. This voter continues as if it had none,
+    /// unless it has a later log by now.
+    pub(super) fn handle_stale_journal(&mut self, voter: usize) {
+        if self.has_later_log() {
+            self.handle_verified(voter);
+        } else if self.recovery.take().is_some() {
+            self.start(self.node.epoch);
+        }
+    }
+}
