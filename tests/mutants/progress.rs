@@ -157,8 +157,8 @@ pub const PROGRESS: &[Patch] = &[
     Patch {
         mistake: "a new leader sends its whole log to voters that have not voted",
         file: "src/hubcast/consensus/election.rs",
-        right: "&& may_lack_much;",
-        wrong: "&& may_lack_much && false;",
+        right: "&& may_lack_much {",
+        wrong: "&& may_lack_much && false {",
     },
     Patch {
         mistake: "a command waits for the long timer of a watch",

@@ -8,6 +8,18 @@ use super::log::LogPart;
 use super::peer::Vote;
 use super::{Replica, Tally};
 
+/// What a replica still needs to remember about the current term's election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Election {
+    None,
+    /// As a follower, it owes the candidate a vote with the log from `start` on.
+    VoteRequested {
+        start: u64,
+    },
+    /// As the leader, it got every vote, and no voter has lost its memory since.
+    Unanimous,
+}
+
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Enters a new term, asking its leader for the log or, as the candidate, everyone for votes.
     ///
@@ -26,8 +38,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         for (voter, peer) in self.peers.iter_mut().enumerate() {
             peer.begin_term(voter != own && (leader == own || voter == leader));
         }
-        self.is_elected_by_all = false;
-        self.vote_start = None;
+        self.election = Election::None;
         self.is_patient = true;
     }
 
@@ -38,7 +49,10 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     pub(super) fn handle_vote_request(&mut self, commit: u64) {
         if !self.has_joined() {
             let start = commit.min(self.durable.commit);
-            self.vote_start = Some(start - u64::from(start > self.durable.log.first()));
+            let overlap = u64::from(start > self.durable.log.first());
+            self.election = Election::VoteRequested {
+                start: start - overlap,
+            };
         }
         let leader = self.leader();
         self.peers[leader].is_due = true;
@@ -110,14 +124,20 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             former,
         });
         self.adopt_log(self.durable.term, newest.log);
-        self.is_elected_by_all = tally.is_complete();
+        self.election = if tally.is_complete() {
+            Election::Unanimous
+        } else {
+            Election::None
+        };
         for (voter, has_voted) in has_voted.into_iter().enumerate() {
             self.peers[voter].begin_term(voter != self.own);
             // What this voter knows about the others may be ancient. So it asks before it sends much.
             let may_lack_much = self.peers[voter]
                 .start()
                 .is_some_and(|start| self.is_long(start));
-            self.peers[voter].is_silent |= !has_voted && voter != self.own && may_lack_much;
+            if !has_voted && voter != self.own && may_lack_much {
+                self.peers[voter].expect_reply();
+            }
         }
     }
 

@@ -3,6 +3,16 @@
 
 use super::log::LogPart;
 
+/// How recently a voter has been heard from. Any message resets this to `Responsive`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Contact {
+    Responsive,
+    /// Nothing has arrived since the last retransmission.
+    Silent,
+    /// It has stayed silent for one of this leader's whole timeouts.
+    Away,
+}
+
 /// A voter's latest replies, and what has been sent to it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Peer<C, S> {
@@ -22,10 +32,7 @@ pub(super) struct Peer<C, S> {
     pub is_watching: bool,
     /// Whether one of its clients is waiting for a commit.
     pub awaits_commit: bool,
-    /// Whether no message has arrived since the last timeout.
-    pub is_silent: bool,
-    /// Whether it has been silent for a whole timeout of this leader.
-    pub is_away: bool,
+    pub contact: Contact,
     /// Whether it has acknowledged nothing new since the last timeout.
     pub is_stalled: bool,
     /// Whether to send it a message at the end of the turn.
@@ -52,8 +59,7 @@ impl<C, S> Peer<C, S> {
             sent_commit: 0,
             is_watching: false,
             awaits_commit: false,
-            is_silent: true,
-            is_away: false,
+            contact: Contact::Silent,
             is_stalled: true,
             is_due: false,
             is_receiving: false,
@@ -64,9 +70,20 @@ impl<C, S> Peer<C, S> {
     pub fn at_first_start() -> Peer<C, S> {
         Peer {
             commit: Some(0),
-            is_silent: false,
+            contact: Contact::Responsive,
             is_stalled: false,
             ..Peer::new()
+        }
+    }
+
+    pub fn is_silent(&self) -> bool {
+        self.contact != Contact::Responsive
+    }
+
+    /// Counts the voter as silent until its next message.
+    pub fn expect_reply(&mut self) {
+        if !self.is_silent() {
+            self.contact = Contact::Silent;
         }
     }
 

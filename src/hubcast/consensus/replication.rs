@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use super::configuration::{Configuration, count_jointly};
 use super::durable::Record;
 use super::log::{Entry, LogPart};
-use super::{Committed, Founding, Replica, Tally};
+use super::{Committed, Contact, Election, Founding, Replica, Tally};
 use crate::limits::Limit;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
@@ -110,7 +110,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         if term > self.durable.term {
             self.enter_term(term);
         }
-        self.vote_start = None;
+        self.election = Election::None;
     }
 
     /// Handles an ack from the current term. Older acks do not count, because the next leader might
@@ -248,7 +248,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .enumerate()
             .filter(|(voter, _)| *voter != self.own);
         let is_stored = others.clone().any(|(_, peer)| peer.acked >= Some(end));
-        is_stored || others.all(|(_, peer)| peer.is_away)
+        is_stored || others.all(|(_, peer)| peer.contact == Contact::Away)
     }
 
     /// Commits the entries that enough voters store.
@@ -258,7 +258,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             // Acks from unadmitted voters suffice only if all voters started the term together.
             // Otherwise one of them may now have a newer log, from a leader that it elected before
             // losing its memory.
-            let is_decided = tally.is_majority() || self.is_elected_by_all && tally.is_complete();
+            let is_unanimous = self.election == Election::Unanimous;
+            let is_decided = tally.is_majority() || is_unanimous && tally.is_complete();
             is_decided && self.has_second_copy(end)
         };
         let ends = (0..self.peers.len())

@@ -7,7 +7,7 @@ use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
 use super::turn::Weigher;
-use super::{Committed, Configuration, Founding, MAX_VOTERS, Replica};
+use super::{Committed, Configuration, Election, Founding, MAX_VOTERS, Replica};
 use crate::limits::Limits;
 
 /// The largest jump to an incarnation that is not read from the clock: about a second, in
@@ -58,8 +58,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.record(Record::MemoryLoss);
         self.peers.fill(Peer::new());
         self.is_patient = true;
-        self.is_elected_by_all = false;
-        self.vote_start = None;
+        self.election = Election::None;
         // The caller will receive every command again.
         self.committed.clear();
         self.mark_unsent();
@@ -154,8 +153,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             may_follow_any_term: false,
             is_watching: false,
             is_asking: false,
-            is_elected_by_all: voters == 1,
-            vote_start: None,
+            election: if voters == 1 {
+                Election::Unanimous
+            } else {
+                Election::None
+            },
             records: VecDeque::new(),
             outbox: VecDeque::new(),
             committed: VecDeque::new(),

@@ -3,12 +3,12 @@
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
 
-use super::Replica;
 use super::configuration::count_jointly;
 use super::durable::Record;
 use super::log::{Entry, LogPart};
 use super::message::{Body, Message};
-use super::peer::{Peer, Vote};
+use super::peer::{Contact, Peer, Vote};
+use super::{Election, Replica};
 use crate::limits::Limit;
 
 /// Returns a command's size in bytes. It is not part of a replica's state, so comparisons ignore
@@ -52,8 +52,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             self.retransmit(from);
             return;
         }
-        self.peers[from].is_silent = false;
-        self.peers[from].is_away = false;
+        self.peers[from].contact = Contact::Responsive;
         if message.peer != self.durable.incarnations[self.own] {
             // The message predates this voter's memory loss, and votes for the old incarnation do
             // not count. The reply carries the current one.
@@ -131,7 +130,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         if is_present && incarnation > self.durable.incarnations[voter] {
             self.record(Record::Incarnation { voter, incarnation });
             self.peers[voter] = Peer::new();
-            self.is_elected_by_all = false;
+            if self.election == Election::Unanimous {
+                self.election = Election::None;
+            }
         }
     }
 
@@ -191,6 +192,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let snapshot = log.snapshot().map_or(0, |snapshot| snapshot.index);
         debug_assert!([log.first(), snapshot, commit, log.end()].is_sorted());
         debug_assert!(self.durable.log_term <= Some(self.durable.term));
+        debug_assert!(match self.election {
+            Election::None => true,
+            Election::VoteRequested { .. } => self.leader() != self.own,
+            Election::Unanimous => self.leader() == self.own,
+        });
         let limits = [Limit::PendingCommands, Limit::WaitingRequests];
         debug_assert!(
             self.pending.len() <= limits.map(|limit| self.limits.get(limit)).iter().sum()
@@ -227,7 +233,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             // New entries wait for the previous ones to commit, and travel with the commit index. A
             // voter that is far behind gets no duplicates, so its entries wait for its ack.
             let awaited = if is_long { start } else { commit };
-            let has_entries = end > peer.sent && peer.sent <= awaited && !peer.is_silent;
+            let has_entries = end > peer.sent && peer.sent <= awaited && !peer.is_silent();
             let has_new_commit = peer
                 .acked
                 .is_some_and(|acked| peer.sent_commit < commit.min(acked));
@@ -251,7 +257,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             let peer = &self.peers[voter];
             let is_catching_up = peer.is_receiving && peer.start() < Some(self.durable.commit);
             (
-                peer.is_silent || is_catching_up,
+                peer.is_silent() || is_catching_up,
                 !peer.awaits_commit,
                 !self.durable.is_admitted(voter),
             )
@@ -312,8 +318,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 end: self.durable.log.end(),
             };
         }
-        match self.vote_start.take() {
-            Some(start) => Body::Vote {
+        match std::mem::replace(&mut self.election, Election::None) {
+            Election::VoteRequested { start } => Body::Vote {
                 log_term: self.durable.log_term,
                 log: LogPart {
                     configuration: self.explicit_configuration(),
@@ -321,7 +327,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
                 },
                 is_admitted: self.durable.is_admitted(self.own),
             },
-            None => Body::NewTerm,
+            _ => Body::NewTerm,
         }
     }
 
@@ -355,7 +361,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let is_long = self.is_long(start);
         let log = &self.durable.log;
         let peer = &mut self.peers[voter];
-        if is_long && peer.is_silent {
+        if is_long && peer.is_silent() {
             // The voter may be unreachable for a long time, and a probe is cheaper than the log.
             return Body::NewTerm;
         }
