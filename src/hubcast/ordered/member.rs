@@ -9,17 +9,16 @@ use crate::json::Json;
 impl<M: StateMachine> OrderedCommands<M> {
     /// Tells the voter what this node knows about the cluster's ID.
     pub(super) fn update_founding(&mut self) {
-        let (index, epoch) = self.own;
-        let founding = match self.adopted {
+        let (Some(process), Some(voter)) = (self.process, &mut self.voter) else {
+            return;
+        };
+        voter.set_founding(match self.adopted {
             Some(id) => Founding::Founded(id.0),
             None if self.may_found => {
-                Founding::Proposing(ClusterId::proposed_by(index as usize, epoch).0)
+                Founding::Proposing(ClusterId::proposed_by(process.node, process.epoch).0)
             }
             None => return,
-        };
-        if let Some(voter) = &mut self.voter {
-            voter.set_founding(founding);
-        }
+        });
     }
 }
 

@@ -18,6 +18,7 @@ mod applied;
 mod compaction;
 mod forwarded;
 mod member;
+mod origin;
 pub mod parts;
 pub mod requests;
 mod restored;
@@ -38,10 +39,11 @@ use crate::time::Instant;
 pub use applied::AppliedCommands;
 use compaction::LogSize;
 use forwarded::ForwardedCommands;
+pub use origin::Origin;
+use origin::{ProcessId, RequestId};
 use requests::{Client, Requests};
 use restored::RestoredRecords;
 use transport::{Arrival, Transport};
-pub use voter::Origin;
 use voter::Voter;
 
 /// A deterministic state machine: the same commands in the same order yield the same state and
@@ -105,8 +107,8 @@ pub type Results<M> = Vec<(CommandOf<M>, <M as StateMachine>::Output)>;
 /// A node's client commands, and its role in ordering them.
 #[derive(Clone, Debug, Default)]
 pub struct OrderedCommands<M: StateMachine> {
-    /// This node's index and epoch.
-    own: (u64, u64),
+    /// `None` until the node has started.
+    process: Option<ProcessId>,
     pub limits: Limits,
     voters: usize,
     /// The cluster's ID, if it came from the journal or from another node.
@@ -138,7 +140,10 @@ pub struct OrderedCommands<M: StateMachine> {
 impl<M: StateMachine> OrderedCommands<M> {
     /// Starts with the records from the journal.
     pub fn begin(&mut self, info: NodeInfo) {
-        self.own = (info.index as u64, info.epoch);
+        self.process = Some(ProcessId {
+            node: info.index,
+            epoch: info.epoch,
+        });
         self.transport = Transport::new(info, self.limits.clone());
         self.voter = Voter::new(info, self.limits.clone(), self.restored.take(info));
         self.voters = info.nodes.min(voter::VOTERS);
@@ -192,7 +197,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         }
         let number = self.sent;
         self.sent += 1;
-        let command = make_command([self.own.0, self.own.1, number]);
+        let process = self.process.unwrap_or_default();
+        let command = make_command(RequestId { process, number }.into());
         // The request keeps its client's name, which has no limit of its own.
         let (now, bytes) = (effects.now, command.weight() + request.src.len());
         if let Some(voter) = &mut self.voter {
@@ -270,7 +276,8 @@ impl<M: StateMachine> OrderedCommands<M> {
                     leader,
                 } = packet.letter
                 {
-                    self.requests.handle_reply(origin[2], leader);
+                    self.requests
+                        .handle_reply(RequestId::from(origin).number, leader);
                     self.reply(origin, &reply, effects);
                 }
             }
@@ -316,8 +323,9 @@ impl<M: StateMachine> OrderedCommands<M> {
                 reply: reply(),
                 leader,
             };
+            let node = RequestId::from(origin).process.node;
             self.transport
-                .send(effects.now, origin[0] as usize, letter, command.is_retry);
+                .send(effects.now, node, letter, command.is_retry);
             self.flush(effects);
         }
     }
@@ -337,7 +345,7 @@ impl<M: StateMachine> OrderedCommands<M> {
     /// The records restored so far, for the journal reader to add to. `None` once the node has
     /// started, because only its own journal is a source of records.
     pub fn restored(&mut self) -> Option<&mut RestoredRecords<M>> {
-        (self.own.1 == 0).then_some(&mut self.restored)
+        self.process.is_none().then_some(&mut self.restored)
     }
 
     /// The records that rebuild the current state.
@@ -467,10 +475,11 @@ impl<M: StateMachine> OrderedCommands<M> {
 
     /// Completes a command's request. Returns its client if it is still waiting on this node.
     pub fn take_client(&mut self, now: Instant, origin: Origin) -> Option<Client> {
-        if origin[..2] != [self.own.0, self.own.1] {
+        let RequestId { process, number } = origin.into();
+        if Some(process) != self.process {
             return None;
         }
-        self.requests.take(now, origin[2])
+        self.requests.take(now, number)
     }
 
     /// Sends an error to the clients that have waited too long. `reason` says what they were

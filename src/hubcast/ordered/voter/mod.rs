@@ -49,7 +49,7 @@ use join::Joining;
 use prevote::PreVote;
 use recovery::RecoveryCheck;
 use timer::Timer;
-pub use wire::{Detour, Letter, Origin, Packet, Part, entry_weight, read_record, write_record};
+pub use wire::{Detour, Letter, Packet, Part, entry_weight, read_record, write_record};
 
 /// How many nodes vote, counting from the start of `init`'s node list. In a smaller cluster, all
 /// do. Five voters tolerate two failures.

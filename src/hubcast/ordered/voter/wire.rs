@@ -12,10 +12,8 @@ use crate::item::verbatim::Verbatim;
 use crate::item::{Digest, Item, Ranges, Route, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
+use crate::ordered::Origin;
 use crate::time::Instant;
-
-/// Identifies a command's request by its node's index, that node's epoch, and the request's number.
-pub type Origin = [u64; 3];
 
 /// An addressed [`Letter`].
 #[derive(Clone, Debug, PartialEq)]

@@ -1,0 +1,31 @@
+//! Identifies the request that a command comes from.
+
+/// Identifies a command's request by its node's index, that node's epoch, and the request's number.
+pub type Origin = [u64; 3];
+
+/// One run of a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ProcessId {
+    pub node: usize,
+    pub epoch: u64,
+}
+
+/// An [`Origin`] with named fields.
+pub struct RequestId {
+    pub process: ProcessId,
+    pub number: u64,
+}
+
+impl From<Origin> for RequestId {
+    fn from([node, epoch, number]: Origin) -> RequestId {
+        let node = node as usize;
+        let process = ProcessId { node, epoch };
+        RequestId { process, number }
+    }
+}
+
+impl From<RequestId> for Origin {
+    fn from(RequestId { process, number }: RequestId) -> Origin {
+        [process.node as u64, process.epoch, number]
+    }
+}
