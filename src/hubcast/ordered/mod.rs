@@ -25,7 +25,8 @@ mod restored;
 #[cfg(test)]
 pub mod test_cluster;
 mod transport;
-pub mod voter;
+mod voter;
+pub mod wire;
 
 use std::time::Duration;
 
@@ -45,6 +46,10 @@ use requests::{Client, Requests};
 use restored::RestoredRecords;
 use transport::{Arrival, Transport};
 use voter::Voter;
+
+/// How many nodes vote, counting from the start of `init`'s node list. In a smaller cluster, all
+/// do. Five voters tolerate two failures.
+const VOTERS: usize = consensus::MAX_VOTERS;
 
 /// A deterministic state machine: the same commands in the same order yield the same state and
 /// results. As an [`Item`], it is its own snapshot.
@@ -96,9 +101,9 @@ pub trait StateMachine: Item + Default {
 
 pub type CommandOf<M> = <M as StateMachine>::Command;
 /// What nodes exchange on behalf of a state machine.
-pub type Packet<M> = voter::Packet<CommandOf<M>, M>;
+pub type Packet<M> = wire::Packet<CommandOf<M>, M>;
 /// The content of a [`Packet`].
-pub type Letter<M> = voter::Letter<CommandOf<M>, M>;
+pub type Letter<M> = wire::Letter<CommandOf<M>, M>;
 /// What a voter stores in its journal.
 pub type Record<M> = consensus::Record<CommandOf<M>, M>;
 /// Committed commands and their results.
@@ -146,7 +151,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         });
         self.transport = Transport::new(info, self.limits.clone());
         self.voter = Voter::new(info, self.limits.clone(), self.restored.take(info));
-        self.voters = info.nodes.min(voter::VOTERS);
+        self.voters = info.nodes.min(VOTERS);
         self.update_founding();
     }
 

@@ -16,7 +16,7 @@
 
 use std::mem;
 
-use super::voter::{Part, entry_weight};
+use super::wire::{Part, entry_weight};
 use super::{Record, StateMachine};
 use crate::consensus::{self, Body, Entry, LogPart, Message};
 use crate::item::Item;

@@ -17,7 +17,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::voter::VOTERS;
+use super::VOTERS;
 use crate::item::Effects;
 use crate::json::Json;
 use crate::message::{ErrorCode, Message};

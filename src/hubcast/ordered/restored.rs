@@ -1,8 +1,7 @@
 //! Holds a voter's journal records until the node starts.
 
 use super::parts::add_record;
-use super::voter::VOTERS;
-use super::{Record, StateMachine};
+use super::{Record, StateMachine, VOTERS};
 use crate::consensus::{self, Entry};
 use crate::item::NodeInfo;
 

@@ -16,8 +16,8 @@ mod transfers;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
-use super::voter::{Detour, VOTERS};
-use super::{Letter, Packet, StateMachine, parts};
+use super::wire::Detour;
+use super::{Letter, Packet, StateMachine, VOTERS, parts};
 use crate::item::{NodeInfo, Ranges};
 use crate::limits::Limits;
 use crate::time::Instant;

@@ -29,7 +29,7 @@ use crate::consensus::{Body, Message};
 use crate::item::Ranges;
 use crate::item::interval_set::IntervalSet;
 use crate::limits::{Limit, Limits};
-use crate::ordered::voter::Part;
+use crate::ordered::wire::Part;
 use crate::ordered::{CommandOf, Letter, Packet, StateMachine, parts};
 use crate::time::Instant;
 

@@ -22,7 +22,6 @@
 //! | `timer` | timeouts, which run only while the log is waiting for something |
 //! | `prevote` | whether a timeout may begin a new term |
 //! | `hand_back` | returning the lead to the first voter under load |
-//! | `wire` | packets and records as JSON |
 
 mod hand_back;
 mod join;
@@ -32,15 +31,16 @@ mod recovery;
 #[cfg(test)]
 mod tests;
 mod timer;
-mod wire;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::time::Duration;
 
+use super::VOTERS;
 use super::transport::Pong;
+use super::wire::{Letter, Packet};
 use crate::cluster::ClusterId;
-use crate::consensus::{Committed, Founding, MAX_VOTERS, Record, Replica};
+use crate::consensus::{Committed, Founding, Record, Replica};
 use crate::item::{Item, NodeInfo};
 use crate::limits::{Limit, Limits};
 use crate::time::Instant;
@@ -49,11 +49,6 @@ use join::Joining;
 use prevote::PreVote;
 use recovery::RecoveryCheck;
 use timer::Timer;
-pub use wire::{Detour, Letter, Packet, Part, entry_weight, read_record, write_record};
-
-/// How many nodes vote, counting from the start of `init`'s node list. In a smaller cluster, all
-/// do. Five voters tolerate two failures.
-pub const VOTERS: usize = MAX_VOTERS;
 
 /// How long a leader waits for more replies after the first. Replies to one round arrive close
 /// together, and handling them in one turn batches all their commands into the next round.

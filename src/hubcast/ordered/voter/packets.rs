@@ -8,10 +8,10 @@
 
 use super::join::Joining;
 use super::recovery::RecoveryCheck;
-use super::wire::message_weight;
 use super::{Letter, Packet, Stage, Voter};
 use crate::item::Item;
 use crate::limits::Limit;
+use crate::ordered::wire::message_weight;
 use crate::time::Instant;
 
 /// Sent as `peer` by a restarted voter, which cannot tell whether it has met the receiver before.

@@ -13,11 +13,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::wire::entry_weight;
 use crate::consensus::{Body, Message, Replica, is_majority};
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
 use crate::ordered::transport::Pong;
+use crate::ordered::wire::entry_weight;
 use crate::time::Instant;
 
 /// How many round trips a term gets for each step. Its election takes two, and the path to the

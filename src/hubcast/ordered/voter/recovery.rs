@@ -10,9 +10,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{Letter, Stage, Voter, wire};
+use super::{Letter, Stage, Voter};
 use crate::consensus::{Memory, Message, is_majority};
 use crate::item::Item;
+use crate::ordered::wire;
 use crate::time::Instant;
 
 /// How long a restarted voter waits for everyone before settling for a majority. The others may

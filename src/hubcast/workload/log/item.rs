@@ -12,7 +12,7 @@ use crate::item::{Digest, Item, Route, read_numbers, write_numbers};
 use crate::json::{self, Json};
 use crate::message::Fields;
 use crate::ordered::Origin;
-use crate::ordered::voter::{Packet, read_record, write_record};
+use crate::ordered::wire::{Packet, read_record, write_record};
 
 /// A message that wants an offset. Two commands are equal if they come from the same request.
 #[derive(Clone, Debug)]

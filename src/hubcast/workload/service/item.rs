@@ -4,7 +4,7 @@ use super::{Service, State};
 use crate::item::{Item, Route, read_numbers, write_numbers};
 use crate::json::{self, Json};
 use crate::message::Fields;
-use crate::ordered::voter::{self, read_record, write_record};
+use crate::ordered::wire::{self, read_record, write_record};
 use crate::ordered::{Origin, Packet, Record};
 
 /// A command of a service with its origin. Two commands are equal if they come from the same
@@ -92,7 +92,7 @@ impl<S: Service> Item for ServiceItem<S> {
     fn read(json: &Json<'_>) -> Option<ServiceItem<S>> {
         match json.get("record") {
             Some(record) => read_record(record).map(ServiceItem::from),
-            None => voter::Packet::read(json).map(ServiceItem::from),
+            None => wire::Packet::read(json).map(ServiceItem::from),
         }
     }
 

@@ -5,6 +5,7 @@
 //! {"from":0,"to":2,"epoch":23,"number":9,"term":0,"commit":9,"lives":[0,0],"append":{"start":9,"entries":[]}}
 //! ```
 
+use super::Origin;
 use crate::cluster::ClusterId;
 use crate::consensus::{Body, Configuration, Entry, LogPart, Memory, Message, Record, Snapshot};
 use crate::item::crc32;
@@ -12,7 +13,6 @@ use crate::item::verbatim::Verbatim;
 use crate::item::{Digest, Item, Ranges, Route, read_numbers, write_numbers};
 use crate::json::{self, Json, Object};
 use crate::message::Fields;
-use crate::ordered::Origin;
 use crate::time::Instant;
 
 /// An addressed [`Letter`].
