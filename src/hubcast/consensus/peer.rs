@@ -3,7 +3,7 @@
 
 use super::log::LogPart;
 
-/// How recently a voter has been heard from. Any message resets this to `Responsive`.
+/// How recently a voter has been heard from. Its next message makes it `Responsive`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Contact {
     Responsive,

@@ -124,7 +124,7 @@ pub struct OrderedCommands<M: StateMachine> {
     sent: u64,
     /// Client requests, by command number.
     requests: Requests<CommandOf<M>>,
-    /// The bytes of the commands that the voter still holds although their requests have expired.
+    /// The bytes of the commands that the voter still holds after their requests expired.
     abandoned_bytes: usize,
 
     /// `None` on a non-voter.

@@ -11,8 +11,8 @@
 //!
 //! - **Messages.** The [transport](super::transport) delivers the parts, and a message counts only
 //!   as a whole.
-//! - **Records.** The parts are records too, written in the same turn. Snapshots with the same index
-//!   are merged, and entries are appended. The journal restores only whole turns.
+//! - **Records.** The parts are records too, written in the same turn. Snapshots with the same
+//!   index are merged, and entries are appended. The journal restores only whole turns.
 
 use std::mem;
 

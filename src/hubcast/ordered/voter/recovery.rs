@@ -40,7 +40,7 @@ pub(super) struct RecoveryCheck<C, S> {
     pause: Duration,
     /// The voters that have verified the journal.
     verified_by: BTreeSet<usize>,
-    /// Messages from other voters, buffered until then.
+    /// Messages from other voters, buffered until there is a majority.
     pub messages: Vec<(usize, Message<C, S>)>,
 }
 
@@ -125,7 +125,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Resumes if a majority is enough by now, and retries any missing replies.
+    /// Resumes if a majority is enough by now, and retries the silent voters.
     pub(super) fn continue_recovery(&mut self, now: Instant) {
         let Some(recovery) = &self.recovery else {
             return;
