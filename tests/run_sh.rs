@@ -149,8 +149,7 @@ fn each_command_builds_only_what_it_needs() {
         let stdout = text(&run(command("builds", &script, args)).stdout);
         let lines: Vec<String> = stdout
             .lines()
-            .map(|line| line.split(": cargo ").last())
-            .flatten()
+            .filter_map(|line| line.split(": cargo ").last())
             .map(str::to_owned)
             .collect();
         lines

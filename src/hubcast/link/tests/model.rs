@@ -681,8 +681,7 @@ fn check_all(bounds: Bounds) {
     check_all_states(&bounds, State::initial(bounds));
 }
 
-/// Loss and reordering in both directions, without restarts. These bounds and [`RESTARTS`] are
-/// small enough for every `cargo test`.
+/// Loss and reordering in both directions, without restarts.
 const NO_RESTARTS: Bounds = Bounds {
     items: [2, 1],
     restarts: [0, 0],
