@@ -1,5 +1,5 @@
-//! Tests a node whose caller writes the journal: the records that it produces, and the state that
-//! it restores from them.
+//! Tests a node whose caller writes the journal: which records it produces, and what state it
+//! restores from them.
 
 use std::collections::BTreeSet;
 
@@ -63,7 +63,7 @@ fn take_messages(node: &mut Node<Broadcast>) -> String {
 }
 
 #[test]
-fn a_start_stores_its_epoch_and_each_turn_stores_one_record() {
+fn startup_persists_the_epoch_and_each_turn_writes_one_record() {
     let mut node = start_node(config(true), &MemoryDisk::with([]));
     let start = r#"{"journal":6,"node":"n0","workload":"broadcast"} {"epoch":1}"#;
     assert_eq!(take_records(&mut node), start);
@@ -87,7 +87,7 @@ fn a_start_stores_its_epoch_and_each_turn_stores_one_record() {
 }
 
 #[test]
-fn a_restarted_node_has_its_items_and_sends_its_digest_at_once() {
+fn a_restart_restores_items_and_sends_a_digest_immediately() {
     let mut first = start_node(config(true), &MemoryDisk::with([]));
     send(&mut first, "c0", r#""type":"broadcast","message":7"#);
     let memory = MemoryDisk::with([]);
@@ -105,7 +105,7 @@ fn a_restarted_node_has_its_items_and_sends_its_digest_at_once() {
 }
 
 #[test]
-fn a_new_epoch_is_above_the_last_one_and_not_below_the_clock() {
+fn a_new_epoch_exceeds_the_last_and_never_trails_the_clock() {
     let mut epochs = BTreeSet::new();
     let memory = MemoryDisk::with([]);
     for clock in [1000, 5, 3000] {
@@ -121,7 +121,7 @@ fn a_new_epoch_is_above_the_last_one_and_not_below_the_clock() {
 }
 
 #[test]
-fn without_a_journal_the_node_stores_nothing_and_waits_for_no_state() {
+fn a_node_without_a_journal_neither_stores_nor_awaits_state() {
     let mut node = Node::new(config(false));
     send(&mut node, "c0", INIT);
     assert_eq!(node.wants_journal(), None);

@@ -1,4 +1,4 @@
-//! Tests the node process with a journal on disk: crash recovery, and journals that it must reject.
+//! Tests the node process with an on-disk journal: crash recovery, and rejection of bad journals.
 
 use std::io::Write;
 use std::ops::Range;
@@ -82,7 +82,7 @@ impl DataDir {
     }
 }
 
-/// Returns the epoch that a node has logged.
+/// Extracts the epoch from a node's log.
 fn parse_epoch(log: &str) -> u64 {
     let restored = log.split("event=restored ").nth(1).expect("a start");
     let epoch = restored.split("epoch=").nth(1).expect("an epoch");
@@ -127,7 +127,7 @@ fn an_unacknowledged_value_is_stored_before_a_read_or_an_exit() {
 }
 
 #[test]
-fn a_turn_is_one_record_and_a_long_journal_is_compacted() {
+fn each_turn_writes_one_record_and_long_journals_are_compacted() {
     let dir = DataDir::new("long");
     let values: String = (0..100_000).map(broadcast).collect();
     let output = dir.run_node(&values);
@@ -141,7 +141,7 @@ fn a_turn_is_one_record_and_a_long_journal_is_compacted() {
     assert!(log.contains("event=restored items=100000 "), "{log}");
 }
 
-/// The unit in which a disk writes a file, in bytes.
+/// The size of a disk page, in bytes.
 const PAGE: usize = 4096;
 
 /// Returns a synced journal that holds the value 3, and a next record that spans several pages. A
@@ -184,7 +184,7 @@ fn an_incomplete_last_record_is_dropped_with_a_warning() {
 }
 
 #[test]
-fn any_page_written_after_the_last_sync_may_be_missing() {
+fn tolerates_losing_any_page_written_after_the_last_sync() {
     let (dir, synced, turn) = synced_journal_and_next_turn("pages");
     let whole = [&synced[..], &turn, &turn].concat();
     let pages = whole.len() / PAGE;
@@ -202,7 +202,7 @@ fn any_page_written_after_the_last_sync_may_be_missing() {
 }
 
 #[test]
-fn any_part_of_a_new_journal_may_be_missing_before_its_first_sync() {
+fn tolerates_any_gap_in_a_new_journal_before_its_first_sync() {
     let (dir, synced, turn) = synced_journal_and_next_turn("first");
     let mut lines = synced.split_inclusive(|&byte| byte == b'\n');
     let (head, start) = (lines.next().unwrap(), lines.next().unwrap());
@@ -228,7 +228,7 @@ fn any_part_of_a_new_journal_may_be_missing_before_its_first_sync() {
 }
 
 #[test]
-fn damage_before_a_sync_marker_is_rejected_whatever_follows() {
+fn damage_before_a_sync_marker_is_always_rejected() {
     let (dir, synced, turn) = synced_journal_and_next_turn("covered");
     let place = find_last("items", &synced);
     for after in [&[][..], &turn[..100], &[0; PAGE]] {
@@ -243,7 +243,7 @@ fn damage_before_a_sync_marker_is_rejected_whatever_follows() {
 }
 
 #[test]
-fn a_flipped_bit_is_rejected_with_file_and_line() {
+fn a_flipped_bit_is_reported_with_its_file_and_line() {
     let dir = DataDir::new("bit");
     let values = broadcast(3) + &broadcast(4);
     dir.run_node(&values);
@@ -288,7 +288,7 @@ fn a_format_1_journal_is_read_and_upgraded() {
 }
 
 #[test]
-fn another_nodes_journal_is_rejected() {
+fn rejects_a_journal_from_another_node() {
     let dir = DataDir::new("name");
     dir.run_node("");
     std::fs::rename(dir.journal(), dir.0.join("n2.journal")).unwrap();
@@ -302,7 +302,7 @@ fn another_nodes_journal_is_rejected() {
 }
 
 #[test]
-fn another_workloads_journal_is_rejected_naming_both() {
+fn rejects_a_journal_from_another_workload_and_names_both() {
     let dir = DataDir::new("workload");
     let mut first = hubcast(&["--workload", "unique-ids", "--data-dir"]);
     let requests = init("n1") + &request(1, r#""type":"generate""#);
@@ -358,7 +358,7 @@ fn a_node_exits_if_its_journal_or_lock_is_removed_or_replaced() {
 }
 
 #[test]
-fn a_node_exits_if_it_compacts_in_a_removed_directory() {
+fn a_node_exits_if_compaction_finds_its_directory_gone() {
     let dir = DataDir::new("compaction-removed");
     let mut node = RunningNode::start(&mut dir.node());
     node.send(broadcast(3).as_bytes());
@@ -386,7 +386,7 @@ fn a_second_process_cannot_open_the_same_journal() {
 }
 
 #[test]
-fn a_file_as_the_data_directory_is_rejected() {
+fn rejects_a_data_directory_that_is_a_file() {
     let dir = DataDir::new("file");
     std::fs::create_dir(dir.0.parent().unwrap()).unwrap();
     std::fs::write(&dir.0, "a file").unwrap();
@@ -508,7 +508,7 @@ fn a_restart_cleans_up_an_unfinished_compaction() {
 }
 
 #[test]
-fn without_a_data_directory_the_node_writes_no_file() {
+fn the_node_writes_no_files_without_a_data_directory() {
     let dir = DataDir::new("none");
     std::fs::create_dir_all(&dir.0).unwrap();
     let input = init("n1") + &broadcast(3);

@@ -101,7 +101,7 @@ fn run_script(script: &str) -> Output {
 }
 
 #[test]
-fn a_node_without_stdout_fails_and_names_the_cause() {
+fn a_node_without_stdout_fails_and_says_why() {
     for script in ["exec \"$0\" >&-", "exec \"$0\" --version >&-"] {
         let output = run_script(script);
         assert_eq!(output.status.code(), Some(1), "{script}");
@@ -111,7 +111,7 @@ fn a_node_without_stdout_fails_and_names_the_cause() {
 }
 
 #[test]
-fn a_stdout_redirected_to_dev_null_is_no_error() {
+fn redirecting_stdout_to_dev_null_is_not_an_error() {
     for script in ["exec \"$0\" >/dev/null", "exec \"$0\" 1<>/dev/null"] {
         let output = run_script(script);
         assert_eq!(output.status.code(), Some(0), "{script}");
@@ -120,7 +120,7 @@ fn a_stdout_redirected_to_dev_null_is_no_error() {
 }
 
 #[test]
-fn an_unread_stderr_drops_log_records_instead_of_blocking() {
+fn drops_log_records_instead_of_blocking_on_an_unread_stderr() {
     const MALFORMED: usize = 2000;
     let mut child = spawn_with_pipes(&mut hubcast(&[]));
     let mut stdin = child.stdin.take().unwrap();
@@ -184,8 +184,9 @@ fn peak_memory(child: &std::process::Child) -> u64 {
         .unwrap()
 }
 
-/// Has the hub of 500 nodes forward 8000 values under this latency target. Returns the extra memory
-/// in KiB, or `None` if the machine was so slow that the hub flushed before it had every value.
+/// Makes the hub of a 500-node cluster forward 8000 values under this latency target. Returns the
+/// extra memory in KiB, or `None` if the machine was so slow that the hub flushed before it had
+/// every value.
 #[cfg(target_os = "linux")]
 fn measure_forwarding(within_ms: u64) -> Option<u64> {
     const VALUES: i64 = 8000;
@@ -232,7 +233,7 @@ fn measure_forwarding(within_ms: u64) -> Option<u64> {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn a_hub_of_500_nodes_forwards_8000_values_with_less_than_16_mib() {
+fn a_500_node_hub_forwards_8000_values_in_under_16_mib() {
     // A busy machine needs a longer latency target.
     let added = [3_000, 12_000, 48_000, 192_000]
         .into_iter()
@@ -275,7 +276,7 @@ fn measure_key(workload: &str, body: impl Fn(i64) -> String) -> [u64; 2] {
 /// the origins of log entries.
 #[test]
 #[cfg(target_os = "linux")]
-fn a_key_takes_at_most_about_twice_the_memory_of_a_map() {
+fn memory_per_key_is_at_most_about_double_a_plain_map() {
     let write = |key| format!(r#""type":"txn","txn":[["w",{key},7]]"#);
     let append = |key| format!(r#""type":"txn","txn":[["append",{key},7]]"#);
     let set = |key| format!(r#""type":"write","key":{key},"value":7"#);
@@ -368,7 +369,7 @@ fn an_overlong_line_is_dropped_and_the_next_gets_a_reply() {
 }
 
 #[test]
-fn bad_arguments_exit_with_status_2_and_one_line() {
+fn bad_arguments_print_one_line_and_exit_with_status_2() {
     for (args, part) in [
         (vec!["--fast"], "unknown option '--fast'"),
         (
@@ -388,7 +389,7 @@ fn bad_arguments_exit_with_status_2_and_one_line() {
 }
 
 #[test]
-fn argument_that_is_not_utf_8_is_rejected() {
+fn rejects_a_non_utf_8_argument() {
     use std::os::unix::ffi::OsStrExt;
 
     let directory = empty_dir("not-utf-8").join(std::ffi::OsStr::from_bytes(b"a\xff"));

@@ -254,7 +254,7 @@ impl Shown {
 }
 
 /// Plays random sessions in which clients write with `step`, and compares the playground with
-/// `trace` on the saved story. Returns the number of failing stories and of dropped messages.
+/// `trace` on the saved story. Returns how many stories failed and how many messages were dropped.
 fn play_random_sessions(args: &str, step: &str, games: u64) -> (u32, u32) {
     let name = format!("random-{step}{}", args.replace("--bin ", "-"));
     let session = Session::start(&name, args);
@@ -371,7 +371,7 @@ fn a_transcript_shows_what_reads_and_transactions_returned() {
 }
 
 #[test]
-fn the_playground_explains_why_a_node_lacks_a_value() {
+fn the_playground_explains_why_a_node_is_missing_a_value() {
     let session = Session::start("why", "");
     session.ask("POST /story", "nodes 5\n0 cut n3\n0 broadcast n1 11\n");
     let why = session.ask("GET /why/11", "");
@@ -384,7 +384,7 @@ fn the_playground_explains_why_a_node_lacks_a_value() {
 }
 
 #[test]
-fn other_sites_and_other_methods_can_neither_read_nor_act() {
+fn rejects_requests_from_other_sites_or_with_other_methods() {
     let session = Session::start("guards", "");
     let port = session.address.rsplit(':').next().expect("a port");
     let step = "0 broadcast n1 11\nnodes 5";
@@ -510,8 +510,8 @@ fn a_users_node_runs_interactively_until_ctrl_c() {
     pids.lines().for_each(wait_for_exit);
 }
 
-/// The command that plays a story with a node that never replies to a broadcast. Once its stdin
-/// closes, the node takes a while to exit.
+/// Returns a command that plays a story with a node that never replies to broadcasts, and is slow
+/// to exit once its stdin closes.
 fn mute_node_command(name: &str, story: &str) -> Command {
     let dir = empty_dir(name);
     let cases = r#"*'"topology"'*) body='"type":"topology_ok"' ;; *) continue ;;"#;
@@ -537,7 +537,7 @@ fn every_request_is_sent_or_rejected_with_a_reason() {
 }
 
 #[test]
-fn a_page_that_missed_a_restart_gets_no_half_line() {
+fn a_client_that_missed_a_restart_never_gets_a_partial_line() {
     let story = "nodes 2\n0 broadcast n1 11\n";
     let session = Session::spawn(mute_node_command("restart", story));
     session.wait(|state| state.contains(r#""message":11"#));
@@ -560,7 +560,7 @@ fn ctrl_c_ends_a_session_quietly_even_if_the_nodes_linger() {
 }
 
 #[test]
-fn lose_either_drops_one_message_whichever_way_it_goes() {
+fn lose_either_drops_one_message_in_either_direction() {
     let session = Session::start("either", "");
     for (node, missing) in [("n0", "n1"), ("n1", "n0")] {
         let story = format!("nodes 2\nexpect all\n0 lose n0 n1 either\n0 broadcast {node} 11\n");

@@ -13,7 +13,7 @@ fn root() -> PathBuf {
     root.canonicalize().expect("the sources")
 }
 
-/// Creates a `PATH` directory with every tool that the script needs except cargo.
+/// Creates a `PATH` directory with every tool the script needs except cargo.
 fn make_tools(name: &str) -> PathBuf {
     let tools = empty_dir(&format!("{name}-tools"));
     for tool in ["sh", "dirname", "readlink", "find"] {
@@ -47,7 +47,7 @@ fn run(mut command: Command) -> Output {
     command.output().expect("sh runs")
 }
 
-/// Whether the output has a line from the stub, which starts with a path.
+/// Whether the stub printed anything. Its lines start with a path.
 fn has_called_cargo(stdout: &str) -> bool {
     stdout
         .lines()
@@ -112,7 +112,7 @@ fn run_sh_without_cargo_points_to_rustup() {
 }
 
 #[test]
-fn the_list_of_commands_and_usage_errors_need_no_build() {
+fn listing_commands_and_usage_errors_need_no_build() {
     let script = root().join("run.sh");
     for args in [&[][..], &["help"], &["-h"], &["mutants", "--help"]] {
         let output = run(command("list", &script, args));
@@ -164,7 +164,7 @@ fn each_command_builds_only_what_it_needs() {
     ] {
         assert_eq!(built(args)[0], quick, "{args:?}");
     }
-    // These take long, so the testbed itself must be fast.
+    // These are long runs, so the testbed itself must be fast.
     for args in [&["scale"][..], &["torture"], &["challenges", "--virtual"]] {
         assert_eq!(built(args)[0], testbed, "{args:?}");
     }
@@ -188,7 +188,7 @@ fn each_command_builds_only_what_it_needs() {
 }
 
 #[test]
-fn test_long_skips_only_the_tests_with_their_own_commands() {
+fn test_long_skips_only_tests_that_have_their_own_command() {
     let output = run(command("long", &root().join("run.sh"), &["test-long"]));
     let stdout = text(&output.stdout);
     let mut parts = stdout.trim_end().split(" --skip ");
@@ -227,7 +227,7 @@ fn test_long_rejects_a_filter_that_matches_nothing() {
 }
 
 #[test]
-fn a_run_of_another_node_builds_only_the_testbed() {
+fn running_another_node_builds_only_the_testbed() {
     let script = root().join("run.sh");
     for args in [
         &["test", "-w", "echo", "--bin", "node.py"][..],

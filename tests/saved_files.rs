@@ -1,4 +1,4 @@
-//! Input in the formats that editors, Windows and other programs save.
+//! Input as saved by editors, Windows and other programs.
 
 use std::path::Path;
 use std::process::Command;
@@ -43,7 +43,7 @@ fn a_story_may_consist_only_of_settings() {
 }
 
 #[test]
-fn an_invalid_story_is_rejected_with_the_cause() {
+fn an_invalid_story_is_rejected_with_a_reason() {
     for (form, bytes, cause) in [
         ("empty", &b""[..], "line 1: the story has no events"),
         ("latin-1", b"0 say H\xe9\n", "line 1 is not UTF-8; save the"),
@@ -78,7 +78,7 @@ fn a_node_accepts_byte_order_marks_and_crlf() {
 }
 
 #[test]
-fn a_node_that_cannot_read_a_line_names_the_wrong_format() {
+fn a_node_explains_why_it_cannot_parse_a_line() {
     let init = init("n1");
     let marked = format!("\u{feff}{init}");
     let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -108,7 +108,7 @@ fn a_node_that_cannot_read_a_line_names_the_wrong_format() {
 }
 
 #[test]
-fn git_for_windows_keeps_the_line_endings_of_run_sh() {
+fn git_for_windows_preserves_line_endings_in_run_sh() {
     if !processes::require("git", "the test of line endings") {
         return;
     }

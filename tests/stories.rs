@@ -80,7 +80,7 @@ fn run_stories() -> Vec<(String, PathBuf, String)> {
 }
 
 #[test]
-fn tracing_a_value_before_any_run_says_that_there_is_no_run() {
+fn tracing_a_value_before_any_run_reports_that_none_exist() {
     let output = trace(&[Path::new("6")]);
     let error = text(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{error}");
@@ -91,7 +91,7 @@ fn tracing_a_value_before_any_run_says_that_there_is_no_run() {
 }
 
 #[test]
-fn each_transcript_equals_its_file_and_fits_80_columns() {
+fn transcripts_match_their_golden_files_and_fit_80_columns() {
     let refresh = std::env::var_os("REFRESH").is_some();
     let mut changed = Vec::new();
     for (name, path, now) in run_stories() {
@@ -123,7 +123,7 @@ fn each_transcript_equals_its_file_and_fits_80_columns() {
 }
 
 #[test]
-fn each_picture_equals_its_file_and_is_readable_in_a_readme() {
+fn pictures_match_their_golden_files_and_are_legible_in_a_readme() {
     let pictures = find_files("svg");
     assert!(!pictures.is_empty(), "the protocol page shows one");
     for path in pictures {
@@ -293,7 +293,7 @@ fn an_invalid_story_is_rejected_with_its_line_number() {
 }
 
 #[test]
-fn a_log_story_ends_with_polls_that_show_what_is_missing() {
+fn a_log_story_ends_with_polls_that_reveal_missing_entries() {
     let story = "nodes 3\n0 send n1 11\n1000 cut n2\n1500 send n0 12\n2500 end\nexpect all\n";
     let (output, dir) = trace_text(story, &[]);
     assert_eq!(output.status.code(), Some(1), "{output:?}");
@@ -321,7 +321,7 @@ fn end_stops_a_story_for_other_programs_too() {
 }
 
 #[test]
-fn a_warm_story_keeps_the_times_of_its_steps() {
+fn warming_up_does_not_shift_a_storys_step_times() {
     let story = "nodes 3\nwarm\n300 broadcast n1 11\n";
     let (output, _) = trace_text(story, &["--bin", "star"]);
     let request = "0.300 s  |    @    |     c1 sends it to n1";
@@ -329,7 +329,7 @@ fn a_warm_story_keeps_the_times_of_its_steps() {
 }
 
 #[test]
-fn the_lessons_nodes_reject_stories_for_other_workloads() {
+fn lesson_nodes_reject_stories_for_other_workloads() {
     let (output, _) = trace_text("0 send n1 11\n", &["--bin", "star"]);
     assert_eq!(output.status.code(), Some(2), "{output:?}");
     let reason = "star only supports broadcast, but the story is for kafka";
@@ -388,7 +388,7 @@ fn trace_without_a_file_runs_the_default_story() {
 }
 
 #[test]
-fn a_story_on_another_program_traces_each_value() {
+fn stories_trace_each_value_for_other_programs_too() {
     let story = stories().join("hole.story");
     let output = trace(&[&story, Path::new("--bin"), Path::new("flood")]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));

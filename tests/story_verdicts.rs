@@ -1,4 +1,4 @@
-//! A story passes only if the node ran, received just the story's requests, and was checked.
+//! A story passes only if the node ran, received only the story's requests, and was checked.
 
 use std::path::{Path, PathBuf};
 
@@ -64,7 +64,7 @@ const SHOWS_11: &str = r#"*) body='"type":"read_ok","messages":[11]' ;;"#;
 const REJECTS: &str = r#"*) body='"type":"error","code":11' ;;"#;
 
 #[test]
-fn a_node_gets_only_the_storys_requests_and_one_final_read() {
+fn a_node_gets_only_scripted_requests_and_one_final_read() {
     let story = "nodes 2\nexpect all\n0 cut n1\n0 broadcast n0 11\n0 broadcast n0 11\n\
                  1200 heal\n1500 end";
     let traced = trace("requests", story, Some(&[ACCEPTS, SHOWS_11].concat()));
@@ -121,7 +121,7 @@ fn a_request_that_hangs_without_a_fault_fails_a_story() {
 }
 
 #[test]
-fn a_forgotten_commit_fails_locally_but_only_warns_elsewhere() {
+fn a_forgotten_commit_fails_on_its_own_node_but_warns_on_others() {
     let forgets = r#"*'"send"'*) body='"type":"send_ok","offset":0' ;;
         *'"poll"'*) body='"type":"poll_ok","msgs":{"0":[[0,11]]}' ;;
         *'"commit_offsets"'*) body='"type":"commit_offsets_ok"' ;;
@@ -165,7 +165,7 @@ fn a_story_with_nothing_to_check_fails() {
 }
 
 #[test]
-fn what_a_story_left_untested_is_reported() {
+fn reports_what_a_story_left_untested() {
     for (story, warning) in [
         (
             "0 lose n1 n2\n0 broadcast n1 11",
@@ -203,7 +203,7 @@ fn hubcast_passes_without_warnings_when_the_faults_take_effect() {
 }
 
 #[test]
-fn a_storys_seed_is_used_for_the_run() {
+fn the_run_uses_the_seed_from_the_story() {
     let traced = trace("seed", "seed 77\n0 add n1 1", None);
     let page = traced.output.rsplit("report: ").next().expect("a page");
     let results = traced.dir.join(page).with_file_name("results.json");

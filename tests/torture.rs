@@ -25,7 +25,7 @@ fn verdict(output: &str) -> String {
 }
 
 #[test]
-fn a_node_that_never_retries_fails_a_replayable_story() {
+fn a_node_that_never_retries_fails_with_a_replayable_story() {
     let dir = empty_dir("flood");
     let output = run(1, &dir, "torture -w broadcast --bin flood");
     let verdict = verdict(&output);
@@ -50,7 +50,7 @@ fn a_node_that_never_retries_fails_a_replayable_story() {
 }
 
 #[test]
-fn a_sound_node_passes() {
+fn a_correct_node_passes() {
     let dir = empty_dir("sound");
     let output = run(0, &dir, "torture -w broadcast --bin star");
     assert_eq!(verdict(&output), "PASS: 6 stories did not break star");
@@ -84,7 +84,7 @@ fn torture_log(name: &str, on_send: &str, on_poll: &str) -> String {
 }
 
 #[test]
-fn a_node_that_is_only_slow_is_late() {
+fn a_correct_but_delayed_node_is_reported_as_late() {
     let greets = r#"echo '{"src":"n1","dest":"n0","body":{"type":"hello"}}'"#;
     let hides_for_30_s = "[ $(($(date +%s) - born)) -ge 30 ] || from=99";
     let verdict = torture_log("late", greets, hides_for_30_s);
@@ -95,7 +95,7 @@ fn a_node_that_is_only_slow_is_late() {
 }
 
 #[test]
-fn a_node_whose_timeouts_are_too_short_for_the_latency_is_slow() {
+fn timeouts_too_short_for_the_latency_are_reported_as_slow() {
     // It gives up if 15 calls to lin-kv take more than a second or two.
     let is_impatient = r#"began=$(date +%s)
         for call in 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15; do
@@ -111,7 +111,7 @@ fn a_node_whose_timeouts_are_too_short_for_the_latency_is_slow() {
 }
 
 #[test]
-fn a_crash_breaks_the_simplest_story_and_the_commands_are_quoted() {
+fn a_crash_fails_the_simplest_story_and_prints_quoted_commands() {
     let dir = empty_dir("crash");
     write_script(
         &dir.join("my node"),
@@ -131,7 +131,7 @@ fn a_crash_breaks_the_simplest_story_and_the_commands_are_quoted() {
 }
 
 #[test]
-fn a_node_that_rejects_everything_is_broken() {
+fn a_node_that_rejects_everything_fails() {
     let dir = empty_dir("rejects");
     let node = shell_node(r#"*) body='"type":"error","code":11' ;;"#);
     write_script(&dir.join("node"), &node);
@@ -141,7 +141,7 @@ fn a_node_that_rejects_everything_is_broken() {
 }
 
 #[test]
-fn a_node_that_cannot_start_fails_and_evicts_no_run() {
+fn a_node_that_cannot_start_fails_without_evicting_a_run() {
     let dir = empty_dir("no-start");
     write_script(&dir.join("node"), "exit 1");
     let hubcast = |args: &str| {
@@ -175,7 +175,7 @@ fn a_node_that_never_replies_to_init_is_inconclusive() {
 }
 
 #[test]
-fn options_that_do_not_fit_are_rejected() {
+fn rejects_incompatible_options() {
     let dir = empty_dir("usage");
     for (args, reason) in [
         ("--bin star", "needs -w broadcast"),
@@ -190,7 +190,7 @@ fn options_that_do_not_fit_are_rejected() {
 }
 
 #[test]
-fn ctrl_c_leaves_no_process() {
+fn ctrl_c_leaves_no_processes_behind() {
     let dir = empty_dir("signal");
     let pids = dir.join("pids");
     let node = shell_node(r#"*) sleep 100 ;;"#);

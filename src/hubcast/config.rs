@@ -16,15 +16,15 @@ use crate::item::Name;
 /// The node's options, as `hubcast help node` prints them.
 pub const HELP: &str = include_str!("usage.txt");
 
-/// Where a usage error sends the user.
+/// The hint appended to usage errors.
 const SEE_HELP: &str = "see `hubcast help node`";
 
-/// The longest time that an option accepts: one hour, in milliseconds.
+/// The maximum for any time option: one hour, in milliseconds.
 ///
-/// Longer times are useless, and adding a few of these cannot overflow.
+/// Longer times are useless, and the cap keeps sums from overflowing.
 pub const MAX_MS: u64 = 3_600_000;
 
-/// The largest number of hubs that `--hubs` accepts.
+/// The maximum value of `--hubs`.
 ///
 /// A cluster with fewer nodes than `--hubs` makes every node a hub, so this limit only catches typos.
 pub const MAX_HUBS: usize = 100_000;
@@ -53,7 +53,7 @@ pub struct Config {
     pub data_dir: Option<PathBuf>,
     /// The number of hubs; `None` means [`default_hubs`](crate::tree::default_hubs).
     pub hubs: Option<usize>,
-    /// The least important level that the node logs.
+    /// The log level.
     pub log: Level,
 }
 
@@ -83,7 +83,7 @@ pub enum BatchMode {
     Timetable,
 }
 
-/// What the command line asks for.
+/// The action requested on the command line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
     /// Run the node.
@@ -94,7 +94,7 @@ pub enum Command {
     Version,
 }
 
-/// Why a command line is invalid, and what would be valid.
+/// A command-line error, with a hint about valid usage.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UsageError(pub String);
 
@@ -179,7 +179,7 @@ fn option_names() -> impl Iterator<Item = &'static str> {
         .chain(["--help"])
 }
 
-/// Returns the closest of `names` to a mistyped one, if it is within an edit distance of two.
+/// Returns the closest match for a mistyped name, within an edit distance of two.
 pub fn find_similar<'a>(
     mistyped: &str,
     names: impl IntoIterator<Item = &'a str>,
@@ -201,7 +201,7 @@ pub fn find_similar<'a>(
         .into_iter()
         .map(|name| (edit_distance(name), name))
         .min_by_key(|(differences, _)| *differences)?;
-    // In a short name, two differences are too many.
+    // Short names tolerate fewer edits.
     (differences <= 2 && 2 * differences <= name.chars().count()).then_some(name)
 }
 
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn no_arguments_give_the_defaults() {
+    fn uses_the_defaults_without_arguments() {
         assert_eq!(parse_line(""), Ok(Command::Run(Config::default())));
     }
 
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_usage_error_names_the_valid_values() {
+    fn usage_errors_list_the_valid_values() {
         assert_eq!(
             usage_error("--fast"),
             "unknown option '--fast'; see `hubcast help node`"

@@ -129,7 +129,7 @@ pub fn node(config: Config) -> Box<dyn AnyNode> {
 ///
 /// # Errors
 ///
-/// Those of [`parse_integer`](crate::config::parse_integer).
+/// See [`parse_integer`](crate::config::parse_integer).
 #[deprecated(note = "use `config::parse_integer`")]
 pub fn whole(option: &str, value: &str, min: u64, max: u64) -> Result<u64, UsageError> {
     crate::config::parse_integer(option, value, min, max)
@@ -266,7 +266,7 @@ impl<I: Item> Gossip<I> {
 }
 
 impl ParentSchedule {
-    /// The former form of [`announcement`](ParentSchedule::announcement).
+    /// The old signature of [`announcement`](ParentSchedule::announcement).
     #[deprecated(note = "use `announcement`")]
     pub fn announce(&mut self, now: Instant) -> Option<(Duration, Duration)> {
         self.announcement(now).map(|it| (it.next, it.period))
@@ -278,7 +278,7 @@ impl ParentSchedule {
         self.next_departure(now, waited)
     }
 
-    /// The former form of [`handle_departure`](ParentSchedule::handle_departure).
+    /// The old signature of [`handle_departure`](ParentSchedule::handle_departure).
     #[deprecated(note = "use `handle_departure`")]
     pub fn hear(
         &mut self,
@@ -292,7 +292,7 @@ impl ParentSchedule {
 }
 
 impl ChildrenSchedule {
-    /// The former form of [`announcement`](ChildrenSchedule::announcement).
+    /// The old signature of [`announcement`](ChildrenSchedule::announcement).
     #[deprecated(note = "use `announcement`")]
     pub fn announce(&self, now: Instant) -> Option<(Duration, Duration)> {
         self.announcement(now).map(|it| (it.next, it.period))

@@ -49,17 +49,17 @@ pub enum Direction {
 /// Why a node sends a neighbour its digest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum SyncCause {
-    /// The neighbour has sent its own digest, and requests this one.
+    /// The neighbour sent its digest and asked for ours.
     Requested,
-    /// The neighbour has restarted, and may lack all items.
+    /// The neighbour restarted and may have lost everything.
     Restart,
-    /// The neighbour has addressed an earlier incarnation of this node.
+    /// The neighbour addressed an earlier incarnation of this node.
     EarlierIncarnation,
-    /// This node has started a new incarnation with items that the neighbour may lack.
+    /// This node started a new incarnation with items the neighbour may be missing.
     NewIncarnation,
-    /// This node has exchanged nothing with the neighbour since it started.
+    /// This is the first contact with the neighbour since startup.
     Greeting,
-    /// This node lacks items that the neighbour may have.
+    /// The neighbour may have items this node is missing.
     CatchUp,
     /// This node has caught up with another neighbour.
     CaughtUp,
@@ -72,7 +72,7 @@ pub enum SyncCause {
     Repeated,
 }
 
-/// The name in the log.
+/// Formats the name used in logs.
 impl Display for SyncCause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -90,7 +90,7 @@ impl Display for SyncCause {
     }
 }
 
-/// What a node awaits from a neighbour.
+/// What a node is waiting for from a neighbour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaited {
     /// An ack for items or a probe.
@@ -99,7 +99,7 @@ pub enum Awaited {
     Digest,
 }
 
-/// The name in the log.
+/// Formats the name used in logs.
 impl Display for Awaited {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -109,8 +109,8 @@ impl Display for Awaited {
     }
 }
 
-/// Something that a node reports. The variants describe their fields in order; `peer` is the name
-/// of a neighbour.
+/// An event reported by a node. Each variant's doc lists its fields in order; `peer` is a
+/// neighbour's name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
     /// The node was initialised: its name, the node count, its parent ("-" for the root), its child
@@ -121,15 +121,15 @@ pub enum Event {
     /// The node raised its epoch because the clock was set back: `peer`, the later epoch that
     /// `peer` had seen, the new epoch. All links restart.
     Raised(String, u64, u64),
-    /// The node discarded a torn write at the end of the journal: the line and its damage. Nothing
-    /// that it had sent depended on it.
+    /// The node discarded a torn write at the end of the journal: the line and what was wrong with
+    /// it. No sent message depended on that write.
     Torn(String),
     /// Compaction failed: the reason. The node keeps the long journal, and retries once it has
     /// doubled. Reported by the driver, not the core.
     NotRewritten(String),
     /// A line was rejected as invalid: the reason, the start of the line.
     Refused(String, String),
-    /// A message was ignored, and changed nothing: its type, its sender, the reason.
+    /// A message was ignored: its type, its sender, the reason.
     Ignored(String, String, String),
     /// Events were dropped because stderr was full: the count. Written by the
     /// [log](crate::stdio::LogOutput) itself, not the core.
@@ -141,7 +141,7 @@ pub enum Event {
     /// `peer` responded while the hub is unresponsive, so one of the two nodes is now the other's
     /// backup hub. Logged as `stand-in`.
     StandIn(String),
-    /// `peer` has restarted, and may have lost the items that it had received.
+    /// `peer` restarted and may have lost its items.
     Restarted(String),
     /// The network is too slow for the latency target: the target and the longest expected round
     /// trip, in milliseconds. Batches are flushed immediately, or after a short minimum period if
@@ -154,21 +154,21 @@ pub enum Event {
     /// was delayed, or the neighbour's clock was set back. This node replies with one ack. Logged
     /// as `from-the-past`.
     FromThePast(String, u64),
-    /// This node sends `peer` a digest of its items.
+    /// This node sent `peer` a digest of its items.
     Sync(String),
-    /// This node reports gaps in a neighbour's stream: `peer`, the first missing offset, the number
-    /// of gaps.
+    /// This node reported gaps in a neighbour's stream: `peer`, the first missing offset, the
+    /// number of gaps.
     Hole(String, u64, usize),
-    /// A batch is flushed: each link in this direction sends its queued items.
+    /// A batch was flushed: each link in this direction sent its queued items.
     Departs(Direction),
-    /// This node retransmits items: `peer`, the first offset, the item count.
+    /// This node retransmitted items: `peer`, the first offset, the item count.
     Resent(String, u64, usize),
     /// The reason for the [`Resent`](Event::Resent) that follows: `peer` and the cause.
     ResendCause(String, ResendCause),
     /// The reason for the [`Sync`](Event::Sync) that follows: `peer` and the cause.
     SyncCause(String, SyncCause),
-    /// The reason for the [`Suspect`](Event::Suspect) that follows: `peer`, what this node awaits
-    /// from it, and how many milliseconds it has waited.
+    /// The reason for the [`Suspect`](Event::Suspect) that follows: `peer`, the expected reply, and
+    /// the time waited in milliseconds.
     NoAnswer(String, Awaited, u64),
 }
 
@@ -247,7 +247,7 @@ impl Display for Event {
     }
 }
 
-/// Events beyond this many are dropped.
+/// The queue's capacity. Further events are dropped.
 ///
 /// Drivers drain the queue every turn, and a message causes at most one event per link, so only a
 /// driver that never polls reaches the limit.
@@ -256,7 +256,7 @@ const MAX_QUEUED: usize = 10_000;
 /// Events that the driver has not taken yet.
 #[derive(Clone, Debug)]
 pub struct Events {
-    /// Events of less important levels are not queued.
+    /// The most verbose level to queue.
     level: Level,
     queue: VecDeque<Event>,
 }
@@ -289,7 +289,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_is_one_line_of_names_and_values() {
+    fn events_are_formatted_as_one_line_of_logfmt() {
         let line = Event::Suspect("n3".into(), 12).to_string();
         assert_eq!(line, "level=warn event=suspect peer=n3 unacked=12");
     }
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_would_break_the_line_is_quoted() {
+    fn values_with_special_characters_are_quoted() {
         assert_eq!(
             rejected("a \"b\"\nlevel=info"),
             r#"level=warn event=refused reason=why line="a \"b\"\nlevel=info""#
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn events_above_the_level_or_beyond_the_limit_are_dropped() {
+    fn drops_events_that_are_too_verbose_or_overflow_the_queue() {
         let mut events = Events::new(Level::Warn);
         events.push(Event::Healthy("n1".into()));
         assert_eq!(events.pop(), None);

@@ -15,8 +15,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// Defines the limits.
 macro_rules! limits {
     ($($(#[$doc:meta])* $name:ident = $default:expr;)*) => {
-        /// A size threshold. Bytes are counted as [`Item::weight`](crate::workload::Item::weight)
-        /// does, and the item that crosses a limit in bytes is still accepted.
+        /// A size threshold. Bytes are measured by [`Item::weight`](crate::workload::Item::weight),
+        /// and the item that crosses a byte limit is still accepted.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[non_exhaustive]
         pub enum Limit {
@@ -27,7 +27,7 @@ macro_rules! limits {
             /// Every limit.
             pub const ALL: &[Limit] = &[$(Limit::$name),*];
 
-            /// The value that real nodes use.
+            /// The value used by real nodes.
             pub const fn default_value(self) -> usize {
                 match self {
                     $(Limit::$name => $default,)*
@@ -39,100 +39,99 @@ macro_rules! limits {
 
 limits! {
     // Links.
-    /// The items in one segment. 1024 values of up to 20 digits make a line of at most 22 kB, well
+    /// Max items per segment. 1024 values of up to 20 digits make a line of at most 22 kB, well
     /// below a pipe's 64 KiB.
     SegmentItems = 1024;
-    /// The bytes in one segment, which must stay well below the limit on a line.
+    /// Max bytes per segment. Must stay well below the line length limit.
     SegmentBytes = 1 << 20;
-    /// The items in flight on a link: 80,000 a second with a round trip of 200 ms.
+    /// Max items in flight per link: 80,000 a second at a 200 ms round trip.
     WindowItems = 16 << 10;
-    /// The bytes in flight on a link, however fast it is: 80 MB a second with the same round trip.
+    /// Max bytes in flight on even the fastest link: 80 MB a second at a 200 ms round trip.
     WindowBytes = 16 << 20;
-    /// The items queued for a neighbour on top of a full window. Beyond it, a digest replaces the
-    /// queue.
+    /// Max items queued behind a full window. Past this, the queue is replaced by a digest.
     QueueItems = 256 << 10;
-    /// The bytes queued for a neighbour on top of a full window, with the same effect.
+    /// Max bytes queued behind a full window, with the same effect.
     QueueBytes = 16 << 20;
-    /// The items queued for a suspect neighbour: what one probe can carry. Beyond it, a digest
-    /// replaces the queue.
+    /// Max items queued for a suspect neighbour: one probe's worth. Past this, the queue is
+    /// replaced by a digest.
     SuspectQueueItems = 1024;
-    /// The items, new and retransmitted, in a delta that retransmits some. They fit in one packet
-    /// of 1500 bytes, so they cost the network next to nothing.
+    /// Max items, new and old, in a delta that includes retransmissions. These fit in one 1500-byte
+    /// packet, so they cost next to nothing.
     RedundantItems = 64;
-    /// The bytes in flight that are cheap enough to retransmit without evidence of a drop.
+    /// Up to this many in-flight bytes are cheap enough to retransmit speculatively.
     RedundantBytes = 4 << 10;
-    /// The bytes that a probe retransmits: a full segment of integers. With more in flight, it is
-    /// empty.
+    /// Max bytes retransmitted in a probe: a full segment of integers. If more are in flight, the
+    /// probe is sent empty.
     ProbeBytes = 8 << 10;
-    /// The gaps that one segment reports, in under 3 kB. The next segment follows at once.
+    /// Max gaps reported per segment (under 3 kB). The next segment follows immediately.
     ReportedGaps = 64;
 
     // Gossip.
-    /// The items for single nodes that wait for a neighbour's digest. Further ones are dropped.
+    /// Max unicast items held while waiting for a neighbour's digest. The rest are dropped.
     DelayedItems = 64;
-    /// The bytes of those items.
+    /// The same limit in bytes.
     DelayedBytes = 8 << 20;
-    /// The ranges in the digest of a set, at most 180 kB. The neighbour resends the values of all others.
+    /// Max ranges in a set's digest (at most 180 kB). The neighbour retransmits any values that
+    /// were left out.
     DigestRanges = 4096;
-    /// The bytes in a `kafka` digest, enough for 100,000 keys. The neighbour resends the entries of
-    /// all others.
+    /// Max bytes in a `kafka` digest, enough for 100,000 keys. The neighbour retransmits the
+    /// entries for any keys left out.
     DigestBytes = 8 << 20;
 
     // The replicated log.
-    /// The commands that a voter keeps until they are committed. Its own clients have room for
-    /// [`WaitingRequests`](Limit::WaitingRequests) more.
+    /// Max uncommitted commands held by a voter. Its own clients may add another
+    /// [`WaitingRequests`](Limit::WaitingRequests).
     PendingCommands = 4096;
-    /// Above this many bytes of pending commands, a voter ignores those from other nodes, which
-    /// retry.
+    /// Above this many pending bytes, a voter ignores commands from other nodes, which retry.
     PendingBytes = 2 << 20;
     /// At this many uncommitted entries, a leader ignores new commands. The voters retry them.
     UncommittedEntries = 16 << 10;
-    /// The entries in flight that each message to a voter repeats, so that a dropped message costs
-    /// nothing. Beyond it, new entries wait for the ack.
+    /// Max in-flight entries repeated in each message to a voter, so that a dropped message costs
+    /// nothing. Past this, new entries wait for the ack.
     RepeatedEntries = 64;
-    /// The bytes of those entries.
+    /// The same limit in bytes.
     RepeatedBytes = 32 << 10;
-    /// The committed bytes that a candidate may lack. Otherwise a voter that has them takes over.
+    /// Max committed bytes a candidate may be missing before an up-to-date voter takes over.
     VoteBytes = 256 << 10;
-    /// The messages that a voter keeps until it takes part. The others are retransmitted.
+    /// Max messages a voter buffers before it joins in. The rest are retransmitted.
     EarlyMessages = 64;
-    /// The bytes of those messages.
+    /// The same limit in bytes.
     EarlyBytes = 2 << 20;
-    /// The commands after which a log is compacted, if it is 1.5 times as large as the state.
+    /// A log is compacted after this many commands, if it is 1.5 times the size of the state.
     CompactionCommands = 1024;
-    /// The bytes by which such a log may exceed the state before that many commands.
+    /// Such a log is compacted sooner if it exceeds the state by this many bytes.
     CompactionBytes = 1 << 20;
-    /// The size in bytes at which a message or record is split into parts. At 100 kB/s, a part
-    /// still arrives before its receiver gives up on the sender.
+    /// Messages and records are split into parts at this many bytes. Even at 100 kB/s, a part
+    /// arrives before the receiver gives up on the sender.
     PartBytes = 64 << 10;
-    /// The most bytes of a message's parts that are sent per round trip: 10 MB/s at 200 ms.
+    /// Max bytes of a split message sent per round trip: 10 MB/s at 200 ms.
     TransferBytes = 2 << 20;
 
     // Clients.
-    /// The requests that wait for the replicated log on one node. Further ones are rejected.
+    /// Max requests per node waiting on the replicated log. The rest are rejected.
     WaitingRequests = 4096;
-    /// The bytes of those requests in `kafka`.
+    /// The same limit in bytes, for `kafka`.
     WaitingSendBytes = 3 << 20;
-    /// The bytes of those requests in `lin-kv` and `txn-list-append`.
+    /// The same limit in bytes, for `lin-kv` and `txn-list-append`.
     WaitingRequestBytes = 2 << 20;
-    /// The bytes of the replies that a voter keeps for requests that may be retried. If the oldest
-    /// are needed after all, their clients get an indefinite error.
+    /// Max bytes of replies a voter caches for retried requests. If an evicted reply is needed
+    /// after all, the client gets an indefinite error.
     ReplyCacheBytes = 256 << 10;
-    /// The bytes of replies that a voter builds before the driver takes them.
+    /// Max bytes of replies a voter builds before the driver drains them.
     TurnReplyBytes = 1 << 20;
-    /// The bytes of messages in one reply to `poll`. The client polls the rest next.
+    /// Max bytes of messages per `poll` reply. The client polls again for the rest.
     PollBytes = 1 << 20;
 }
 
-/// A value for each [`Limit`]. All nodes of a cluster must use the same ones.
+/// A value for each [`Limit`]. All nodes in a cluster must use the same values.
 ///
-/// Clones share their counters. The node never reads those, and comparisons ignore them.
+/// Clones share their hit counters, which the node never reads and comparisons ignore.
 #[derive(Clone, Debug, Default)]
 pub struct Limits(Option<Arc<[(usize, AtomicU64)]>>);
 
 impl Limits {
-    /// Creates limits with these values, kept between 1 and the default. Unlike the
-    /// [`default`](Limits::default) ones, they count how often each is reached.
+    /// Creates limits with these values, clamped between 1 and the default. Unlike the
+    /// [`default`](Limits::default) limits, these count their hits.
     pub fn new(mut value: impl FnMut(Limit) -> usize) -> Limits {
         let limits = Limit::ALL
             .iter()
@@ -149,7 +148,7 @@ impl Limits {
         }
     }
 
-    /// How often a limit has been reached.
+    /// How many times `limit` has been reached.
     pub fn times_reached(&self, limit: Limit) -> u64 {
         self.0
             .as_ref()
@@ -189,7 +188,7 @@ impl PartialEq for Limits {
 
 impl Eq for Limits {}
 
-/// The states that a model checker hashes all have the same limits, so they are left out.
+/// Hashes nothing, because limits never vary between a model checker's states.
 impl Hash for Limits {
     fn hash<H: Hasher>(&self, _: &mut H) {}
 }

@@ -13,7 +13,7 @@ use std::fmt::{Debug, Display};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// The number of fault-free rounds shown after the path to a violation.
+/// How many fault-free rounds to print after the path to a violation.
 const SHOWN_ROUNDS: usize = 12;
 
 /// A description of what went wrong.
@@ -45,12 +45,12 @@ pub trait Model: Debug + Sync {
         Ok(())
     }
 
-    /// A fingerprint of only the state that affects later rounds.
+    /// A fingerprint covering only the state that affects later rounds.
     fn fingerprint_for_rounds(&self, state: &Self::State) -> u128 {
         self.fingerprint(state)
     }
 
-    /// The state after one fault-free round. A final state is checked, and gives `None`.
+    /// The state after one fault-free round. If `state` is final, checks it and returns `None`.
     fn after_round(&self, state: &Self::State) -> Result<Option<Self::State>, Violation>;
 }
 
@@ -67,19 +67,19 @@ pub fn fingerprint(value: &impl Hash) -> u128 {
 
 #[derive(Default)]
 struct Visited {
-    /// Each state, with the one that first reached it.
+    /// Maps each state to the one it was first reached from.
     predecessors: HashMap<u128, u128>,
-    /// The states that are known to converge, so that each path is followed only once.
+    /// States known to converge, cached so that each path is followed only once.
     converging: HashSet<u128>,
 }
 
-/// One worker's results for a part of the frontier.
+/// One worker's results for its share of the frontier.
 struct Findings<S> {
     /// New states, each with its fingerprint and its predecessor's.
     next: Vec<(u128, u128, S)>,
     converging: HashSet<u128>,
     steps: u64,
-    /// The first violation, with the state before it.
+    /// The first violation and the state that led to it.
     failure: Option<(u128, Violation)>,
 }
 
@@ -164,8 +164,8 @@ impl Visited {
         findings
     }
 
-    /// Checks that a state leads to a final one without further faults. Adds the states on the way
-    /// to `converging`.
+    /// Checks that a state converges if no more faults occur. Adds the states along the way to
+    /// `converging`.
     fn check_convergence<M: Model>(
         &self,
         model: &M,
@@ -231,11 +231,11 @@ fn catch<T>(act: impl FnOnce() -> Result<T, Violation>) -> Result<T, Violation> 
     catch_unwind(AssertUnwindSafe(act)).unwrap_or_else(|_| Err("a panic".to_owned()))
 }
 
-/// A number from 1 to 9. A step adds 1, or leads to 3. A round doubles the number.
+/// A number from 1 to 9. A step adds 1 or jumps to 3. A round doubles the number.
 #[derive(Debug)]
 struct Numbers {
     forbidden: u8,
-    /// Numbers from this one up are final.
+    /// The lowest final number.
     end: u8,
 }
 
@@ -274,7 +274,7 @@ fn each_state_is_visited_once() {
 
 #[test]
 #[should_panic(expected = "a panic, after 5\nNumbers { forbidden: 5, end: 9 }\n1\n3\n3\n4\n4\n")]
-fn a_panic_is_shown_with_the_shortest_path_to_it() {
+fn panics_are_reported_with_the_shortest_path() {
     check_numbers(5, 9);
 }
 

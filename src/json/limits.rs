@@ -11,9 +11,8 @@ pub const MAX_DEPTH: usize = 128;
 /// many integers roughly fills a line.
 pub const MAX_VALUES: usize = 2 << 20;
 
-/// Arrays and objects get [`INITIAL_CAPACITY`] only among this many leading values. A normal
-/// message has two objects and an array or two, but with a million arrays the spare capacity would
-/// add up.
+/// After this many values, arrays and objects no longer get [`INITIAL_CAPACITY`]. A normal message
+/// has two objects and an array or two, but with a million arrays the spare capacity would add up.
 const VALUES_WITH_CAPACITY: usize = 64;
 
 /// A delta has at most eleven members. Growing to that size would cost as much as parsing two of
@@ -53,7 +52,7 @@ impl Limits {
         }
     }
 
-    /// Counts a value. The error says what is allowed.
+    /// Counts a value. The error states the limit.
     pub fn count_value(&mut self) -> Result<(), &'static str> {
         self.values += 1;
         if self.values > self.max_values {
@@ -62,8 +61,7 @@ impl Limits {
         Ok(())
     }
 
-    /// Checks that an array or object may open inside `depth` others. The error says what is
-    /// allowed.
+    /// Checks that another array or object may be opened at `depth`. The error states the limit.
     pub fn check_depth(&self, depth: usize) -> Result<(), &'static str> {
         if depth != self.max_depth {
             Ok(())

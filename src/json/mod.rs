@@ -33,12 +33,12 @@ pub enum Json<'a> {
     Null,
     /// `true` or `false`
     Bool(bool),
-    /// A number without fraction and exponent that fits an `i64`. `-0` is 0.
+    /// A number with no fraction or exponent that fits in an `i64`. `-0` is 0.
     Int(i64),
     /// Any other number, such as `1.0`, `1e2` or 9223372036854775808, kept as text so that nothing
     /// is rounded and `echo` returns it unchanged. It cannot be a value, an offset or an ID.
     Number(Cow<'a, str>),
-    /// A string, without its quotes and escapes. `\u0000` is a character like any other.
+    /// A string, unquoted and unescaped. `\u0000` gets no special treatment.
     String(Cow<'a, str>),
     /// `[...]`
     Array(Vec<Json<'a>>),
@@ -68,7 +68,7 @@ impl<'a> Json<'a> {
         }
     }
 
-    /// The integer, if this value is one and is at least 0.
+    /// The value as a non-negative integer, if it is one.
     pub fn as_count(&self) -> Option<u64> {
         u64::try_from(self.as_int()?).ok()
     }

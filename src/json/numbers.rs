@@ -40,7 +40,7 @@ impl<'a> Parser<'a> {
             let _ = self.skip(b'+') || self.skip(b'-');
             self.parse_digits()?;
         }
-        // Every integer with up to 18 digits fits an `i64`.
+        // Any integer of up to 18 digits fits in an `i64`.
         if self.position == first + digits && digits <= 18 {
             let int = magnitude as i64;
             return Ok(Json::Int(if is_negative { -int } else { int }));
@@ -75,7 +75,7 @@ pub fn encode_int(int: i64, out: &mut Vec<u8>) {
     }
 }
 
-/// The lowest number with more than eight digits.
+/// The smallest nine-digit number.
 const EIGHT_DIGITS: u64 = 100_000_000;
 
 /// `0000` to `9999`, in 40 kB. A two-digit table makes formatting almost 50% slower.
@@ -106,7 +106,7 @@ fn eight_digits(number: u64) -> [u8; 8] {
 fn encode_first_digits(number: u64, out: &mut Vec<u8>) {
     let text = u64::from_le_bytes(eight_digits(number));
     let non_zero_digits = text ^ u64::from_le_bytes(*b"00000000");
-    // The last digit always counts, so that 0 is written.
+    // Always keep the last digit, so that 0 is written.
     let zeros = (non_zero_digits | 1 << 56).trailing_zeros() / 8;
     let end = out.len() + 8 - zeros as usize;
     out.extend_from_slice(&(text >> (8 * zeros)).to_le_bytes());

@@ -21,14 +21,14 @@ impl<'a> Json<'a> {
         Json::parse_within(Limits::default(), text)
     }
 
-    /// Parses as [`parse`](Json::parse) does, with this limit instead of
+    /// Like [`parse`](Json::parse), but with `max_depth` in place of
     /// [`MAX_DEPTH`](super::MAX_DEPTH).
     ///
     /// Each level needs up to 1 KiB of the thread's stack.
     ///
     /// # Errors
     ///
-    /// As [`parse`](Json::parse).
+    /// See [`parse`](Json::parse).
     pub fn parse_nested(text: &'a [u8], max_depth: usize) -> Result<Json<'a>, JsonError> {
         Json::parse_within(Limits::with_depth(max_depth), text)
     }
@@ -109,8 +109,7 @@ impl fmt::Display for JsonError {
 
 impl std::error::Error for JsonError {}
 
-/// A position in the text. Each method starts at the first byte of its rule and ends after the
-/// last one.
+/// A cursor into the text. Each method consumes exactly one grammar rule.
 pub struct Parser<'a> {
     pub text: &'a str,
     pub position: usize,
@@ -122,7 +121,7 @@ impl<'a> Parser<'a> {
         self.text.as_bytes().get(self.position).copied()
     }
 
-    /// Skips the next byte if it is `byte`. Returns whether it was.
+    /// Consumes the next byte if it is `byte`, and returns whether it did.
     pub fn skip(&mut self, byte: u8) -> bool {
         let is_next = self.peek() == Some(byte);
         if is_next {

@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::{Json, encode_int, encode_str};
 
-/// The largest count that [`Json::as_count`] reads: 2^63 - 1.
+/// The largest count [`Json::as_count`] accepts: 2^63 - 1.
 pub const MAX_COUNT: u64 = i64::MAX.unsigned_abs();
 
 /// Appends an unsigned integer so that [`Json::as_count`] can read it.
@@ -35,7 +35,7 @@ pub struct Object<'a> {
 }
 
 impl Object<'_> {
-    /// Appends a name that needs no escapes. The caller appends the value to the returned output.
+    /// Appends a key that needs no escaping. The caller writes the value to the returned buffer.
     pub fn field(&mut self, name: &'static str) -> &mut Vec<u8> {
         let is_first = self.out.len() == self.start;
         let opening: &[u8] = if is_first { b"\"" } else { b",\"" };
@@ -45,7 +45,7 @@ impl Object<'_> {
         self.out
     }
 
-    /// Appends any name. The caller appends the value to the returned output.
+    /// Appends an arbitrary key. The caller writes the value to the returned buffer.
     pub fn any_field(&mut self, name: &str) -> &mut Vec<u8> {
         if self.out.len() > self.start {
             self.out.push(b',');

@@ -46,7 +46,7 @@ impl<'a> Message<'a> {
     ///
     /// # Errors
     ///
-    /// If `src`, `dest` or `body` is missing or invalid. The text says what would be valid.
+    /// If `src`, `dest` or `body` is missing or invalid. The error says what was expected.
     pub fn read(line: &'a Json<'a>) -> Result<Message<'a>, String> {
         if !matches!(line, Json::Object(_)) {
             return Err("a message must be an object with src, dest and body".into());
@@ -97,8 +97,8 @@ impl<'a> Fields<'a> {
     ///
     /// # Errors
     ///
-    /// If the field is missing or invalid. The text names the field and its valid values, which
-    /// `expected` describes. The other readers return the same errors.
+    /// If the field is missing or invalid. The error names the field and uses `expected` to
+    /// describe its valid values. The other readers fail the same way.
     pub fn read<T>(
         self,
         name: &str,

@@ -8,7 +8,7 @@ use crate::json::JsonError;
 /// [`Timeout`]: ErrorCode::Timeout
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorCode {
-    /// The operation has not finished in time. It may still happen.
+    /// The operation timed out. It may still take effect.
     Timeout = 0,
     /// The node does not support this type of request.
     NotSupported = 10,
@@ -18,16 +18,16 @@ pub enum ErrorCode {
     MalformedRequest = 12,
     /// The key does not exist.
     KeyDoesNotExist = 20,
-    /// The key's value is not the expected one.
+    /// The key does not have the expected value.
     PreconditionFailed = 22,
 }
 
 /// Why a request was rejected. A rejected request changes no state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// The code of the error reply.
+    /// The error code to reply with.
     pub code: ErrorCode,
-    /// What is wrong, and what would be valid.
+    /// What was wrong and what was expected.
     pub text: String,
 }
 
@@ -39,8 +39,8 @@ impl From<String> for Refusal {
     }
 }
 
-/// How many characters of input a log line or error quotes. A message can be 16 MiB, and people
-/// have to read the log.
+/// The maximum number of input characters quoted in a log line or error. A message can be 16 MiB,
+/// and people have to read the log.
 const MAX_QUOTED: usize = 200;
 
 /// Returns `text`, or its first 200 characters and `...` if it is longer.

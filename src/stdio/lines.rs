@@ -8,7 +8,7 @@ use std::io::{self, Read};
 /// huge cluster's `topology`.
 pub const MAX_LINE: usize = 16 << 20;
 
-/// The most bytes per read. A Linux pipe holds 64 KiB.
+/// The maximum bytes per read. A Linux pipe holds 64 KiB.
 const READ_SIZE: usize = 64 << 10;
 
 /// A line of input.
@@ -34,8 +34,8 @@ pub struct Lines {
 }
 
 impl Lines {
-    /// Reads once, and returns the number of bytes. 0 means the end of the input, which also
-    /// completes a last line without a line break.
+    /// Reads once and returns the byte count. 0 means end of input, which also completes any
+    /// unterminated last line.
     ///
     /// # Errors
     ///
@@ -76,7 +76,7 @@ impl Lines {
         Some(Line::Complete(line.strip_suffix(b"\r").unwrap_or(line)))
     }
 
-    /// The start of a line whose end has not arrived yet.
+    /// The incomplete line buffered so far.
     pub fn partial_line(&self) -> &[u8] {
         &self.buffer[self.taken..]
     }

@@ -13,7 +13,7 @@ use super::{is_temporary, unbuffered};
 /// pipe and the read buffer, and holds the warnings for one turn of invalid lines.
 const MAX_LOG: usize = 64 << 10;
 
-/// The most bytes to write after poll(2) reports room. POSIX guarantees that a writable pipe
+/// The maximum bytes to write once poll(2) reports room. POSIX guarantees that a writable pipe
 /// accepts PIPE_BUF bytes without blocking: 512 on macOS, the smallest, and 4096 on Linux.
 const LOG_WRITE: usize = 512;
 
@@ -86,8 +86,8 @@ impl LogOutput {
             let bytes = &bytes[..bytes.len().min(LOG_WRITE)];
             match has_room.and_then(|_| self.file.write(bytes)) {
                 Ok(written) => drop(self.queue.drain(..written)),
-                // A signal has interrupted the write, or another process has filled the pipe. The
-                // next flush continues.
+                // Interrupted by a signal, or another process filled the pipe. The next flush
+                // resumes.
                 Err(error) if is_temporary(&error) => return,
                 Err(_) => self.queue.clear(),
             }

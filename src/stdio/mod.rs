@@ -57,8 +57,8 @@ impl Input {
         })
     }
 
-    /// Waits for input, for at most `timeout`, and reads once. `None` means no limit. Meanwhile
-    /// the records in `log` are written as soon as stderr has room.
+    /// Waits up to `timeout` for input (forever if `None`), then reads once. While waiting, writes
+    /// out `log` whenever stderr has room.
     ///
     /// # Errors
     ///
@@ -94,11 +94,11 @@ impl Input {
 /// The result of [`Input::wait_and_read`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Arrival {
-    /// Bytes have arrived, and are in [`Input::lines`].
+    /// New bytes are available in [`Input::lines`].
     Bytes,
     /// Nothing arrived before the timeout.
     Nothing,
-    /// The input has ended.
+    /// End of input.
     End,
 }
 

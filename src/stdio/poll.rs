@@ -28,8 +28,7 @@ pub const POLLIN: c_short = 1;
 /// There is room for output.
 pub const POLLOUT: c_short = 4;
 
-/// Waits until one of `fds` is ready for its events, for at most `timeout`. `None` means no
-/// limit.
+/// Waits up to `timeout` (forever if `None`) until one of `fds` is ready.
 ///
 /// Returns which ones are ready. After a timeout or a signal, all are false.
 pub fn wait_until_ready<const N: usize>(
@@ -38,7 +37,7 @@ pub fn wait_until_ready<const N: usize>(
 ) -> io::Result<[bool; N]> {
     let timeout = match timeout {
         None => -1,
-        // Rounded up, because a node that wakes up too early has to wait again.
+        // Round up: a node that wakes too early would just have to wait again.
         Some(time) => c_int::try_from(time.as_micros().div_ceil(1000)).unwrap_or(c_int::MAX),
     };
     let mut entries = fds.map(|(fd, events)| PollFd {

@@ -40,8 +40,7 @@ fn columns(stream: &impl AsRawFd) -> usize {
     }
 }
 
-/// The width of stdout in columns: the terminal's, or 80 if it is not a terminal or a unit test
-/// runs.
+/// The width of stdout in columns, or 80 if it is not a terminal. Always 80 in unit tests.
 pub fn width() -> usize {
     if cfg!(test) {
         return DEFAULT_WIDTH;
@@ -49,7 +48,7 @@ pub fn width() -> usize {
     columns(&io::stdout())
 }
 
-/// The width of stderr in columns: the terminal's, or 80 if it is not a terminal.
+/// The width of stderr in columns, or 80 if it is not a terminal.
 pub fn stderr_width() -> usize {
     columns(&io::stderr())
 }
@@ -61,12 +60,12 @@ pub fn is_interactive(stream: &impl IsTerminal) -> bool {
         && std::env::var_os("TERM").is_none_or(|name| name != "dumb")
 }
 
-/// Whether stdout gets colours: on a terminal, unless `NO_COLOR` is set and not empty.
+/// Whether to colour stdout: true on a terminal, unless `NO_COLOR` is set and non-empty.
 pub fn is_colored() -> bool {
     is_interactive(&io::stdout()) && std::env::var_os("NO_COLOR").is_none_or(|text| text.is_empty())
 }
 
-/// How a piece of output stands out.
+/// A highlighting style for terminal output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Style {
     Pass,
@@ -81,7 +80,7 @@ pub enum Style {
     Dropped,
 }
 
-/// The escape sequence of each [`Style`], in the order of its variants.
+/// The escape sequence for each [`Style`], in variant order.
 const STYLES: [&str; 7] = [
     "\x1b[1;32m",
     "\x1b[1;31m",
@@ -93,7 +92,7 @@ const STYLES: [&str; 7] = [
 ];
 const RESET: &str = "\x1b[0m";
 
-/// Returns `text` in the given style if stdout gets colours, and unchanged otherwise.
+/// Applies `style` to `text` if stdout is coloured.
 pub fn paint(style: Style, text: &str) -> String {
     if !is_colored() {
         return text.to_owned();
@@ -101,7 +100,7 @@ pub fn paint(style: Style, text: &str) -> String {
     format!("{}{text}{RESET}", STYLES[style as usize])
 }
 
-/// Returns `text` without escape sequences and control characters, other than newlines and tabs.
+/// Strips escape sequences and control characters from `text`, except newlines and tabs.
 ///
 /// Text from a node or a story must pass through this before it is shown in a terminal, in HTML or
 /// in SVG. Controls that separate words, such as a bare carriage return, become spaces. Valid JSON
@@ -138,7 +137,7 @@ fn is_json_control_sequence(chars: impl Iterator<Item = char>) -> bool {
         .eq("u001b[".chars())
 }
 
-/// Skips what follows ESC, as ECMA-48 defines it. An unfinished sequence ends with its line.
+/// Skips the rest of an ECMA-48 escape sequence. An unterminated one ends at the newline.
 fn skip_escape(chars: &mut Peekable<Chars<'_>>) {
     while chars.next_if(|c| matches!(c, ' '..='/')).is_some() {}
     match chars.next_if(|c| matches!(c, '0'..='~')) {
@@ -158,8 +157,8 @@ fn skip_control_sequence(chars: &mut Peekable<Chars<'_>>) {
     chars.next_if(|c| matches!(c, '@'..='~') && *c != '\\');
 }
 
-/// Prints to stdout, without any control codes but those of [`paint`]. Errors are ignored, because
-/// a closed stdout must not end the testbed before it has stopped its nodes.
+/// Prints to stdout, stripping all control codes except the ones from [`paint`]. Errors are
+/// ignored: a closed stdout must not make the testbed exit before it has stopped its nodes.
 pub fn print(text: &str) {
     let _ = io::stdout().write_all(keep_only_styles(text, is_colored()).as_bytes());
 }
@@ -226,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn control_codes_are_stripped_and_the_text_stays() {
+    fn strips_control_codes_but_keeps_the_text() {
         for (text, plain) in [
             ("\x1b[2mvalue\x1b[0m\x1b[38;5;9m=\x1b[m11", "value=11"),
             ("\x1b[2J\x1b[?1049h\x1bc\x1b(0a\u{9b}2Kb", "ab"),

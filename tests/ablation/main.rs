@@ -18,13 +18,13 @@ use patched::{Copy, MECHANISMS, Patch};
 use runs::{Group, WITH_FAULTS, WITHOUT_FAULTS};
 use table::{Cell, Row, format_table};
 
-/// Each command runs with seeds 1 to this. A cell averages their message counts and medians, and
-/// takes the largest maximum.
+/// The number of seeds per command, starting at 1. A cell averages the message counts and medians,
+/// and takes the largest maximum.
 const SEEDS: u64 = 3;
 
 const TORTURE_RUNS: u32 = 150;
 
-/// Measures one row with the copy as it stands. The row is empty if the copy does not build.
+/// Measures one row using the copy's current source. The row is empty if the build fails.
 fn measure_row(copy: &Copy) -> Vec<Cell> {
     let testbed = match copy.testbed() {
         Ok(testbed) => testbed,

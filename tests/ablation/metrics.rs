@@ -15,8 +15,8 @@ pub enum Metric {
     Recovery,
     /// The maximum of those times.
     MaxRecovery,
-    /// The longest that a value takes to reach its whole component during a fault, or infinity if
-    /// one never does.
+    /// The longest any value takes to reach its whole component during a fault, or infinity if one
+    /// never does.
     Spread,
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use crate::runs::Group;
 
-/// The relative difference up to which a result counts as equal to the baseline.
+/// Results within this relative distance of the baseline count as equal to it.
 const TOLERANCE: f64 = 0.02;
 
 #[derive(Clone, Copy)]

@@ -1,5 +1,5 @@
-//! Valid and invalid JSON, in the section order of RFC 8259. Each verdict comes from the RFC or
-//! from the table in the `hubcast::json` docs.
+//! Valid and invalid JSON, ordered by section of RFC 8259. Each verdict comes from the RFC or from
+//! the table in the `hubcast::json` docs.
 
 use hubcast::json::Json;
 

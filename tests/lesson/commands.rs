@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use crate::pages::{code_blocks, find_files, lesson, read};
 
-/// How a command starts in prose. In an `sh` block, every line is a command.
+/// Prefixes that identify a command in prose. In an `sh` block, every line is a command.
 const PROGRAMS: [&str; 5] = ["./run.sh ", "hubcast ", "testbed ", "cargo ", "git "];
 
 fn has_comment(command: &str) -> bool {

@@ -9,7 +9,8 @@ pub enum Tolerance {
     Nothing,
     /// Times, because the nodes share a real machine.
     Times,
-    /// All times, and other figures by up to 25%, because many clients share a real machine.
+    /// Any time may differ, and other figures by up to 25%, because many clients share a real
+    /// machine.
     Figures,
 }
 
@@ -52,7 +53,7 @@ fn note_indent(line: &str) -> Option<usize> {
 /// skipped.
 pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Vec<Sentence> {
     let mut sentences: Vec<Sentence> = Vec::new();
-    // The indentation with which the next line would continue the current sentence.
+    // The indentation the next line needs in order to continue the current sentence.
     let mut open_indent = None;
     for (index, line) in (first_index..).zip(lines) {
         let is_gap = line.trim() == "...";
@@ -76,7 +77,7 @@ pub fn split<'a>(first_index: usize, lines: impl Iterator<Item = &'a str>) -> Ve
     sentences
 }
 
-/// A sentence that a page shows.
+/// A sentence shown on a page.
 pub struct Match {
     shown: Sentence,
     /// The printed sentence that matches, or failing that the most similar one.
@@ -198,7 +199,7 @@ fn is_same(shown: &str, printed: &str, tolerance: Tolerance) -> bool {
 }
 
 #[test]
-fn two_runs_on_a_real_clock_may_differ_in_times_only() {
+fn real_time_runs_may_differ_only_in_their_times() {
     let shown = "  0.479 s  |    !    |     n1 has it after 392 ms: 11, n0";
     for (printed, expected) in [
         (
@@ -251,7 +252,7 @@ fn a_wrapped_note_is_one_sentence() {
 }
 
 #[test]
-fn a_gap_in_an_excerpt_hides_no_difference() {
+fn an_ellipsis_in_an_excerpt_does_not_hide_a_mismatch() {
     let printed = split(0, ["value 1: lost", "", "second", "third"].into_iter());
     let check = |shown: [&str; 3]| {
         let matches = compare(&split(0, shown.into_iter()), &printed, Tolerance::Nothing);

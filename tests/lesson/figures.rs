@@ -1,4 +1,4 @@
-//! Checks the figures in a page's prose against the marks that say where they come from.
+//! Checks each figure in a page's prose against the mark that gives its source.
 
 /// A figure with its mark.
 pub struct Figure<'a> {
@@ -32,7 +32,7 @@ pub fn find_figures(text: &str) -> Vec<Figure<'_>> {
     figures
 }
 
-/// A figure that does not agree with the printed outputs.
+/// A figure that doesn't match the printed output.
 pub struct Mismatch {
     pub reason: String,
     /// The correct number, if the mark is a formula.

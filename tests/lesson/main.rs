@@ -1,4 +1,4 @@
-//! Checks that the lesson and the reference tell the truth.
+//! Checks that the lesson and the reference are accurate.
 //!
 //! | command | what it checks |
 //! |---|---|

@@ -59,7 +59,7 @@ pub fn find_examples(text: &str) -> Vec<Example> {
         }
         let commands = numbered_lines(block).filter(|(_, line)| line.starts_with("./run.sh"));
         examples.extend(commands.map(|(line, command)| Example::new(line, command)));
-        // A block with a mark is checked like those of the lesson.
+        // Marked blocks are checked the same way as in the lesson.
         if let Some(next) = blocks.get(index + 1).filter(|next| next.language == "text")
             && !next.line_above.starts_with("<!-- ")
             && let Some(example) = examples.last_mut()

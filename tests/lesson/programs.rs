@@ -73,7 +73,7 @@ fn blocks() -> Vec<Block> {
 }
 
 #[test]
-fn each_listing_is_the_file_that_the_tests_run() {
+fn each_listing_matches_the_tested_file() {
     let mut files: BTreeSet<String> = find_files(PROGRAMS).into_iter().collect();
     files.extend(find_files(STORIES));
     let mut differences = Vec::new();
@@ -122,7 +122,7 @@ fn passed_challenges(blocks: &[Block], page: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn the_contents_claim_only_challenges_that_the_chapter_passes() {
+fn the_contents_list_only_challenges_each_chapter_passes() {
     let (contents, blocks) = (read("src/lesson/README.md"), blocks());
     let mut rows = contents
         .lines()
@@ -159,7 +159,7 @@ fn the_contents_claim_only_challenges_that_the_chapter_passes() {
     assert!(count >= 10, "only {count} challenges in the contents");
 }
 
-/// Returns the path of a program that is ready to run, building it if it is in Go.
+/// Returns the path to a runnable program, building it first if it is written in Go.
 fn prepare(program: &str) -> PathBuf {
     let path = root().join(PROGRAMS).join(program);
     let Some(name) = program.strip_suffix(".go") else {
@@ -227,7 +227,8 @@ impl Run<'_> {
         compare(&self.block.output(), &printed, self.tolerance)
     }
 
-    /// Runs the command in a fresh directory. Fails with its output if the page disagrees.
+    /// Runs the command in a fresh directory. Returns its output as an error if it doesn't match
+    /// the page.
     fn check(&self, dir: &Path) -> Result<(), String> {
         let _ = std::fs::remove_dir_all(dir);
         std::fs::create_dir_all(dir).expect("a folder");
@@ -326,7 +327,7 @@ fn check_all(name: &str, runs: &[Run<'_>], players: usize) {
     );
 }
 
-/// Plays the stories of all programs with this extension, whose language needs `tool`.
+/// Plays the stories for every program with this extension. `tool` is needed to run them.
 fn play_stories(extension: &str, tool: &str, min_runs: usize) {
     if !require(
         tool,
@@ -369,19 +370,19 @@ fn play_stories(extension: &str, tool: &str, min_runs: usize) {
 
 #[test]
 #[ignore = "plays dozens of stories in real time: ./run.sh lesson"]
-fn python_programs_play_their_stories_as_shown() {
+fn python_story_output_matches_the_lesson() {
     play_stories("py", "python3", 30);
 }
 
 #[test]
 #[ignore = "plays stories in real time: ./run.sh lesson"]
-fn javascript_programs_play_their_stories_as_shown() {
+fn javascript_story_output_matches_the_lesson() {
     play_stories("js", "node", 2);
 }
 
 #[test]
 #[ignore = "compiles Go: ./run.sh lesson"]
-fn go_programs_play_their_stories_as_shown() {
+fn go_story_output_matches_the_lesson() {
     play_stories("go", "go", 2);
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use crate::patched::{Copy, Patch};
 
-/// The number of torture test runs within which a mutant must fail.
+/// A mutant must fail within this many torture runs.
 const TORTURE_RUNS: u32 = 2000;
 
 /// How long to wait for the next test to finish.
@@ -22,7 +22,7 @@ const SLOW_MODULES: [&str; 3] = ["::model::", "::random::", "limits::"];
 /// Tests that are expected to catch a mutant.
 #[derive(Clone, Copy)]
 pub enum Catcher {
-    /// Cargo's options that select a test binary, and filters for that binary.
+    /// Cargo options that select a test binary, and the filters to pass to it.
     Tests(&'static [&'static str], &'static [&'static str]),
     Torture,
 }
@@ -30,16 +30,16 @@ pub enum Catcher {
 /// The failure that exposed a mutant.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub enum Catch {
-    /// A test in this binary failed. It has no name if it took the whole process down.
+    /// A test in this binary failed. The name is missing if it took down the whole process.
     Test(&'static [&'static str], Option<String>),
-    /// This run of the torture test failed for this reason.
+    /// The number of the torture run that failed, and why.
     Torture(u32, String),
 }
 
-/// The first failure, if any. An error means that the tests reached no verdict.
+/// The first failure, if any. An error means the tests were inconclusive.
 pub type Outcome = Result<Option<Catch>, String>;
 
-/// Runs the catchers on a patched copy: the everyday tests first, then the long ones.
+/// Runs the catchers on a patched copy: regular tests first, then the long ones.
 pub fn hunt(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
     for long in [false, true] {
         for catcher in catchers {
@@ -57,7 +57,7 @@ pub fn hunt(copy: &Copy, mutant: &Patch, catchers: &[Catcher]) -> Outcome {
 }
 
 impl Catch {
-    /// Runs the test again. Without the mutant it must pass, or its failure proved nothing.
+    /// Reruns the test. It must pass without the mutant, or its failure proved nothing.
     pub fn repeat(&self, copy: &Copy) -> Outcome {
         match self {
             Catch::Test(target, Some(name)) => {
@@ -89,7 +89,7 @@ fn build(copy: &Copy, target: &[&str]) -> Result<PathBuf, String> {
     copy.build(&[&["test", "--no-run"], target].concat())
 }
 
-/// Runs the everyday or the long tests of a binary, starting with those nearest to the patch.
+/// Runs a binary's regular or long tests, starting with the ones closest to the patch.
 fn run_tests(
     copy: &Copy,
     mutant: &Patch,

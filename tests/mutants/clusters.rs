@@ -1,4 +1,4 @@
-//! Bugs that let two clusters mix, or cost a node a journal that it should keep.
+//! Bugs that let two clusters mix, or make a node discard a journal it should keep.
 
 use crate::patched::Patch;
 

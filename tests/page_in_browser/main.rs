@@ -34,7 +34,7 @@ use strange::*;
 use talk::check_talk_mode;
 use test_size::full_or_reduced;
 
-/// Allows one browser at a time, and records whether the screenshot directory has been cleared.
+/// Allows one browser at a time, and tracks whether the screenshot directory has been cleared.
 static BROWSER: Mutex<bool> = Mutex::new(false);
 
 /// Starts the browser, once the previous test has ended.
@@ -62,7 +62,7 @@ fn a_person_can_play_in_a_browser() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn play_suits_a_node_with_a_one_second_timeout() {
+fn play_works_with_a_node_that_times_out_after_one_second() {
     let (_lock, mut page) = start_browser();
     play_by_mouse::check_retrying_node(&mut page);
     page.finish();
@@ -78,7 +78,7 @@ fn play_is_legible_in_a_small_window() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn whatever_a_node_sends_stays_text_on_every_page() {
+fn node_output_is_rendered_as_plain_text_everywhere() {
     let (_lock, mut page) = start_browser();
     malformed::check_pages(&mut page);
     page.finish();
@@ -102,7 +102,7 @@ fn play_works_through_a_tunnel_and_a_proxy() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn the_report_page_works_in_a_browser() {
+fn the_report_works_in_a_browser() {
     let (_lock, mut page) = start_browser();
     page.eval("console.error('a test')");
     page.record(
@@ -158,7 +158,7 @@ fn the_report_shows_a_partition() {
 
 #[test]
 #[ignore = "needs a browser: ./run.sh test-page"]
-fn the_report_shows_timetables_kafka_and_crashes() {
+fn the_report_shows_flush_schedules_kafka_and_crashes() {
     let (_lock, mut page) = start_browser();
     page.open(
         "timetable",

@@ -1,4 +1,5 @@
-//! Whatever a node sends stays text and breaks no page: the playground, the report and the list of runs.
+//! Node output must render as plain text without breaking the playground, the report or the run
+//! list.
 
 use std::fs;
 use std::process::Command;
@@ -6,7 +7,7 @@ use std::process::Command;
 use crate::page::{DIR, Page, WIDE};
 use crate::play::{open_session, write_node};
 
-/// The list of runs shows nothing that a node sent, but it does show the program's name.
+/// The run list shows no node output, but it does show the program's name.
 const NAME: &str = "<img>.py";
 
 /// Visits every event of a story, and opens every message and every "why?".

@@ -182,7 +182,7 @@ pub fn check_message_fates(page: &mut Page) {
         (2, "absent", "cut", "and ten messages wait for it already"),
         (3, "there", "cut", "the network loses it"),
     ] {
-        // A message's stroke ends in the colour of its fate, which is only visible if no other
+        // The tip of a message's stroke is coloured by its fate, and is only visible if no other
         // stroke ends there.
         page.check(
             &format!("a message has the colour of its fate and the explanation: {words}"),

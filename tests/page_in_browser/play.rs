@@ -24,7 +24,7 @@ impl Session {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        // The server stops its nodes. SIGINT would not do, because background jobs ignore it.
+        // Lets the server stop its nodes. SIGINT won't work, because background jobs ignore it.
         let id = self.0.id().to_string();
         let _ = Command::new("kill").args(["-TERM", &id]).status();
         let _ = self.0.wait();
@@ -76,8 +76,8 @@ fn check_saved_story(page: &mut Page, name: &str, args: &str, verdict: &str) {
     );
 }
 
-/// Clicks a message in flight from one node to another. The page finds and clicks it in one step,
-/// because on a busy machine it would have moved on before a click from outside arrived.
+/// Clicks a message in flight between two nodes. The page finds and clicks it in one step, because
+/// on a busy machine it would move before an external click arrived.
 fn drop_message(page: &mut Page, from: usize, to: usize) {
     page.eval(&format!(
         "const find = () => run.messages.find(each => each.from === {from} && each.to === {to} && each.end > t
@@ -196,7 +196,7 @@ pub fn check_play(page: &mut Page) {
 
     page.press("2");
     drop_message(page, 0, 4);
-    // No later check has to catch a message in flight.
+    // None of the remaining checks need to catch a message in flight.
     page.eval("choose('speed', '1')");
     page.check(
         "play: a click loses a message, and hubcast sends the value again",

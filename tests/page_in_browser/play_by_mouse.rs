@@ -1,4 +1,5 @@
-//! What makes `play` usable with a mouse: its speed, its links, and a layout that hides nothing.
+//! Checks that `play` is usable with a mouse: its speed, its links, and a layout that hides
+//! nothing.
 
 use crate::page::Page;
 use crate::play::{open_example, open_session, write_node};
@@ -6,7 +7,7 @@ use crate::play::{open_example, open_session, write_node};
 /// A laptop's window.
 const SMALL: &str = r#"{"width":1280,"height":800,"deviceScaleFactor":1,"mobile":false}"#;
 
-/// Lists the buttons and status lines that lie on a link, or outside the graph.
+/// Lists the buttons and status lines that overlap a link or fall outside the graph.
 const OVERLAPS: &str = "
 const points = nonEmpty(all('.link .line')).flatMap(line => Array.from({length: 100}, (_, step) =>
   line.getPointAtLength(line.getTotalLength() * step / 100).matrixTransform(line.getScreenCTM())));
@@ -17,7 +18,7 @@ nonEmpty(all('.tool, .status text')).filter(each => {
     || points.some(({x, y}) => x > left && x < right && y > top && y < bottom));
 }).map(each => each.id || each.textContent)";
 
-/// A session with default settings, and a node that retries like one that uses Go's `SyncRPC`.
+/// A session with default settings and a node that retries in the style of Go's `SyncRPC`.
 pub fn check_retrying_node(page: &mut Page) {
     page.call("Emulation.setDeviceMetricsOverride", SMALL);
     let session = open_session(page, &format!("--bin {}", write_node("retries.py", NODE)));

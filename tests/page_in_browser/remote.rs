@@ -1,5 +1,5 @@
-//! `serve` and `play` as they are reached from another machine: through a forwarded port, and under a
-//! proxy's path prefix. The test runs both relays itself, on loopback.
+//! Tests remote access to `serve` and `play`: through a forwarded port, and under a proxy's path
+//! prefix. The test runs both relays itself, on loopback.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -16,7 +16,7 @@ const PREFIX: &str = "/proxy/lab";
 pub enum Relay {
     /// Copies bytes unchanged, like `ssh -L`.
     Tunnel,
-    /// Strips [`PREFIX`] and rewrites `Host`, like nginx. It has nothing outside the prefix.
+    /// Strips [`PREFIX`] and rewrites `Host`, like nginx. Serves nothing outside the prefix.
     Proxy,
 }
 

@@ -6,8 +6,8 @@ use crate::test_size::full_or_reduced;
 /// Projector resolutions, in pixels.
 const SCREENS: [(u32, u32); 2] = [(1280, 800), (1920, 1080)];
 
-/// Checks presentation mode on each screen, at the moment `from` and after each of many steps.
-/// `step` is an expression for the button that advances.
+/// Checks presentation mode on each screen, at time `from` and after each of many steps. `step` is
+/// an expression for the button that advances it.
 pub fn check_talk_mode(page: &mut Page, name: &str, lanes: usize, from: &str, step: &str) {
     let steps = full_or_reduced(140, 30);
     page.click("present");

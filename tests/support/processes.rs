@@ -45,8 +45,8 @@ pub fn require(tool: &str, what: &str) -> bool {
 
 /// Writes an executable file.
 ///
-/// Another process does the writing. If this one did, a process that another test starts at this
-/// moment would inherit the open file, and no system executes a file that is open for writing.
+/// The write happens in a child process. Otherwise a process spawned by another test at the same
+/// moment would inherit the open file, and a file that is open for writing can't be executed.
 pub fn write_program(path: &Path, text: &str) {
     let mut shell = Command::new("sh")
         .args(["-c", r#"cat >"$0" && chmod 755 "$0""#])
@@ -60,7 +60,6 @@ pub fn write_program(path: &Path, text: &str) {
     assert!(shell.wait().expect("a status").success());
 }
 
-/// Writes an executable shell script.
 pub fn write_script(path: &Path, text: &str) {
     write_program(path, &format!("#!/bin/sh\n{text}\n"));
 }
@@ -190,8 +189,8 @@ impl RunningNode {
     }
 }
 
-/// Waits until a process that has been killed is gone. That takes a moment, and longer if its parent
-/// exited first and `init` has to reap it.
+/// Waits for a killed process to disappear. That takes a moment, or longer if its parent exited
+/// first and `init` has to reap it.
 pub fn wait_for_exit(pid: &str) {
     let deadline = Instant::now() + Duration::from_secs(20);
     let probe = || Command::new("kill").args(["-0", pid]).output();

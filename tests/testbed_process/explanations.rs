@@ -20,7 +20,7 @@ fn fail_with_file(dir: &Path, contents: &str, args: &str) -> String {
 const ECHO: &str = "workload echo --node-count 1 --time-limit 1 --bin my.sh";
 
 #[test]
-fn a_node_that_does_not_flush_is_told_to() {
+fn suggests_flushing_when_a_node_buffers_its_output() {
     let text = fail_with_script(&empty_dir("flush"), "cat >rest; echo '{}'", ECHO);
     let cause = "it wrote nothing to stdout until its stdin was closed: read line by line, and \
                  flush each line";
@@ -28,7 +28,7 @@ fn a_node_that_does_not_flush_is_told_to() {
 }
 
 #[test]
-fn a_nodes_relative_paths_start_in_the_run_directory() {
+fn nodes_resolve_relative_paths_against_the_run_directory() {
     let dir = empty_dir("log");
     fail_with_script(&dir, "echo hello >my.log; echo oops", ECHO);
     let log = dir.join("target/runs/workload-echo/my.log");

@@ -26,7 +26,7 @@ fn expect(name: &str, node: &str, args: &str, status: i32, part: &str) {
 
 /// Only a process has an exit status and a stderr.
 #[test]
-fn an_exit_ends_the_run_with_its_status_and_last_log_lines() {
+fn a_node_exit_ends_the_run_and_shows_its_status_and_log_tail() {
     let node = "read line; echo 'something broke' >&2; exit 7";
     let text = "n0 died; exit status: 7; its last lines on stderr:\n  something broke";
     expect("exits", node, ECHO, 1, text);
@@ -37,7 +37,7 @@ fn an_exit_ends_the_run_with_its_status_and_last_log_lines() {
 
 /// Only a process has a stderr.
 #[test]
-fn a_crash_report_has_the_error_last_message_and_log_path() {
+fn a_crash_report_shows_the_error_last_message_and_log_path() {
     let crash = "echo 'TypeError: b is undefined' >&2
         for frame in 1 2 3 4 5 6 7 8 9 10 11 12; do echo \"    at line $frame\" >&2; done
         exit 1";
@@ -53,7 +53,7 @@ fn a_crash_report_has_the_error_last_message_and_log_path() {
 
 /// Only a process has an exit status, and sees the end of its input.
 #[test]
-fn the_exit_status_of_a_node_after_the_run_does_not_matter() {
+fn node_exit_status_is_ignored_once_the_run_is_over() {
     let node = echo_node() + "\nexit 1";
     expect(
         "exits-at-the-end",
@@ -91,21 +91,21 @@ fn an_endless_line_ends_the_run() {
     expect("endless", node, ECHO, 1, text);
 }
 
-/// Only a process has a stderr pipe, which blocks it if nothing reads.
+/// Only a process has a stderr pipe, which blocks when nobody reads it.
 #[test]
 fn a_node_may_write_more_to_stderr_than_its_log_holds() {
     let node = "head -c 33000000 /dev/zero >&2\n".to_owned() + &echo_node();
     expect("floods-stderr", &node, ECHO, 0, "PASS: every echo matched");
 }
 
-/// Only a process writes half a line.
+/// Only a process can write half a line.
 #[test]
 fn an_unfinished_line_is_shown_if_the_node_then_waits_or_exits() {
     let unfinished =
         "it wrote 11 bytes with no trailing newline: {\"src\":\"n0\"; it wrote nothing to stderr";
     let silent = "did not reply to init within 10 s; the process is still running; it wrote \
                   nothing to stdout, even after its stdin was closed";
-    // Only Linux tells whether a process has read its input.
+    // Only Linux can tell whether a process has read its input.
     let slow = if cfg!(target_os = "linux") {
         "the process is still running but has not read its stdin: it is slow to start"
     } else {

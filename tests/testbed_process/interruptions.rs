@@ -26,8 +26,8 @@ fn send(signal: &str, child: &Child) {
     assert!(status.unwrap().success());
 }
 
-/// Plays a story, and suspends the testbed for longer than the rest of it takes. Returns the exit
-/// status and stdout.
+/// Plays a story, and suspends the testbed for longer than the story has left to run. Returns the
+/// exit status and stdout.
 fn trace_with_suspension(name: &str, node: &str) -> (Option<i32>, String) {
     let dir = empty_dir(name);
     let story = "nodes 3\nlatency 700\nexpect all\n0 broadcast n1 11\n4000 end\n";
@@ -46,13 +46,13 @@ fn trace_with_suspension(name: &str, node: &str) -> (Option<i32>, String) {
 }
 
 #[test]
-fn a_story_continues_where_it_was_suspended() {
+fn a_suspended_story_resumes_where_it_left_off() {
     let (status, stdout) = trace_with_suspension("suspended", env!("CARGO_BIN_EXE_hubcast"));
     assert!(status == Some(0) && stdout.contains("\nPASS: "), "{stdout}");
 }
 
 #[test]
-fn a_value_that_is_missing_after_a_suspension_is_inconclusive() {
+fn a_missing_value_after_a_suspension_is_inconclusive() {
     let node = shell_node(
         r#"*'"topology"'*) body='"type":"topology_ok"' ;;
         *'"broadcast"'*) body='"type":"broadcast_ok"' ;;
@@ -71,7 +71,7 @@ fn no_node_outlives_a_fatal_signal() {
     for signal in ["-QUIT", "-ALRM", "-USR1", "-XCPU", "-ABRT"] {
         let dir = empty_dir(&format!("fatal{signal}"));
         let pids = dir.join("pids");
-        // The node ignores the end of its input, so only the testbed can stop it.
+        // The node ignores EOF, so only the testbed can stop it.
         let script = format!("echo $$ >>{}; exec sleep 600", pids.display());
         let node = write_script("fatal", &script);
         let args = format!("torture -w broadcast --bin {node}");
@@ -86,7 +86,7 @@ fn no_node_outlives_a_fatal_signal() {
 }
 
 #[test]
-fn play_leaves_no_temporary_files_when_it_is_interrupted() {
+fn interrupting_play_leaves_no_temporary_files() {
     let dir = empty_dir("play-interrupted");
     let mut command = testbed(&dir, "play");
     let mut child = start(command.env("TMPDIR", &dir).env("BROWSER", "true"));
@@ -125,7 +125,7 @@ fn limited(dir: &Path, limit: &str, args: &str) -> Command {
 
 #[test]
 #[cfg(target_os = "linux")] // Other systems do not enforce the limit.
-fn a_memory_limit_is_named_if_it_is_too_low() {
+fn reports_a_memory_limit_that_is_too_low() {
     let dir = empty_dir("memory-limit");
     let args = "test -w echo --node-count 25 --time-limit 1";
     run_command(0, limited(&dir, "-v 1000000", args));

@@ -24,7 +24,7 @@ fn testbed_with_maelstrom(name: &str, args: &str, script: &str) -> Command {
 }
 
 #[test]
-fn maelstroms_verdict_is_shown_in_the_same_table() {
+fn the_maelstrom_verdict_appears_in_the_usual_table() {
     let command = testbed_with_maelstrom("maelstrom", "efficient --maelstrom", MAELSTROM);
     let (stdout, _) = run_command(0, command);
     assert!(
@@ -40,7 +40,7 @@ fn maelstroms_verdict_is_shown_in_the_same_table() {
 }
 
 #[test]
-fn challenges_on_maelstrom_get_their_options_and_show_its_metrics() {
+fn challenges_pass_options_to_maelstrom_and_show_its_metrics() {
     let name = "maelstrom-challenges";
     let mut command = testbed_with_maelstrom(name, "challenges --maelstrom", MAELSTROM);
     let stdout = text(&command.output().unwrap().stdout);
@@ -57,7 +57,7 @@ fn challenges_on_maelstrom_get_their_options_and_show_its_metrics() {
 }
 
 #[test]
-fn a_maelstrom_that_crashes_or_is_missing_is_reported() {
+fn reports_a_crashed_or_missing_maelstrom() {
     let script = "echo 'No such workload'; exit 255";
     let command = testbed_with_maelstrom("no-results", "efficient", script);
     let (_, stderr) = run_command(1, command);
@@ -80,7 +80,7 @@ fn a_maelstrom_that_crashes_or_is_missing_is_reported() {
 }
 
 #[test]
-fn a_maelstrom_that_rejects_kill_and_pause_is_explained() {
+fn explains_when_maelstrom_rejects_kill_and_pause() {
     let said = r#"Failed to validate "--nemesis partition,kill,pause": Must be one of partition"#;
     let script = format!("echo '{said}'; exit 254");
     let command = testbed_with_maelstrom("old-maelstrom", "crash --maelstrom", &script);
@@ -92,7 +92,7 @@ fn a_maelstrom_that_rejects_kill_and_pause_is_explained() {
 }
 
 #[test]
-fn options_that_maelstrom_lacks_are_rejected_before_anything_starts() {
+fn options_unsupported_by_maelstrom_are_rejected_up_front() {
     let name = "maelstrom-options";
     for (command, option) in [
         ("efficient", "--latency-dist jvm"),
@@ -138,7 +138,7 @@ mkdir -p "$data"; : > "$data/n0.journal""#;
 }
 
 #[test]
-fn a_node_that_maelstrom_stopped_reading_is_reported() {
+fn reports_when_maelstrom_stops_reading_from_a_node() {
     let log = r#"echo 'WARN [2026-12-26 09:51:12,778] n3 stdout - maelstrom.process Error!'
 echo 'Assert failed: Invalid dest for message {:id 9, :src "n3", :dest "c7"}'
 printf '\377\n'"#;
@@ -169,7 +169,7 @@ fn nodes_without_a_client_are_initialised_but_get_no_operations() {
 }
 
 #[test]
-fn node_names_reach_the_nodes_and_their_logs() {
+fn custom_node_names_are_used_for_nodes_and_their_logs() {
     for time in ["--virtual", "--quiet 1"] {
         let args = format!("test -wbroadcast --nodes a,c,db-1 --time-limit 1 --rate 20 {time}");
         run(0, "names", &args);
@@ -198,7 +198,7 @@ fn the_maelstrom_variable_may_point_to_hubcast_itself() {
 }
 
 #[test]
-fn a_symlink_named_maelstrom_writes_maelstroms_files() {
+fn writes_maelstrom_files_when_symlinked_as_maelstrom() {
     let dir = empty_dir("link");
     let link = dir.join("maelstrom");
     std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_hubcast"), &link).expect("a link");
@@ -226,7 +226,7 @@ fn a_symlink_named_maelstrom_writes_maelstroms_files() {
 }
 
 #[test]
-fn a_dead_node_leaves_no_results_but_a_logged_reason() {
+fn a_node_crash_logs_the_reason_and_writes_no_results() {
     let node = write_script("dying", "read line; echo oops >&2; exit 3");
     let args = format!("test -w echo --node-count 1 --time-limit 1 --bin {node}");
     run(1, "died", &args);

@@ -1,4 +1,4 @@
-//! Journals that an earlier run has left in the user's `--data-dir`.
+//! Journals left in the user's `--data-dir` by an earlier run.
 
 use std::fs;
 
@@ -7,7 +7,7 @@ use crate::processes::{empty_dir, testbed, text};
 const WARNING: &str = "d holds journals from an earlier run";
 
 #[test]
-fn old_journals_cause_a_warning_before_a_run_and_after_it_fails() {
+fn warns_about_old_journals_before_a_run_and_after_a_failure() {
     let dir = empty_dir("old-journals");
     let args = "test -w g-counter --node-count 1 --time-limit 1 --rate 30 --quiet 1 --test-count 2 \
                 -- --data-dir=d";
@@ -24,7 +24,7 @@ fn old_journals_cause_a_warning_before_a_run_and_after_it_fails() {
 }
 
 #[test]
-fn journal_from_before_a_wipe_is_kept_under_another_name() {
+fn a_wipe_keeps_the_old_journal_under_another_name() {
     let dir = empty_dir("stale-journal");
     let run = |directory: &str| {
         let args = format!(

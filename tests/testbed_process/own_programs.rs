@@ -7,7 +7,7 @@ use crate::processes::{empty_dir, testbed, text, write_program};
 const STORY: &str = "nodes 3\n0 broadcast n1 11\nexpect all\n";
 
 #[test]
-fn a_users_file_named_like_a_built_in_node_is_the_one_that_runs() {
+fn a_users_file_takes_precedence_over_a_built_in_node() {
     for bin in [
         "./flood",
         "flood",
@@ -36,7 +36,7 @@ fn a_users_file_named_like_a_built_in_node_is_the_one_that_runs() {
 }
 
 #[test]
-fn a_missing_file_is_built_in_only_under_a_documented_name() {
+fn only_documented_names_fall_back_to_a_built_in_node() {
     let dir = empty_dir("missing-program");
     fs::write(dir.join("a.story"), STORY).expect("a story");
     let passes = |bin: &str| {
@@ -53,7 +53,7 @@ fn a_missing_file_is_built_in_only_under_a_documented_name() {
 }
 
 #[test]
-fn a_hubcast_binary_is_told_its_workload() {
+fn passes_the_workload_to_a_hubcast_binary() {
     let dir = empty_dir("hubcast-as-bin");
     for node_args in ["", "-- --workload unique-ids"] {
         let bin = env!("CARGO_BIN_EXE_hubcast");

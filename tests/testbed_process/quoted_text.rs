@@ -34,7 +34,7 @@ fn say_is_printed_in_full_and_without_control_codes() {
 }
 
 #[test]
-fn a_crash_and_a_malformed_line_are_quoted_without_control_codes() {
+fn crashes_and_malformed_lines_are_quoted_without_control_codes() {
     for (name, redirection) in [("red-crash", ">&2; exit 1"), ("red-line", "; cat")] {
         let script = format!(r"printf '\033[31mno\033[0m luck\007\n' {redirection}");
         let node = write_script(name, &script);

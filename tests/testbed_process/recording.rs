@@ -32,7 +32,7 @@ fn stop_reading(name: &str, bug: &str) -> (String, String) {
 }
 
 #[test]
-fn the_line_after_which_a_node_is_ignored_is_recorded() {
+fn records_the_line_that_got_a_node_ignored() {
     let (event, trace) = stop_reading("unread-malformed", "echo oops");
     assert!(
         event.contains(r#""node":0,"why":"malformed","line":"oops""#),
@@ -47,7 +47,7 @@ fn the_line_after_which_a_node_is_ignored_is_recorded() {
 }
 
 #[test]
-fn the_late_reply_after_which_a_node_is_ignored_is_recorded() {
+fn records_the_late_reply_that_got_a_node_ignored() {
     let (event, trace) = stop_reading("unread-late", "sleep 5.5");
     assert!(event.contains(r#""node":0,"why":"late-reply""#), "{event}");
     assert!(trace.contains("the testbed ignored n0's output"), "{trace}");
@@ -56,7 +56,7 @@ fn the_late_reply_after_which_a_node_is_ignored_is_recorded() {
 }
 
 #[test]
-fn the_trace_of_a_kafka_run_counts_its_replaced_clients() {
+fn a_kafka_trace_counts_replaced_clients() {
     run(
         0,
         "replaced",
@@ -72,7 +72,7 @@ fn the_trace_of_a_kafka_run_counts_its_replaced_clients() {
     );
 }
 
-/// Writes a run in which n0 gets `count` values, and gossips all it has to n1 after each one.
+/// Writes a run in which n0 gets `count` values and gossips its full state to n1 after each one.
 fn write_full_state_run(dir: &Path, count: usize) {
     let (mut messages, mut history, mut state) = (String::new(), String::new(), String::new());
     let mut send = |t: usize, id: usize, src: &str, dest: &str, body: &str| {
@@ -113,7 +113,7 @@ fn write_full_state_run(dir: &Path, count: usize) {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs ulimit -d to cover the heap")]
-fn tracing_full_state_gossip_takes_under_a_word_per_value() {
+fn tracing_full_state_gossip_uses_under_8_bytes_per_value() {
     let dir = empty_dir("full-state");
     // The messages hold 4.5 million values in all.
     write_full_state_run(&dir, 3000);

@@ -39,7 +39,7 @@ fn flooding_five_nodes_costs_four_messages_per_value() {
 }
 
 #[test]
-fn the_star_needs_under_two_messages_per_value() {
+fn star_needs_under_two_messages_per_value() {
     let star = env!("CARGO_BIN_EXE_star");
     for time in ["", "--virtual"] {
         let args = format!("efficient --node-count 5 {SHORT} {time} --bin {star}");
@@ -53,7 +53,7 @@ fn the_star_needs_under_two_messages_per_value() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_star_solves_challenges_3a_to_3e() {
+fn star_solves_challenges_3a_to_3e() {
     let args = "challenges --only 3a,3b,3c,3d,3e --virtual --bin star";
     let (stdout, _) = run(0, "star-challenges", args);
     assert!(stdout.contains("\nPASS: 5 of 5 passed"), "{stdout}");
@@ -64,7 +64,7 @@ fn the_star_solves_challenges_3a_to_3e() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_star_loses_no_value_to_partitions_or_packet_loss() {
+fn star_loses_no_values_to_partitions_or_packet_loss() {
     for args in ["partition", "efficient --loss 0.05"] {
         for seed in 1..=3 {
             let args = format!("{args} --virtual --bin star --seed {seed}");
@@ -103,7 +103,7 @@ fn the_target_is_shown_and_met_on_slow_nodes_and_networks() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_virtual_runs_messages_are_determined_by_its_seed() {
+fn the_seed_determines_the_messages_in_a_virtual_run() {
     let messages = |name: &str, seed: u64| {
         let args = format!("partition --virtual --loss 0.05 --latency-dist uniform --seed {seed}");
         run(0, name, &args);
@@ -117,7 +117,7 @@ fn a_virtual_runs_messages_are_determined_by_its_seed() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn partition_shows_each_kinds_recovery_and_the_median() {
+fn partition_shows_recovery_per_fault_kind_and_the_median() {
     let (stdout, _) = run(0, "several", "partition --virtual --verbose");
     let rows: Vec<&str> = stdout
         .lines()
@@ -142,7 +142,7 @@ fn partition_shows_each_kinds_recovery_and_the_median() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn a_long_partition_counts_values_that_reached_their_component() {
+fn counts_values_that_spread_within_a_long_partition() {
     let args = "partition --virtual --nemesis-kind one --nemesis-interval 8 --seed 8 --verbose";
     let (stdout, _) = run(0, "spread", args);
     let cells: Vec<&str> = stdout
@@ -209,7 +209,7 @@ fn real_nodes_survive_kills_and_pauses() {
 }
 
 #[test]
-fn a_recovery_that_no_reply_can_show_is_not_measured() {
+fn recovery_is_not_measured_if_replies_cannot_reveal_it() {
     let args = "workload echo --virtual --nemesis partition --nemesis-interval 2";
     let (stdout, _) = run(0, "unjudged", args);
     assert!(stdout.contains("  not measured\n"), "{stdout}");
@@ -278,7 +278,7 @@ fn partition_keeps_the_rows_that_scripts_read() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn challenges_prints_a_row_and_writes_files_for_each() {
+fn challenges_prints_a_row_and_writes_files_per_challenge() {
     let all = [
         "1", "2", "3a", "3b", "3c", "3d", "3e", "4", "5a", "5b", "5c", "6a", "6b", "6c",
     ];
@@ -307,7 +307,7 @@ fn challenges_prints_a_row_and_writes_files_for_each() {
 }
 
 #[test]
-fn a_crashed_node_ends_test_with_a_verdict_and_maelstroms_last_line() {
+fn test_prints_a_verdict_and_the_maelstrom_footer_after_a_crash() {
     let node = write_script("aborted", "read line; exit 7");
     let args = format!("test -w echo --node-count 1 --bin {node}");
     let (stdout, _) = run(1, "aborted", &args);

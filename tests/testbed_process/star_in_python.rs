@@ -8,7 +8,7 @@ use crate::processes::{
 use crate::run_command;
 
 #[test]
-fn the_star_in_python_loses_no_value_in_a_partition() {
+fn python_star_loses_no_values_in_a_partition() {
     if require("python3", "the test of star.py") {
         let dir = empty_dir("star-python");
         write_program(&dir.join("star.py"), include_str!("../../src/star.py"));
@@ -21,7 +21,7 @@ fn the_star_in_python_loses_no_value_in_a_partition() {
 }
 
 #[test]
-fn the_star_in_python_survives_odd_requests() {
+fn python_star_survives_odd_requests() {
     if require("python3", "the test of star.py") {
         let unnumbered = r#"{"src":"c1","dest":"n1","body":{"type":"broadcast","message":7}}"#;
         let (unknown, read) = (

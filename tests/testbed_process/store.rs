@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt;
 use crate::processes::{echo_node, empty_dir, testbed};
 use crate::{run_command, write_script};
 
-/// Fails if the testbed writes a file that it does not recognise as its own later.
+/// Fails if the testbed writes a file that it later doesn't recognise as its own.
 #[test]
 fn an_evicted_run_leaves_nothing_behind() {
     let dir = empty_dir("evicted");
@@ -30,7 +30,7 @@ fn an_evicted_run_leaves_nothing_behind() {
 }
 
 #[test]
-fn a_reused_directory_keeps_the_story_being_played() {
+fn reusing_a_directory_preserves_the_story_being_played() {
     let dir = empty_dir("story-in-run");
     let story = dir.join("target/runs/trace/my.story");
     run_command(0, testbed(&dir, "trace"));
@@ -40,7 +40,7 @@ fn a_reused_directory_keeps_the_story_being_played() {
 }
 
 #[test]
-fn a_node_does_not_find_its_files_from_the_previous_run() {
+fn node_files_do_not_carry_over_between_runs() {
     let script = format!("mkdir state || exit 1; touch state/a\n{}", echo_node());
     let node = write_script("stateful", &script);
     let dir = empty_dir("stateful-run");

@@ -29,7 +29,7 @@ fn bad_usage_exits_with_status_2_and_lists_the_valid_values() {
 }
 
 #[test]
-fn a_missing_program_is_named() {
+fn a_missing_program_is_reported_by_name() {
     let (_, stderr) = run(2, "missing", "efficient --bin /nowhere/node");
     assert!(stderr.contains("no node program at /nowhere/node"));
     let (_, stderr) = run(2, "missing", "efficient --bin sh");
@@ -40,7 +40,7 @@ fn a_missing_program_is_named() {
 }
 
 #[test]
-fn a_mistyped_program_is_rejected_and_the_last_report_stays() {
+fn a_mistyped_program_is_rejected_and_the_last_report_is_kept() {
     run(0, "mistyped", "efficient --virtual --time-limit 1");
     let dir = dir("mistyped");
     let (_, stderr) = run_command(2, testbed(&dir, "efficient --bin ./nodee"));
@@ -58,7 +58,7 @@ fn a_mistyped_program_is_rejected_and_the_last_report_stays() {
 }
 
 #[test]
-fn a_program_that_does_not_start_is_reported_with_the_remedy() {
+fn suggests_a_fix_when_a_program_fails_to_start() {
     let programs = empty_dir("no-start-bin");
     std::fs::write(programs.join("plain"), "#!/bin/sh\n").unwrap();
     write_program(&programs.join("no-interpreter"), "#!/nowhere/python3\n");
@@ -122,7 +122,7 @@ fn a_concurrent_run_is_rejected_and_a_killed_run_leaves_no_lock() {
 }
 
 #[test]
-fn a_node_option_before_the_command_is_shown_in_its_place() {
+fn suggests_moving_a_node_option_after_the_command() {
     let command = crate::processes::hubcast(&["--data-dir", "test", "efficient", "--virtual"]);
     let (_, stderr) = crate::run_command(2, command);
     assert!(

@@ -1,4 +1,4 @@
-//! Runs that contradict no checker, but show nothing: presets fail them, and `test` warns.
+//! Runs that pass every checker but prove nothing: presets fail them, and `test` warns.
 
 use crate::processes::{empty_dir, testbed, write_program};
 use crate::run_command;
@@ -18,7 +18,7 @@ fn assert_fails(flaw: &str, args: &str, reason: &str) {
     assert!(text.contains("FAIL") && text.contains(reason), "{text}");
 }
 
-/// The preset must fail for this reason, and `test` must pass with it as a warning.
+/// Asserts that the preset fails for this reason, and that `test` passes but warns about it.
 fn assert_unproven(flaw: &str, workload: &str, reason: &str) {
     let args = format!("{workload} {SHORT} --latency 0");
     assert_fails(flaw, &format!("efficient -w {args}"), reason);
@@ -28,7 +28,7 @@ fn assert_unproven(flaw: &str, workload: &str, reason: &str) {
 }
 
 #[test]
-fn a_node_whose_final_read_fails_is_not_checked() {
+fn a_failed_final_read_makes_the_run_vacuous() {
     assert_unproven(
         "n1-never-reads",
         "broadcast --node-count 2",
@@ -37,7 +37,7 @@ fn a_node_whose_final_read_fails_is_not_checked() {
 }
 
 #[test]
-fn a_counter_that_is_only_read_while_it_is_zero_is_not_checked() {
+fn reading_a_counter_only_at_zero_is_vacuous() {
     assert_unproven(
         "cannot-count",
         "g-counter --node-count 1",
@@ -46,7 +46,7 @@ fn a_counter_that_is_only_read_while_it_is_zero_is_not_checked() {
 }
 
 #[test]
-fn one_accepted_broadcast_is_too_few() {
+fn one_accepted_broadcast_is_not_enough() {
     assert_unproven(
         "accepts-one",
         "broadcast --node-count 2",
@@ -55,12 +55,12 @@ fn one_accepted_broadcast_is_too_few() {
 }
 
 #[test]
-fn a_register_that_always_reads_null_is_not_checked() {
+fn a_register_that_always_reads_null_is_vacuous() {
     assert_unproven("reads-null", "lin-kv --node-count 1", "no read was checked");
 }
 
 #[test]
-fn transactions_that_never_read_a_value_are_not_checked() {
+fn transactions_that_never_read_a_value_are_vacuous() {
     for workload in ["txn-rw-register", "txn-list-append"] {
         let workload = format!("{workload} --node-count 1 --consistency-models read-committed");
         assert_unproven("stores-nothing", &workload, "no read was checked");
@@ -82,18 +82,18 @@ fn the_limits_cannot_be_met_by_rejecting_requests() {
 }
 
 #[test]
-fn the_echo_challenge_needs_every_echo() {
+fn the_echo_challenge_requires_a_reply_to_every_request() {
     assert_fails("echoes-three", "challenges 1", "echo requests succeeded");
 }
 
 #[test]
-fn a_run_without_requests_checks_nothing() {
+fn a_run_without_requests_is_vacuous() {
     let args = "efficient -w echo --node-count 1 --time-limit 1 --rate 0.01 --quiet 0";
     assert_fails("idle", args, "no echo was sent");
 }
 
 #[test]
-fn crash_needs_a_kill() {
+fn the_crash_preset_fails_if_no_node_was_killed() {
     let args = "crash --virtual --node-count 3 --time-limit 1 --nemesis-interval 100 --seed";
     let reports = (1..=6).map(|seed| {
         let mut command = testbed(&empty_dir("no-kill"), &format!("{args} {seed}"));

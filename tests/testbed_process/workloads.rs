@@ -4,7 +4,7 @@ use crate::processes::{empty_dir, shell_node, testbed, text};
 use crate::{read, run, write_script};
 
 #[test]
-fn a_workload_has_its_own_directory_and_spreads_its_clients() {
+fn a_workload_uses_its_own_directory_and_spreads_out_clients() {
     let args = "workload echo --node-count 3 --concurrency 2n --time-limit 1 --quiet 0";
     let (stdout, _) = run(0, "echo", args);
     assert!(stdout.starts_with("echo: 3 nodes, "), "{stdout}");
@@ -25,14 +25,15 @@ fn a_workload_has_its_own_directory_and_spreads_its_clients() {
     );
 }
 
-/// Writes a node that replies to `generate` with this id. In it, `$id` is the request's `msg_id`.
+/// Writes a node that replies to `generate` with this id, where `$id` expands to the request's
+/// `msg_id`.
 fn write_id_node(name: &str, id: &str) -> String {
     let reply = format!(r#"*'"generate"'*) body="\"type\":\"generate_ok\",\"id\":{id}" ;;"#);
     write_script(name, &shell_node(&format!("{reply}\n    *) continue ;;")))
 }
 
 #[test]
-fn the_ids_of_another_program_are_valid_unless_one_is_repeated() {
+fn ids_from_another_program_are_valid_unless_duplicated() {
     let args = "workload unique-ids --node-count 1 --time-limit 1 --rate 20 --quiet 0 --bin";
     let unique = write_id_node("ids", "[$id]");
     let (stdout, _) = run(0, "ids", &format!("{args} {unique}"));
@@ -72,7 +73,7 @@ fn every_workload_passes_with_partitions_kills_and_pauses() {
 }
 
 #[test]
-fn a_reply_after_a_long_pause_silences_a_node_with_accidents_yes() {
+fn a_late_reply_after_a_pause_silences_a_node_in_quirks_mode() {
     let output = |fault: &str, accidents: &str| {
         let args = format!(
             "workload broadcast --virtual --node-count 5 --time-limit 30 --nemesis {fault} \
@@ -93,7 +94,7 @@ fn a_reply_after_a_long_pause_silences_a_node_with_accidents_yes() {
 }
 
 #[test]
-fn real_nodes_of_another_workload_restart_with_their_journals() {
+fn real_nodes_restart_from_their_journals_in_other_workloads() {
     let args = "workload g-set --node-count 3 --time-limit 3 --latency 10 --quiet 4 \
                 --nemesis kill --nemesis-interval 0.4";
     let (stdout, _) = run(0, "killed-set", args);

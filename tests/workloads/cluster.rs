@@ -1,4 +1,4 @@
-//! An in-process cluster whose clock only [`LocalCluster::run_ms`] advances.
+//! An in-process cluster whose clock advances only through [`LocalCluster::run_ms`].
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -16,7 +16,7 @@ use crate::memory_disk::MemoryDisk;
 
 pub struct LocalCluster<W: Workload> {
     pub nodes: Vec<Node<W>>,
-    /// One for each node, or none.
+    /// One per node, or empty.
     journals: Vec<Journal>,
     now: Instant,
     /// The length of the longest message so far, in bytes.

@@ -1,4 +1,4 @@
-//! The workloads `g-set`, `g-counter` and `pn-counter`.
+//! The `g-set`, `g-counter` and `pn-counter` workloads.
 
 use hubcast::workload::broadcast::GSet;
 use hubcast::workload::counter::{GCounter, PnCounter};
@@ -8,7 +8,7 @@ use crate::{CLOCK, EARLIER_CLOCK, LocalCluster};
 const READ: &str = r#""type":"read""#;
 
 #[test]
-fn every_node_of_a_g_set_sees_every_element() {
+fn every_g_set_node_sees_every_element() {
     let mut cluster = LocalCluster::<GSet>::new(3);
     cluster.send(1, r#""type":"add","element":5"#);
     cluster.send(2, r#""type":"add","element":3"#);
@@ -20,14 +20,14 @@ fn every_node_of_a_g_set_sees_every_element() {
 }
 
 #[test]
-fn a_g_set_rejects_a_broadcast_as_not_supported() {
+fn a_g_set_rejects_broadcasts_as_unsupported() {
     let mut cluster = LocalCluster::<GSet>::new(3);
     let rejection = cluster.request(0, r#""type":"broadcast","message":3"#);
     assert!(rejection.contains(r#""code":10"#), "{rejection}");
 }
 
 #[test]
-fn increments_before_and_after_a_volatile_restart_all_count() {
+fn increments_on_both_sides_of_a_volatile_restart_are_counted() {
     let mut cluster = LocalCluster::<PnCounter>::new(3);
     cluster.send(1, r#""type":"add","delta":10"#);
     cluster.send(2, r#""type":"add","delta":-4"#);
@@ -42,7 +42,7 @@ fn increments_before_and_after_a_volatile_restart_all_count() {
 }
 
 #[test]
-fn increments_before_and_after_an_epoch_is_raised_count_once() {
+fn increments_count_once_across_an_epoch_change() {
     for node in [0, 1] {
         let mut cluster = LocalCluster::<PnCounter>::with_clock(3, CLOCK);
         cluster.send(node, r#""type":"add","delta":10"#);

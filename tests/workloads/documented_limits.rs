@@ -49,7 +49,7 @@ fn number_in_error<W: Workload>(body: &str, words: &str) -> usize {
 }
 
 #[test]
-fn each_documented_limit_is_the_one_that_the_node_enforces() {
+fn documented_limits_match_the_enforced_ones() {
     const LIMIT: &str = "the limit is ";
     let string = |length: usize| format!(r#""{}""#, "x".repeat(length));
     let send = |key: &str, msg: &str| format!(r#""type":"send","key":{key},"msg":{msg}"#);

@@ -1,4 +1,4 @@
-//! The workload `unique-ids`.
+//! The `unique-ids` workload.
 
 use hubcast::config::Config;
 use hubcast::json::Json;

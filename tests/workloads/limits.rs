@@ -65,7 +65,7 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
             .any(|reply| reply.contains("_ok"))
     );
     cluster.run_ms(20_000);
-    // Written lines are far shorter than those that the readers accept.
+    // The lines written are far shorter than the readers' limit.
     assert!(
         cluster.longest_line < MAX_LINE / 4,
         "{} bytes",
@@ -91,13 +91,13 @@ fn check<W: Workload>(seed: u64, mut request: impl FnMut(&mut Random) -> String)
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn any_value_is_sent_and_stored_in_short_lines() {
+fn values_are_sent_and_stored_in_short_lines() {
     check_all(1);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn any_value_is_sent_and_stored_in_short_lines_with_many_seeds() {
+fn values_are_sent_and_stored_in_short_lines_across_many_seeds() {
     full_or_reduced(2..30, 2..3).for_each(check_all);
 }
 

@@ -1,4 +1,4 @@
-//! The workload `kafka`: one log for each key.
+//! The `kafka` workload: one log per key.
 
 use hubcast::workload::log::Log;
 
@@ -58,7 +58,7 @@ fn a_lower_commit_is_ignored_and_a_negative_one_is_rejected() {
 }
 
 #[test]
-fn a_send_to_a_cut_off_node_times_out_and_is_stored_once_later() {
+fn a_send_to_a_cut_off_node_times_out_but_is_later_stored_once() {
     let mut cluster = LocalCluster::<Log>::new(3);
     cluster.run_ms(2000);
     cluster.take_replies();
@@ -76,7 +76,7 @@ fn a_send_to_a_cut_off_node_times_out_and_is_stored_once_later() {
 }
 
 #[test]
-fn a_send_pending_while_the_epoch_is_raised_takes_effect_once() {
+fn a_send_pending_during_an_epoch_change_takes_effect_once() {
     for node in [0, 1] {
         let mut cluster = LocalCluster::<Log>::with_clock(3, CLOCK);
         cluster.send(node, &send("1"));
@@ -98,7 +98,7 @@ fn a_send_pending_while_the_epoch_is_raised_takes_effect_once() {
 }
 
 #[test]
-fn a_voter_that_lost_its_state_cannot_complete_a_majority() {
+fn a_voter_that_lost_its_state_does_not_count_towards_a_majority() {
     let mut cluster = LocalCluster::<Log>::new(3);
     for message in 0..5 {
         cluster.send(1, &send(&message.to_string()));

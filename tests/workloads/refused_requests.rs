@@ -27,7 +27,7 @@ fn texts(field: &str, must_be: &str) -> [String; 2] {
 }
 
 #[test]
-fn kafka_names_the_missing_or_invalid_field() {
+fn kafka_errors_name_the_missing_or_invalid_field() {
     let object = "an object that maps keys to non-negative integer offsets";
     let [missing, invalid] = texts("offsets", object);
     check_rejections::<Log>(&[
@@ -55,7 +55,7 @@ fn kafka_names_the_missing_or_invalid_field() {
 }
 
 #[test]
-fn txn_rw_register_names_the_missing_or_invalid_field() {
+fn txn_rw_register_errors_name_the_missing_or_invalid_field() {
     let operation = r#"[\"r\", key, null] or [\"w\", key, value]"#;
     let [missing, invalid] = texts(
         "txn",
@@ -72,7 +72,7 @@ fn txn_rw_register_names_the_missing_or_invalid_field() {
 }
 
 #[test]
-fn lin_kv_names_the_missing_field() {
+fn lin_kv_errors_name_the_missing_field() {
     let missing = |field| texts(field, "any JSON value")[0].clone();
     check_rejections::<LinKv>(&[
         (r#""type":"read""#, &missing("key")),

@@ -1,4 +1,4 @@
-//! The workloads `lin-kv`, `txn-list-append` and `txn-rw-register`.
+//! The `lin-kv`, `txn-list-append` and `txn-rw-register` workloads.
 
 use hubcast::workload::lin_kv::LinKv;
 use hubcast::workload::list_append::TxnListAppend;
@@ -11,7 +11,7 @@ fn txn(operations: &str) -> String {
     format!(r#""type":"txn","txn":[{operations}]"#)
 }
 
-/// Two of the seven nodes have no vote.
+/// Two of the seven nodes are non-voters.
 #[test]
 fn every_lin_kv_node_reads_an_acknowledged_write() {
     let mut cluster = LocalCluster::<LinKv>::new(7);
@@ -52,7 +52,7 @@ fn a_transaction_reads_all_previously_acknowledged_appends() {
 }
 
 #[test]
-fn a_transaction_reads_its_own_writes_and_publishes_the_last() {
+fn a_transaction_reads_its_own_writes_and_publishes_only_the_last() {
     let mut cluster = LocalCluster::<Txn>::new(2);
     let operations = r#"["r",1,null],["w",1,"a"],["r",1,null],["w",1,"b"],["w",[2],{"c":1.50}]"#;
     let reply = cluster.request(0, &txn(operations));
@@ -65,7 +65,7 @@ fn a_transaction_reads_its_own_writes_and_publishes_the_last() {
 }
 
 #[test]
-fn an_invalid_operation_rejects_the_whole_transaction() {
+fn one_invalid_operation_fails_the_whole_transaction() {
     let mut cluster = LocalCluster::<Txn>::new(2);
     cluster.send(0, &txn(r#"["w",1,"b"]"#));
     let rejection = cluster.request(0, &txn(r#"["w",1,5],["append",1,2]"#));
@@ -75,7 +75,7 @@ fn an_invalid_operation_rejects_the_whole_transaction() {
 }
 
 #[test]
-fn the_highest_node_wins_concurrent_writes_until_overwritten() {
+fn the_highest_node_id_wins_among_concurrent_writes() {
     let mut cluster = LocalCluster::<Txn>::new(3);
     for node in 0..3 {
         cluster.send(node, &txn(&format!(r#"["w","k",{node}]"#)));
@@ -92,7 +92,7 @@ fn the_highest_node_wins_concurrent_writes_until_overwritten() {
 }
 
 #[test]
-fn transaction_whose_reply_would_exceed_a_line_writes_nothing() {
+fn a_transaction_with_an_oversized_reply_writes_nothing() {
     let mut cluster = LocalCluster::<Txn>::new(1);
     let value = format!(r#""{}""#, "x".repeat(99_998));
     cluster.request(0, &txn(&format!(r#"["w",1,{value}]"#)));

@@ -30,7 +30,7 @@ pub struct Files {
     /// The journal's path.
     path: PathBuf,
     replacement_path: PathBuf,
-    /// Writes append, wherever the reader is.
+    /// Writes always append, regardless of the read position.
     file: BufReader<File>,
     /// Open during compaction.
     replacement: Option<File>,
@@ -49,7 +49,7 @@ fn describe(verb: &'static str, path: &Path) -> impl Fn(io::Error) -> io::Error 
 
 impl Files {
     /// Opens and locks `node`'s journal in `dir`, creating both if needed. Also returns a warning
-    /// for each feature that the file system lacks.
+    /// for each unsupported file system feature.
     ///
     /// # Errors
     ///
@@ -101,7 +101,7 @@ impl Files {
         &self.path
     }
 
-    /// The file being written, and its path: the replacement if there is one.
+    /// The file being written and its path: the replacement if any, otherwise the journal.
     fn written_file(&self) -> (&File, &Path) {
         match &self.replacement {
             Some(replacement) => (replacement, &self.replacement_path),
@@ -187,7 +187,7 @@ fn sync_with_fallback(file: &File, sync: fn(&File) -> io::Result<()>) -> io::Res
 
 /// Whether a lock or sync failed because the file system does not support it.
 fn is_unsupported(error: &io::Error) -> bool {
-    /// "Bad file descriptor": some file systems sync only what is open for writing.
+    /// "Bad file descriptor": some file systems only sync files opened for writing.
     const EBADF: i32 = 9;
     /// "Operation not supported" on macOS. Linux does not use this number for files.
     const ENOTSUP: i32 = 45;
@@ -257,7 +257,7 @@ impl Disk for Files {
     }
 
     fn keep_copy(&mut self, label: &str) -> io::Result<String> {
-        // A rename would leave a moment without any journal, and not every file system has links.
+        // Copy, because a rename would briefly leave no journal, and hard links aren't portable.
         let mut journal = File::open(&self.path).map_err(describe("open", &self.path))?;
         let mut name = self.path.clone().into_os_string();
         name.push(format!(".{label}"));
@@ -280,7 +280,7 @@ impl Disk for Files {
     }
 
     fn sync_folder(&mut self) -> io::Result<()> {
-        // `open` has warned if the file system cannot do this.
+        // If this is unsupported, `open` has already warned.
         sync_dir(&self.dir)?;
         self.check_paths()
     }
@@ -301,7 +301,7 @@ mod tests {
         let file = std::env::current_exe().expect("a path");
         assert_eq!(error_of(&file, rejected), None);
         assert_eq!(error_of(&file, failed), Some(5));
-        // `fsync` is really called: it fails on this file system with EINVAL.
+        // The EINVAL from this file system proves that `fsync` was called.
         assert_eq!(error_of(Path::new("/proc"), rejected), Some(22));
     }
 

@@ -34,7 +34,7 @@ const FLUSH_AT: usize = 1 << 20;
 /// stalled one must not keep the process alive. The testbed allows two seconds to exit.
 const FINAL_LOG_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// What a damaged journal means, and what to do.
+/// Explains a damaged journal and how to recover.
 const DAMAGED: &str = "The journal is missing data that this node acknowledged. If most of the \
     other nodes still have their journals, move the file away and the node will recover from them. \
     Never remove the journals of several nodes at once";
@@ -72,7 +72,7 @@ fn main() -> ExitCode {
         ));
         return ExitCode::from(2);
     }
-    // A lossy `--data-dir` would name another directory.
+    // A lossy conversion would point `--data-dir` at the wrong directory.
     if let Some(arg) = std::env::args_os()
         .skip(1)
         .find(|arg| arg.to_str().is_none())
@@ -106,7 +106,7 @@ fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// The corrected arguments, if node options come before a command that would pass them on.
+/// Suggests a corrected argument order if node options were given before the command.
 fn with_command_first(args: &[String]) -> Option<String> {
     const COMMANDS: [&str; 5] = ["efficient", "partition", "crash", "workload", "test"];
     let is_after_options =
@@ -120,7 +120,7 @@ fn print(text: &str) -> io::Result<()> {
     Output::stdout()?.write_all(text.as_bytes())
 }
 
-/// The epoch of a node that has stored none: the wall clock in microseconds.
+/// The default epoch if none is stored: the wall clock in microseconds.
 ///
 /// Each run gets a higher epoch unless the clock was set back. In that case the node raises its
 /// epoch as soon as a neighbour mentions the old one ([`hubcast::link::epoch_above`]).
@@ -167,7 +167,7 @@ struct Process {
     data_dir: Option<PathBuf>,
     /// Opened after `init`, because the file is named after the node.
     journal: Option<Journal>,
-    /// Unstored records from one or more turns.
+    /// Records not yet stored, from one or more turns.
     records: Vec<u8>,
     log: LogOutput,
     log_level: Level,
@@ -190,7 +190,7 @@ impl Process {
             if self.node.has_stale_journal() {
                 self.set_journal_aside(now)?;
             }
-            // The log comes last, because clients wait for the replies.
+            // Log last, because clients are waiting for the replies.
             self.log.flush(Duration::ZERO);
             if arrival == Arrival::End {
                 return self.store_records();
@@ -204,7 +204,7 @@ impl Process {
         self.write_output()
     }
 
-    /// Flushes a journal from another cluster, keeps it under a new name, and starts a new one.
+    /// Flushes and archives a journal from another cluster, then starts a new one.
     fn set_journal_aside(&mut self, now: Instant) -> io::Result<()> {
         self.store_records()?;
         if let Some(journal) = &mut self.journal {

@@ -14,9 +14,9 @@
 //! | another ID | sets its journal aside, and rejoins without its memory |
 //! | no ID | stops serving, and keeps asking |
 //!
-//! The majority has to be one by *every* node list involved. Shrink a cluster from five nodes to
-//! two, wipe those, and later grow it again: the three stale journals are a majority of five, but not
-//! of the two that hold the current data. Neither side can tell that it is right, so both stop.
+//! The majority must hold under *every* node list involved. Shrink a cluster from five nodes to
+//! two, wipe those, and later grow it again: the three stale journals are a majority of five, but
+//! not of the two that hold the current data. Neither side can tell that it is right, so both stop.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -26,11 +26,11 @@ use crate::consensus::is_majority;
 use crate::json::Json;
 use crate::time::Instant;
 
-/// How long the first round of a census lasts. The node serves meanwhile, so that a stale journal
-/// does not disturb a healthy majority.
+/// How long the first census round lasts. The node keeps serving during it, so a stale journal does
+/// not disturb a healthy majority.
 const FIRST_ROUND: Duration = Duration::from_secs(1);
 
-/// Each round lasts twice as long as the last, up to this. It must exceed the round trip.
+/// Each round is twice as long as the last, up to this cap, which must exceed the round trip.
 const LONGEST_ROUND: Duration = Duration::from_secs(8);
 
 /// The ID of a cluster: 48 bits, written as 12 hexadecimal digits.
@@ -38,8 +38,8 @@ const LONGEST_ROUND: Duration = Duration::from_secs(8);
 pub struct ClusterId(pub(crate) u64);
 
 impl ClusterId {
-    /// The ID that the process with this `epoch` of voter `index` proposes. The epoch comes from the
-    /// clock, so the core needs no randomness.
+    /// The ID that voter `index` proposes in this `epoch`. The epoch comes from the clock, so the
+    /// core needs no randomness.
     pub(crate) fn proposed_by(index: usize, epoch: u64) -> ClusterId {
         // Fibonacci hashing, so that the IDs of two clusters look nothing alike.
         let process = epoch.wrapping_mul(8).wrapping_add(index as u64);
@@ -63,9 +63,9 @@ impl fmt::Display for ClusterId {
 /// What a node says about its cluster in a census.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Claim {
-    /// The ID that it holds.
+    /// The node's cluster ID.
     pub id: ClusterId,
-    /// The number of voters in its node list, and in any earlier one that its log still depends on.
+    /// The voter counts of its current node list and any earlier ones its log still depends on.
     pub lists: BTreeSet<usize>,
     /// Whether it counts towards a majority. A voter that has lost its memory does not, because it
     /// merely repeats an ID that it has heard.
@@ -80,13 +80,13 @@ pub trait Member {
     /// Returns this node's claim, if it knows the cluster's ID.
     fn claim(&self) -> Option<Claim>;
 
-    /// Lets this node propose an ID if it leads. Called before the workload begins.
+    /// Allows this node to propose an ID as leader. Called before the workload begins.
     fn allow_founding(&mut self);
 
     /// Adopts a committed ID, from the journal or from another node.
     fn adopt(&mut self, id: ClusterId);
 
-    /// Makes a voter start as one that has lost its memory. Called before the workload begins.
+    /// Makes a voter start as if it had lost its memory. Called before the workload begins.
     fn lose_memory(&mut self);
 
     /// Abandons the waiting requests, and returns each one's client and `msg_id`.
@@ -112,9 +112,9 @@ pub enum Verdict {
 /// A census request or reply. Each carries its sender's [`Claim`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Inquiry {
-    /// Asks for the receiver's claim, in the round that began at this time.
+    /// Requests the receiver's claim. The value is the start time of the sender's round.
     pub asks: Option<Instant>,
-    /// Replies to the receiver's round that began at this time.
+    /// Marks a reply. The value is the start time of the round being answered.
     pub answers: Option<Instant>,
 }
 
@@ -145,7 +145,7 @@ struct Conflict {
 }
 
 impl Census {
-    /// Creates the census of node `own`, in a cluster with this many voters.
+    /// Creates a census for node `own` in a cluster with this many voters.
     pub fn new(own: usize, voters: usize) -> Census {
         Census {
             own,
@@ -269,13 +269,13 @@ impl Conflict {
     }
 }
 
-/// An error that a node logs about its cluster, as one line of logfmt.
+/// A cluster error, logged as one line of logfmt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ClusterError {
     /// The node has stopped serving.
     Conflict {
-        /// Its own cluster's ID.
+        /// This node's cluster ID.
         own: ClusterId,
         /// The name of a node in another cluster.
         peer: String,
@@ -284,9 +284,9 @@ pub enum ClusterError {
     },
     /// The node has left its cluster and joined the majority's.
     SetAside {
-        /// The ID of the cluster that it has left.
+        /// The old cluster's ID.
         old: ClusterId,
-        /// The ID of the cluster that it has joined.
+        /// The new cluster's ID.
         new: ClusterId,
         /// Where the old journal is kept; `None` if the node has no journal.
         file: Option<String>,

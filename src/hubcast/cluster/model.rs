@@ -45,7 +45,7 @@ impl fmt::Display for State {
 }
 
 impl Situation {
-    /// Whether the voters that start with this ID have more than half of the votes on every list.
+    /// Whether the voters that start with this ID hold a majority under every node list.
     fn is_winner(&self, id: ClusterId) -> bool {
         let mut lists = self.0.iter().flat_map(|claim| &claim.lists);
         lists.all(|&voters| {
@@ -201,7 +201,7 @@ fn check(owners: [usize; 3], lists: [usize; 2], forgetful: Option<usize>, timeou
 }
 
 #[test]
-fn leaving_a_cluster_takes_a_majority_under_every_list() {
+fn leaving_a_cluster_requires_a_majority_under_every_node_list() {
     check([0, 0, 1], [3, 3], None, 0);
     check([0, 0, 1], [3, 3], Some(1), 0);
     check([0, 1, 1], [1, 3], None, 0);
@@ -209,7 +209,7 @@ fn leaving_a_cluster_takes_a_majority_under_every_list() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_census_of_three_voters_is_safe_and_ends() {
+fn every_three_voter_census_is_safe_and_terminates() {
     for owners in [[0, 0, 1], [0, 1, 0], [1, 0, 0]] {
         for lists in [[3, 3], [1, 3], [3, 1], [2, 3], [3, 2], [3, 5], [5, 3]] {
             for forgetful in [None, Some(0), Some(1), Some(2)] {

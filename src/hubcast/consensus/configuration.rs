@@ -43,7 +43,7 @@ impl Configuration {
     }
 }
 
-/// The fewest voters that still include a majority of a configuration of `former` voters.
+/// The minimum number of voters that still includes a majority of the `former` voters.
 pub fn min_voters(former: usize) -> usize {
     let total: usize = (0..former).map(|voter| votes_of(voter, former)).sum();
     let mut votes = 0;
@@ -77,8 +77,8 @@ pub(super) fn first_term(term: u64, voters: usize) -> u64 {
         * TERMS
 }
 
-/// The microseconds per term in [`term_at`]: a power of two, and less than a voter needs to restart
-/// and rejoin. At this rate, a configuration's terms last until the year 2400.
+/// Microseconds per term in [`term_at`]: a power of two, and shorter than any restart and rejoin.
+/// At this rate, a configuration's terms last until the year 2400.
 const TERM_TIME: u64 = 1 << 14;
 
 /// A term in the same configuration as `term`, led by `voter`, and above every term started before
@@ -90,8 +90,8 @@ pub(super) fn term_at(epoch: u64, term: u64, voter: usize, voters: usize) -> u64
         .expect("each voter leads one of the next terms")
 }
 
-/// Counts the replies in each configuration, where the last is the current one. Returns the first
-/// tally that lacks a majority, or else the current one's.
+/// Tallies the replies per configuration (the current one is last). Returns the first tally without
+/// a majority, or else the current configuration's.
 pub(super) fn count_jointly(
     configurations: &[usize],
     replies: impl Iterator<Item = (usize, bool)> + Clone,
@@ -127,8 +127,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         (!is_implied).then(|| configuration.clone())
     }
 
-    /// The sizes of the configurations that must elect this term's leader, with the current one
-    /// last. They come from the newest log, because no other has been committed since.
+    /// The sizes of the configurations that must elect this term's leader, current one last. They
+    /// come from the newest log, because no other log has been committed since.
     pub(super) fn electing_configurations(&self) -> Vec<usize> {
         let present = Configuration::new(self.peers.len());
         let (log_term, commit) = (self.durable.log_term, Some(self.durable.commit));

@@ -15,7 +15,7 @@ pub struct Durable<C, S> {
     /// It reaches the disk before the vote is sent. Otherwise the voter could acknowledge an older
     /// leader's entries after a restart, and the new leader would lack them.
     pub term: u64,
-    /// The term whose leader sent this log; `None` from a memory loss until a leader sends one.
+    /// The term whose leader sent this log; `None` after memory loss, until a new log arrives.
     pub log_term: Option<u64>,
     /// The log.
     pub log: Log<C, S>,
@@ -41,7 +41,7 @@ pub enum Record<C, S> {
     MemoryLoss,
     /// The voter enters this term and abandons all older ones.
     Term(u64),
-    /// A term's log replaces the voter's, from the start of `part` on.
+    /// Replaces the voter's log with a term's log, starting where `part` starts.
     Log {
         /// The term whose leader has this log.
         term: u64,

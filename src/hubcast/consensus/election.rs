@@ -8,20 +8,20 @@ use super::log::LogPart;
 use super::peer::Vote;
 use super::{Replica, Tally};
 
-/// What a replica still needs to remember about the current term's election.
+/// What a replica still needs to know about this term's election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Election {
     None,
-    /// As a follower, it owes the candidate a vote with the log from `start` on.
+    /// This follower owes the candidate a vote carrying its log from `start` on.
     VoteRequested {
         start: u64,
     },
-    /// As the leader, it got every vote, and no voter has lost its memory since.
+    /// This leader won every vote, and no voter has lost its memory since.
     Unanimous,
 }
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Enters a new term, asking its leader for the log or, as the candidate, everyone for votes.
+    /// Enters a new term. A follower asks the leader for its log; the candidate requests votes.
     ///
     /// After a restart this may skip past `term`, which the voter may have seen and forgotten.
     pub(super) fn begin_term(&mut self, term: u64) {
@@ -110,8 +110,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             .max_by_key(|vote| (vote.log_term, vote.log.end()))
             .expect("there is the own vote");
         if self.is_contradicted_by(&newest.log) {
-            // A majority lost entries that are committed here, and went on without them. Splicing
-            // the two logs would create a third one that no later check could tell from theirs.
+            // A majority lost entries that are committed here and moved on. Splicing the two logs
+            // would create a third that no later check could tell apart from the majority's.
             return self.lose_memory(self.incarnation_above(self.incarnation()));
         }
         newest.log.configuration = Some(Configuration {
@@ -131,7 +131,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         };
         for (voter, has_voted) in has_voted.into_iter().enumerate() {
             self.peers[voter].begin_term(voter != self.own);
-            // What this voter knows about the others may be ancient. So it asks before it sends much.
+            // What we know about this voter may be long out of date, so probe it before sending a
+            // long log.
             let may_lack_much = self.peers[voter]
                 .start()
                 .is_some_and(|start| self.is_long(start));

@@ -1,8 +1,8 @@
 //! Founding: how the voters agree on the [cluster's ID](crate::cluster).
 //!
-//! A leader that knows no ID appends a *founding entry* that proposes one. It holds back all
-//! commands until that entry commits, and its messages carry the ID from then on. So whoever has
-//! stored a command knows the ID, and once a client has its reply, a majority does.
+//! A leader with no ID appends a *founding entry* to propose one. It holds back all commands until
+//! that entry commits, after which its messages carry the ID. So any voter that stores a command
+//! knows the ID, and by the time a client gets a reply, a majority knows it.
 //!
 //! A later leader keeps the founding entry that it finds in the log, so only one ever commits. A log
 //! with any other founding entry is *dead*. Either its term was superseded before it committed
@@ -17,10 +17,10 @@ use super::{Entry, LogPart, Record, Replica};
 /// What a replica knows about the cluster's ID.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) enum Founding {
-    /// It knows no ID, and does not ask for one.
+    /// The replica has no ID and never proposes one.
     #[default]
     Never,
-    /// It proposes this ID if it leads.
+    /// The replica will propose this ID if it becomes leader.
     Proposing(u64),
     /// This ID is committed.
     Founded(u64),
@@ -32,8 +32,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.founding
     }
 
-    /// Sets what the caller knows about the cluster's ID, from its journal or from another node. The
-    /// caller must store a committed ID, because a snapshot replaces the founding entry.
+    /// Sets the cluster ID that the caller learned from its journal or another node. The caller
+    /// must persist a committed ID, because a snapshot replaces the founding entry.
     pub(crate) fn set_founding(&mut self, founding: Founding) {
         self.founding = founding;
         if self.is_dead(self.uncommitted()) {
@@ -57,8 +57,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Forgets the other voters' incarnations. Without a log to tie them to this cluster, they may be
-    /// those of another, and naming one would make its voter give up its memory.
+    /// Forgets the other voters' incarnations. With no log to tie them to this cluster, they may
+    /// belong to another, and sending one would make that voter discard its state.
     fn forget_incarnations(&mut self) {
         for voter in 0..self.peers.len() {
             if voter != self.own && self.durable.incarnations[voter] > 0 {
@@ -78,7 +78,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         matches!(self.founding, Founding::Founded(id) if proposed.any(|other| other != id))
     }
 
-    /// Whether this leader holds back commands until the cluster has an ID.
+    /// Whether commands are being held back until the cluster has an ID.
     pub(super) fn awaits_founding(&self) -> bool {
         matches!(self.founding, Founding::Proposing(_))
     }

@@ -14,8 +14,8 @@ pub enum Entry<C> {
     Command(C),
     /// Readmits a voter that has lost its memory. The entry commits without that voter's help.
     ///
-    /// With `usize::MAX` as the index, it is the [founding entry](super#founding), which admits an
-    /// incarnation of the whole cluster: its ID.
+    /// If the index is `usize::MAX`, this is the [founding entry](super#founding), and the
+    /// incarnation is the cluster's ID.
     Admission {
         /// The voter's index.
         voter: usize,
@@ -147,7 +147,7 @@ impl<C: Clone, S: Clone> Log<C, S> {
         self.first
     }
 
-    /// One past the last index, which is also the number of entries including compacted ones.
+    /// One past the last index, which equals the entry count including compacted entries.
     pub fn end(&self) -> u64 {
         self.first + self.entries.len() as u64
     }
@@ -159,8 +159,8 @@ impl<C: Clone, S: Clone> Log<C, S> {
         self.entries.range(offset(start)..offset(end))
     }
 
-    /// Everything from `start` on, or the snapshot and all later entries if some have been
-    /// compacted.
+    /// The log from `start` on. If part of that has been compacted, returns the snapshot and the
+    /// entries after it.
     pub(super) fn part(&self, start: u64) -> LogPart<C, S> {
         let snapshot = self.snapshot.as_ref().filter(|_| start < self.first);
         let start = snapshot.map_or(start, |snapshot| snapshot.index);

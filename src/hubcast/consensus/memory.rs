@@ -48,8 +48,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         is_there.then(|| log.range(end - 1, end).next())?
     }
 
-    /// Whether this replica can tell that a voter once had more than this `memory`, or that the
-    /// others have decided something else without it.
+    /// Whether this replica has evidence that the voter's `memory` is incomplete, or that the
+    /// others have committed something different without it.
     pub fn has_more_than(
         &self,
         voter: usize,
@@ -61,7 +61,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         };
         let end = self.durable.log.end();
         let peer = &self.peers[voter];
-        // The leader of a term always has the longest log of this term.
+        // A term's leader always has the longest log in that term.
         let shown = match self.leader_of(log_term) {
             leader if leader == voter => Some(end),
             leader if leader == self.own => peer.acked,
@@ -75,8 +75,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         // A leader without these entries was elected by voters that had lost them.
         let is_replaced =
             log_term > memory.log_term && memory.commit > 0 && (end < memory.commit || differs);
-        // A log from one of this leader's terms that it never wrote dates from before the cluster
-        // was wiped. A leader that has just restarted cannot tell, since it may be the stale one.
+        // If the log claims one of this leader's terms but the leader never wrote it, it predates a
+        // cluster wipe. A freshly restarted leader cannot tell, as it may be the stale one.
         let can_check = self.is_leading()
             && peer.commit.is_some()
             && self.leader_of(memory.log_term) == self.own;
@@ -87,7 +87,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Rejoins the cluster after a restart, once a majority has verified this voter's journal.
     ///
-    /// If the current term is this voter's own, it begins a new one, even if it does not remember
+    /// If this voter leads the current term, it starts a new one, even if it does not remember
     /// being elected. An absent voter may hold entries from the old term, and a term must never
     /// have two logs.
     ///
@@ -107,9 +107,9 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
 
     /// Joins what seems to be a new cluster, although some voters have not replied.
     ///
-    /// As after [`resume`](Replica::resume), the terms that this voter leads come from `epoch`. But
-    /// it follows any other leader. Otherwise every cluster that starts in a partition would end up
-    /// led by whichever voter was started last.
+    /// As with [`resume`](Replica::resume), this voter's own terms are derived from `epoch`, but it
+    /// will follow any other leader. Otherwise a cluster that starts out partitioned would always
+    /// end up led by the last voter to start.
     pub fn assume_new_cluster(&mut self, epoch: u64) {
         self.may_follow_any_term = true;
         self.resume(Some(epoch));

@@ -12,7 +12,7 @@ pub struct Message<C, S> {
     pub peer: u64,
     /// The sender's term.
     pub term: u64,
-    /// The sender's commit index. It never needs the entries below that.
+    /// The sender's commit index. It already has every entry below this.
     pub commit: u64,
     /// In an [`Append`](Body::Append), whether all other voters store the whole log. Until they do,
     /// the receiver monitors the leader. Always `false` in other messages.
@@ -33,13 +33,12 @@ pub enum Body<C, S> {
         log_term: Option<u64>,
         /// The log, without the committed entries that the leader holds.
         log: LogPart<C, S>,
-        /// Whether the vote counts. After memory loss, it does not until the voter's admission
-        /// commits.
+        /// Whether the vote counts; false from memory loss until the voter's admission commits.
         is_admitted: bool,
     },
     /// From the leader: the entries that the voter has not acknowledged.
     Append(LogPart<C, S>),
-    /// To the leader: the voter stores its log up to `end`.
+    /// To the leader: the voter has stored the log up to `end`.
     Ack {
         /// One past the index of the last entry.
         end: u64,
@@ -65,7 +64,7 @@ impl<C, S> Body<C, S> {
         let mut snapshot = log.snapshot.iter();
         let mut admissions = log.entries.iter().filter_map(Entry::admission);
         snapshot.all(|snapshot| snapshot.admitted.len() == voters)
-            // A voter may have been admitted when there were more of them.
+            // The admission may date from when the cluster was larger.
             && admissions.all(|(voter, _)| voter < MAX_VOTERS)
             && log.configuration.iter().all(Configuration::is_valid)
     }

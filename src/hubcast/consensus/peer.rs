@@ -9,7 +9,7 @@ pub(super) enum Contact {
     Responsive,
     /// Nothing has arrived since the last retransmission.
     Silent,
-    /// It has stayed silent for one of this leader's whole timeouts.
+    /// It has been silent for a full leader timeout.
     Away,
 }
 
@@ -37,7 +37,7 @@ pub(super) struct Peer<C, S> {
     pub is_stalled: bool,
     /// Whether to send it a message at the end of the turn.
     pub is_due: bool,
-    /// Whether the caller is still delivering the last message to it, so others must wait.
+    /// Whether its last message is still being delivered, which holds back further ones.
     pub is_receiving: bool,
 }
 
@@ -80,7 +80,7 @@ impl<C, S> Peer<C, S> {
         self.contact != Contact::Responsive
     }
 
-    /// Counts the voter as silent until its next message.
+    /// Marks the voter as silent until its next message.
     pub fn expect_reply(&mut self) {
         if !self.is_silent() {
             self.contact = Contact::Silent;

@@ -30,7 +30,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// Counts the replies, each a voter and whether it is admitted.
+    /// Tallies the replies, given as `(voter, is_admitted)` pairs.
     pub(super) fn new(voters: usize, replies: impl Iterator<Item = (usize, bool)>) -> Tally {
         let (mut received, mut replied) = (0, 0);
         for (voter, is_admitted) in replies {

@@ -9,7 +9,7 @@ use super::{Committed, Contact, Election, Founding, Replica, Tally};
 use crate::limits::Limit;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
-    /// Replaces the log with that of `term`'s leader, from the start of `part` on.
+    /// Adopts the log from `term`'s leader, starting where `part` starts.
     pub(super) fn adopt_log(&mut self, term: u64, mut part: LogPart<C, S>) {
         let configuration = Configuration::new(self.peers.len());
         part.configuration.get_or_insert(configuration);
@@ -64,7 +64,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
         let has_entries = !part.entries.is_empty();
         let end = self.durable.log.end();
-        // A late message may be about a shorter log.
+        // A delayed message may refer to a shorter log.
         let was_watching = self.is_watching;
         self.is_watching = !(is_everywhere && (is_new_term || part.end() >= end));
         if is_new_term {
@@ -73,7 +73,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         } else if part.snapshot.is_some() && part.start > end {
             self.adopt_log(term, part);
         } else if part.end() > end {
-            // Within a term the log only grows, so a shorter one is an older message.
+            // Within a term the log only grows, so a shorter log means a stale message.
             let new = part.entries.into_iter().skip((end - part.start) as usize);
             self.record(Record::Entries(new.collect()));
         }
@@ -113,8 +113,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.election = Election::None;
     }
 
-    /// Handles an ack from the current term. Older acks do not count, because the next leader might
-    /// replace entries that only they cover.
+    /// Handles an ack from the current term. Older acks do not count, because the next leader could
+    /// still replace entries committed on their strength.
     pub(super) fn handle_ack(&mut self, from: usize, end: u64, commit: u64, commands: Vec<C>) {
         let peer = &mut self.peers[from];
         let is_in_flight = peer.sent > end;
@@ -133,11 +133,11 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.append_commands(commands, commit);
     }
 
-    /// Appends those of a voter's commands that are not in the log yet.
+    /// Appends a voter's commands, skipping any already in the log.
     ///
-    /// The voter's commit index was `commit` when it sent them, and it had not seen them committed,
-    /// so only later entries need searching. If some of those have been compacted, the commands are
-    /// ignored, and the voter retries with a higher commit index.
+    /// When the voter sent them, its commit index was `commit` and they were still pending, so only
+    /// later entries need searching. If any of those have been compacted, the commands are ignored
+    /// and the voter retries with a higher commit index.
     fn append_commands(&mut self, commands: Vec<C>, commit: u64) {
         let log = &self.durable.log;
         if commit < log.first() || self.is_log_full() {
@@ -221,7 +221,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         count_jointly(&needed, voters)
     }
 
-    /// How much of the log a voter is known to store.
+    /// How much of the log a voter is known to have stored.
     fn acked(&self, voter: usize) -> Option<u64> {
         if voter == self.own {
             Some(self.durable.log.end())
@@ -251,7 +251,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         is_stored || others.all(|(_, peer)| peer.contact == Contact::Away)
     }
 
-    /// Commits the entries that enough voters store.
+    /// Commits the entries that enough voters have stored.
     pub(super) fn advance_commit(&mut self) {
         let is_enough = |end| {
             let tally = self.count_acks(end);

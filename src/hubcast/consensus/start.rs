@@ -10,8 +10,8 @@ use super::turn::Weigher;
 use super::{Committed, Configuration, Election, Founding, MAX_VOTERS, Replica};
 use crate::limits::Limits;
 
-/// The largest jump to an incarnation that is not read from the clock: about a second, in
-/// microseconds. It is prime, so that even a coarse clock yields every possible jump.
+/// The largest jump when an incarnation is not read from the clock: about a second, in
+/// microseconds. It is prime, so even a coarse clock can produce every jump size.
 const MAX_INCARNATION_STEP: u64 = 999_983;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
@@ -30,7 +30,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         if incarnation > 0 {
             replica.lose_memory(incarnation);
         } else {
-            // The empty log records the number of voters, which may differ after a restart.
+            // Log the number of voters, since it may change across a restart.
             replica.record(Record::Log {
                 term: 0,
                 part: LogPart {
@@ -64,15 +64,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.mark_unsent();
     }
 
-    /// Creates a voter for a new cluster whose initial `state` is the result of `index` entries (at
+    /// Creates a voter for a new cluster, with an initial `state` covering `index` entries (at
     /// least 1).
     ///
-    /// All voters need the same state. One that lacks it must start as after memory loss, with a
-    /// nonzero incarnation.
+    /// All voters need the same state. A voter without it must start with a nonzero incarnation, as
+    /// if it had lost its memory.
     ///
     /// # Panics
     ///
-    /// Like [`new`](Replica::new).
+    /// As for [`new`](Replica::new).
     pub fn with_state(voters: usize, own: usize, index: u64, state: S) -> Replica<C, S> {
         let mut replica = Replica::with_peers(voters, own, Peer::new);
         let snapshot = Snapshot {
@@ -99,7 +99,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     ///
     /// # Panics
     ///
-    /// Like [`new`](Replica::new).
+    /// As for [`new`](Replica::new).
     pub fn restore(
         voters: usize,
         own: usize,

@@ -1,4 +1,4 @@
-//! A turn: messages arrive, and when it ends each voter is sent at most one.
+//! A turn: handle incoming messages, then send each voter at most one.
 
 use std::fmt::Debug;
 use std::hash::{Hash, Hasher};
@@ -90,7 +90,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             return;
         }
         if self.is_leading() && self.peers[from].acked.is_none() {
-            // An old copy of the voter's journal may have lowered its commit index. A log sent from
+            // Restoring an old journal may have lowered the voter's commit index. A log sent from
             // the higher index would leave a gap, and the voter would never join the term.
             self.peers[from].commit = None;
         }
@@ -117,8 +117,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Stores the commit index of a voter whose term is no later than ours. If this replica leads,
-    /// it therefore has the same committed entries.
+    /// Records the commit index of a voter whose term is no later than ours. If we are the leader,
+    /// we hold every entry that it has committed.
     fn update_commit(&mut self, voter: usize, commit: u64) {
         let peer = &mut self.peers[voter];
         peer.commit = peer.commit.max(Some(commit));
@@ -145,9 +145,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Sets whether the caller is still delivering the last message to a voter. Until it is done,
-    /// that voter gets no other message, and neither timeouts nor its requests cause a
-    /// retransmission.
+    /// Sets whether the last message to a voter is still being delivered. Until it is through, the
+    /// voter gets no other message, and neither timeouts nor its requests cause a retransmission.
     pub(crate) fn set_receiving(&mut self, voter: usize, is_receiving: bool) {
         self.peers[voter].is_receiving = is_receiving;
     }
@@ -169,7 +168,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         if self.is_leading() {
             self.append_founding();
             if self.awaits_founding() {
-                // If this commits the ID, the commands that waited for it leave in the same turn.
+                // If this commits the ID, the waiting commands go out in the same turn.
                 self.append_own();
                 self.advance_commit();
             }
@@ -186,7 +185,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.assert_invariants();
     }
 
-    /// Checks what must hold at the end of a turn, in debug builds.
+    /// Checks the end-of-turn invariants in debug builds.
     fn assert_invariants(&self) {
         let (log, commit) = (&self.durable.log, self.durable.commit);
         let snapshot = log.snapshot().map_or(0, |snapshot| snapshot.index);
@@ -214,7 +213,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         !pending.clone().any(|pending| pending.is_sent) && pending.any(|pending| !pending.is_sent)
     }
 
-    /// Marks the voters for which this leader has something new.
+    /// Marks the voters that need an update from this leader.
     ///
     /// Only a quorum gets new entries immediately. The others get them in one batch at the next
     /// timeout, or sooner if they fall far behind.
@@ -331,8 +330,8 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// The commands to forward: all new ones, plus the oldest that were sent but are not in the log
-    /// yet. Each ack thus makes up for a dropped one at no cost.
+    /// The commands to forward: all new ones, plus the oldest ones sent but not yet in the log.
+    /// Each ack thus covers for a dropped one at no extra cost.
     fn take_commands(&mut self) -> Vec<C> {
         let log = &self.durable.log;
         let is_in_log = |command: &C| {

@@ -1,7 +1,7 @@
 //! Backup hubs: how values spread while a hub is unresponsive.
 //!
-//! A node whose parent is unresponsive uses another node as its *backup hub*. There is no election,
-//! because all nodes search in the same order: that of the node list in `init`. *Earlier* and
+//! A node whose parent is unresponsive uses another node as its *backup hub*. No election is
+//! needed, because every node searches the node list from `init` in the same order. *Earlier* and
 //! *later* refer to this order.
 //!
 //! 1. The node probes the earlier nodes: one, then two more, then four more. The first to reply is
@@ -14,8 +14,8 @@
 //!    parent replies, the node leaves its backup hub. If the backup hub fails first, the node
 //!    searches again.
 //!
-//! One timeout marks a hub as unresponsive. If its round trip was never measured, that timeout is a
-//! long guess, which a ping or the [handover](super::handover) cuts short.
+//! One timeout marks a hub as unresponsive. On an unmeasured link that timeout is a conservative
+//! guess, which a ping or the [handover](super::handover) cuts short.
 //!
 //! For example, if n0, the hub of 25 nodes, is down, n5 probes n1, then n2 and n3, then n4, and
 //! finally n6 to n24.
@@ -25,9 +25,8 @@
 //! restart. Every segment on the link states whether its sender needs the link (`need`). The link
 //! closes when neither end needs it, or when the neighbour becomes suspect.
 //!
-//! Items travel on a backup link as on any other: to all neighbours except the one they came
-//! from. Some items arrive twice, over two routes. That is harmless, because merging is
-//! idempotent.
+//! Backup links carry items like any other link: each item goes to every neighbour except its
+//! sender. Some arrive twice by different routes, which is harmless because merging is idempotent.
 
 use super::link_kind::{LinkKind, Need};
 use super::neighbours::Neighbours;
@@ -45,7 +44,7 @@ pub(super) struct BackupHubs {
     is_backup_hub: bool,
     /// When to probe the next group of candidates; `None` if not searching.
     search_at: Option<Instant>,
-    /// The position up to which the search has probed all nodes.
+    /// The search has probed every node before this position.
     searched: usize,
 }
 
@@ -64,8 +63,8 @@ impl BackupHubs {
         self.search_at
     }
 
-    /// Searches for a backup hub while this node needs one, and releases the links that it does
-    /// not need. Runs at the end of each turn.
+    /// Searches for a backup hub if necessary, and releases unneeded links. Runs at the end of each
+    /// turn.
     pub(super) fn update(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
         let needs_backup = neighbours
             .parent()
@@ -91,7 +90,7 @@ impl BackupHubs {
             // Without a backup hub, this node needs every link that it can open.
             let is_useful = needs_backup && backup_hub.is_none_or(|hub| hub == index);
             if backup.is_open() && link.is_suspect() {
-                // The neighbour is unresponsive, so neither end can use the link.
+                // The neighbour is unresponsive, so the link is useless to both ends.
                 backup.release();
                 backup.peer_need.suspend();
                 link.close();
@@ -159,7 +158,7 @@ impl BackupHubs {
         } else {
             self.searched
         };
-        // The groups double in size up to this node. All later nodes are the last group.
+        // Groups double in size until they reach this node; all later nodes form the last group.
         let end = if start < own {
             own.min((start * 2).max(1))
         } else {
@@ -206,8 +205,8 @@ impl BackupHubs {
 /// Opens or closes a backup link after a segment has arrived on it. Does nothing on a tree
 /// link.
 ///
-/// A neighbour that now needs the link, or an earlier node that probes, may have lost the same hub.
-/// In that case this node pings its parent.
+/// If the neighbour starts needing the link, or an earlier node sends a probe, it may have lost the
+/// hub that we share, so this node pings its parent.
 pub(super) fn update_link<I: Item>(
     neighbours: &mut Neighbours<I>,
     from: usize,
@@ -227,7 +226,7 @@ pub(super) fn update_link<I: Item>(
         backup.peer_need = Need::default();
     }
     let is_new_need = backup.peer_need.update(segment.need);
-    // Only a segment for this incarnation can be a reply to its probe.
+    // Only a segment addressed to this incarnation can answer its probe.
     let is_reply = link.is_for_this_incarnation(segment);
     backup.is_alerting &= !is_reply;
     if backup.is_opening && is_reply {

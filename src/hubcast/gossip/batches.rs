@@ -15,7 +15,7 @@ use crate::item::Item;
 use crate::link::{RoundTrip, Segment};
 use crate::time::Instant;
 
-/// The `waited` field of retransmitted items, in milliseconds. It exceeds any latency target, so
+/// The `waited` value for retransmitted items, in milliseconds. It exceeds any latency target, so
 /// they count as late.
 const WAITED_IF_RESENT: u64 = 1 << 32;
 
@@ -44,8 +44,8 @@ impl Batches {
         }
     }
 
-    /// Adds an item for the parent. It waits for the parent's next slot if it `may_wait`, and is
-    /// otherwise flushed immediately.
+    /// Adds an item for the parent. If `may_wait` is set, it waits for the parent's next slot;
+    /// otherwise it is flushed immediately.
     pub(super) fn add_for_parent(
         &mut self,
         now: Instant,
@@ -82,7 +82,7 @@ impl Batches {
         }
     }
 
-    /// Whether this node is the root and has had no item for its children yet.
+    /// Whether this is the root and it has yet to queue an item for its children.
     pub(super) fn is_before_first_item(&self) -> bool {
         self.is_root && self.children_schedule.is_new()
     }
@@ -92,8 +92,8 @@ impl Batches {
         self.children_schedule.handle_recovery(now);
     }
 
-    /// Aligns this node's flushes with those of its parent, whose delta has just arrived. `trip` is
-    /// the round trip to the parent.
+    /// Aligns this node's flushes with its parent's, after a delta from the parent. `trip` is the
+    /// round trip to the parent.
     pub(super) fn handle_parent_flush<I>(
         &mut self,
         now: Instant,

@@ -1,18 +1,17 @@
 //! Catching up: how a node fetches missing items after it starts.
 //!
-//! A *digest* is a summary of the items that a node holds. A neighbour that receives it sends the
-//! missing items.
+//! A *digest* summarises the items that a node holds. A neighbour responds by sending whatever is
+//! missing.
 //!
-//! **With items from its journal**, a node lacks little. It sends its digest to all neighbours at
+//! **With a journal**, a node is missing very little, so it sends its digest to all neighbours at
 //! once.
 //!
-//! **Without them**, a node first exchanges digests with one neighbour, its *source*. When it has
-//! caught up with the source, it sends its digest to all others. They then send only what the
-//! source did not have.
+//! **Without one**, it first exchanges digests with a single neighbour, its *source*. Once caught
+//! up, it sends its digest to the rest, which then send only what the source lacked.
 //!
-//! Such a node cannot tell a restart from its first start. It begins to catch up when a neighbour
-//! sends a digest, or a segment for an earlier incarnation. If a neighbour sends nothing during the
-//! [`greeting_delay`], the node greets it with its own digest.
+//! Such a node cannot tell a restart from a first start. It starts catching up when a neighbour
+//! sends a digest, or a segment addressed to an earlier incarnation. If a neighbour stays silent
+//! for the [`greeting_delay`], the node greets it with its own digest.
 
 use std::time::Duration;
 
@@ -26,7 +25,7 @@ use crate::time::Instant;
 /// traffic by then. In an idle one, a restarted node gets its items back soon after.
 const GREETING_DELAY: Duration = Duration::from_secs(1);
 
-/// The delay before the greetings. The first flush may take a whole latency target, so it is at
+/// How long to wait before greeting. The first flush may take a whole latency target, so wait at
 /// least twice that.
 fn greeting_delay(target: Duration) -> Duration {
     GREETING_DELAY.max(target * 2)
@@ -37,9 +36,9 @@ fn greeting_delay(target: Duration) -> Duration {
 pub(super) struct CatchUp {
     /// When to send the greetings; `None` once they are sent.
     greet_at: Option<Instant>,
-    /// Whether this incarnation holds everything from one neighbour, or from its journal.
+    /// Whether this incarnation has caught up from a neighbour or its journal.
     has_caught_up: bool,
-    /// The neighbour with which this node is catching up.
+    /// The neighbour that this node is catching up from.
     source: Option<usize>,
 }
 
@@ -52,7 +51,7 @@ impl CatchUp {
         }
     }
 
-    /// Cancels the greetings of a node that has no neighbours.
+    /// Cancels the greetings, for a node with no neighbours.
     pub(super) fn skip_greetings(&mut self) {
         self.greet_at = None;
     }
@@ -101,7 +100,7 @@ impl CatchUp {
         }
     }
 
-    /// The neighbour that should replace the source: if possible, one that has sent something.
+    /// Picks a replacement source, preferring a neighbour that has been heard from.
     fn next_source(&self, neighbours: &Neighbours<impl Item>) -> Option<usize> {
         let tree = neighbours.tree();
         let start = self.source.map_or(0, |source| source + 1);
@@ -111,7 +110,7 @@ impl CatchUp {
             .min_by_key(|&index| !tree[index].link.has_contact())
     }
 
-    /// Makes a neighbour the source, and sends this node's digest to it.
+    /// Makes a neighbour the source and sends it this node's digest.
     fn set_source(&mut self, source: Option<usize>, neighbours: &mut Neighbours<impl Item>) {
         self.source = source;
         if let Some(index) = source {
@@ -125,8 +124,8 @@ impl CatchUp {
         self.greet_at
     }
 
-    /// Sends the greetings if they are due at `now`: this node's digest, to each neighbour in the
-    /// tree with which it has exchanged nothing.
+    /// If the greetings are due at `now`, sends this node's digest on every tree link that has had
+    /// no traffic.
     ///
     /// If this node has sent items to its parent and has heard nothing back, it pings the parent to
     /// find out quickly whether it was cut off from the start.
@@ -148,8 +147,8 @@ impl CatchUp {
             neighbours.touch(index);
         }
         if neighbours.tree().iter().all(|n| !n.link.needs_sync()) {
-            // All links have had traffic, and no neighbour has seen an earlier incarnation. So this
-            // is the first, and it has nothing to catch up with.
+            // Every link has had traffic and no neighbour has seen an earlier incarnation, so this
+            // is a first start and there is nothing to catch up on.
             self.finish(neighbours);
         }
     }

@@ -1,12 +1,12 @@
-//! Handover: how a node quickly notices that its parent has died with items it has not forwarded.
+//! Handover: how a node quickly detects that its parent died before forwarding its items.
 //!
-//! Normally the retransmission timer shows that, about one ack delay after the items were sent. In
-//! two cases it does not:
+//! Normally the retransmission timer detects this about one ack delay after the items were sent.
+//! There are two exceptions:
 //!
-//! - The link has no round-trip sample yet, so its timeout is a long guess. The node then allows
-//!   a little less than the latency target for the round trip.
-//! - The parent has acknowledged the items while they may still be waiting for its next flush,
-//!   because it had to send an ack anyway. Unless it sends something later, the node pings it.
+//! - The link has no round-trip sample yet, so its timeout is a conservative guess. The node then
+//!   assumes a round trip just under the latency target.
+//! - The parent had to send an ack anyway, so it acknowledged items that may still be waiting for
+//!   its next flush. If nothing else follows, the node pings it.
 
 use std::time::Duration;
 
@@ -15,11 +15,11 @@ use crate::item::Item;
 use crate::link::{self, Link, Segment};
 use crate::time::Instant;
 
-/// An unmeasured round trip may take the latency target minus this. With the default target,
-/// waiting any longer would leave no margin for a failover within 3 s.
+/// An unmeasured round trip is allowed the latency target minus this margin. With the default
+/// target, waiting any longer would leave no room to fail over within 3 s.
 const FAILOVER_MARGIN: Duration = Duration::from_millis(150);
 
-/// The items that this node has most recently handed over to its parent in the tree.
+/// Tracks the items most recently handed to the tree parent.
 #[derive(Clone, Debug)]
 pub(super) struct Handover {
     target: Duration,
@@ -47,13 +47,13 @@ impl Handover {
         segment: &Segment<I>,
         link: &Link<I>,
     ) {
-        // A delta is part of a flush, and without `watch` no other neighbour lacks anything.
+        // A delta implies a flush, and a clear `watch` flag means that nobody else lacks anything.
         let has_flushed = !segment.items.is_empty() || !segment.watch;
         self.sent_at
             .take_if(|at| link.unacked() == 0 && (has_flushed || now >= *at + self.target));
     }
 
-    /// When to stop waiting for the parent's ack, or to ping the parent after an early one.
+    /// When to stop waiting for the parent's ack, or to ping the parent if it acked early.
     pub(super) fn poll_timeout(&self, neighbours: &Neighbours<impl Item>) -> Option<Instant> {
         let link = &neighbours.parent()?.link;
         let ack_delay = link::ack_delay(self.target);
@@ -71,7 +71,7 @@ impl Handover {
         }
     }
 
-    /// Pings the parent if that is due. The link's own timers must be handled afterwards.
+    /// Pings the parent if a ping is due. Call this before handling the link's own timers.
     pub(super) fn handle_timeout(&self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
         if self.poll_timeout(neighbours).is_some_and(|at| at <= now) {
             let link = &mut neighbours.touch(0).link;

@@ -17,7 +17,7 @@ impl LinkKind {
         }
     }
 
-    /// Whether items travel on the link, or will do so when the neighbour replies.
+    /// Whether the link is open or is waiting for a reply to its probe.
     pub fn is_wanted(self) -> bool {
         let is_probed = |backup: BackupLink| backup.is_opening || backup.is_alerting;
         self.is_open() || matches!(self, LinkKind::Backup(backup) if is_probed(backup))
@@ -88,13 +88,13 @@ impl Need {
         self.0 += u64::from(self.is_active());
     }
 
-    /// Suspends the neighbour's need until its next segment. Decrementing makes the same version
-    /// count as newer again.
+    /// Suspends the neighbour's need until its next segment. After the decrement, the same version
+    /// counts as new again.
     pub fn suspend(&mut self) {
         self.0 -= u64::from(self.is_active());
     }
 
-    /// Adopts `version` if it is newer. Returns whether that starts a need.
+    /// Adopts `version` if it is newer. Returns whether the link is newly needed.
     pub fn update(&mut self, version: u64) -> bool {
         let is_newer = version > self.0;
         self.0 = self.0.max(version);

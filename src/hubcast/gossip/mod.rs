@@ -162,8 +162,8 @@ impl<I: Item> Gossip<I> {
         })
     }
 
-    /// Continues as incarnation `epoch`, because the node has read its journal, or because a
-    /// neighbour has seen a later incarnation than this one.
+    /// Switches to incarnation `epoch`, after the node reads its journal or learns that a neighbour
+    /// has seen a later incarnation.
     ///
     /// `has_caught_up` says whether items were restored from the journal. If so, the node lacks
     /// little and can exchange digests with all neighbours at once.
@@ -201,7 +201,7 @@ impl<I: Item> Gossip<I> {
         self.neighbours.children()
     }
 
-    /// The name of a suspect neighbour, if there is one in the tree.
+    /// The name of a suspect tree neighbour, if any.
     pub fn suspect(&self) -> Option<&str> {
         self.suspects
             .indices()
@@ -265,7 +265,7 @@ impl<I: Item> Gossip<I> {
 
     fn batch_for_parent(&mut self, now: Instant, parent: usize, delivery: Option<Delivery>) {
         let Neighbour { kind, link, .. } = &self.neighbours[parent];
-        // Only the parent in the tree announces flush times, and only while it is healthy.
+        // Only the tree parent announces flush times, and only while it is healthy.
         let may_wait = *kind == LinkKind::Tree && !link.is_suspect();
         let waited = delivery.unwrap_or_default().waited;
         self.batches
@@ -293,7 +293,7 @@ impl<I: Item> Gossip<I> {
         delivery.is_some_and(|delivery| self.neighbours[delivery.from].is_parent)
     }
 
-    /// Whether this neighbour is the parent in the tree.
+    /// Whether this neighbour is the tree parent.
     fn is_parent(&self, index: usize) -> bool {
         self.neighbours.is_in_tree(index) && self.neighbours[index].is_parent
     }
@@ -303,7 +303,7 @@ impl<I: Item> Gossip<I> {
         self.neighbours.ids().get(position).map(String::as_str)
     }
 
-    /// Whether `name` is another node of the cluster.
+    /// Whether `name` is another node in the cluster.
     pub fn has_node(&self, name: &str) -> bool {
         self.neighbours.position(name).is_some()
     }
@@ -408,9 +408,8 @@ impl<I: Item> Gossip<I> {
         }))
     }
 
-    /// Whether the link to neighbour `from` needs the digest that just arrived. If so, the caller
-    /// must pass the items that the digest lacks to
-    /// [`queue_missing_items`](Gossip::queue_missing_items).
+    /// Whether the link to neighbour `from` needs the digest that just arrived. If so, pass the
+    /// items missing from the digest to [`queue_missing_items`](Gossip::queue_missing_items).
     pub fn needs_digest(&self, from: usize) -> bool {
         let is_ready = !self.neighbours.is_in_tree(from) || self.catch_up.may_sync_with(from);
         // No items travel on a closed backup link, though late digests may still arrive there.
@@ -444,7 +443,7 @@ impl<I: Item> Gossip<I> {
         }
     }
 
-    /// Whether everything that the tree neighbours held at the digest exchange has arrived.
+    /// Whether all items that the tree neighbours held when digests were exchanged have arrived.
     #[deprecated(note = "no node decides alone: `consensus::Replica` asks a majority")]
     pub fn is_synced(&self) -> bool {
         self.neighbours.tree().iter().all(|n| n.link.is_synced())
@@ -531,8 +530,8 @@ impl<I: Item> Gossip<I> {
         if let Some(index) = self.neighbours.next_to_poll() {
             self.neighbours[index].link.record_digest(bytes);
             if !self.neighbours.is_in_tree(index) && self.neighbours.parent().is_some() {
-                // Otherwise these digests could make the parent look dead, which causes more of
-                // them.
+                // Otherwise these digests could make the parent look dead, triggering even more
+                // digests.
                 self.neighbours[0].link.expect_congestion(self.now, bytes);
             }
         }

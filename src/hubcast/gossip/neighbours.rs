@@ -1,7 +1,7 @@
 //! The neighbour table, shared by all gossip mechanisms.
 //!
-//! A neighbour is known by its *index* in this table, and any node by its *position* in the node
-//! list of `init`.
+//! An *index* identifies a neighbour in this table; a *position* identifies a node in the node list
+//! from `init`.
 //!
 //! Code that changes a link must [touch](Neighbours::touch) it. A turn looks only at touched links
 //! and expired timers, so a message costs the same with thousands of neighbours as with ten.
@@ -19,7 +19,7 @@ use crate::limits::Limits;
 use crate::link::{self, Link};
 use crate::time::Instant;
 
-/// A node to which this one has a link.
+/// A node that this one has a link to.
 #[derive(Clone, Debug)]
 pub(super) struct Neighbour<I> {
     pub(super) id: String,
@@ -29,11 +29,11 @@ pub(super) struct Neighbour<I> {
     pub(super) is_parent: bool,
     pub(super) kind: LinkKind,
     pub(super) link: Link<I>,
-    /// Items for a single node that arrived while the link waited for the neighbour's digest.
+    /// Single-recipient items held while the link awaits the neighbour's digest.
     pub(super) delayed: Vec<I>,
     /// The reason to log for the next digest; `None` for a retry.
     pub(super) sync_cause: Option<SyncCause>,
-    /// The time of the link's entry in [`Neighbours::timers`], if it has one.
+    /// The deadline registered for this link in [`Neighbours::timers`], if any.
     timer: Option<Instant>,
 }
 
@@ -59,28 +59,27 @@ impl<I> Neighbour<I> {
 /// A node's neighbours, and which of their links need attention.
 #[derive(Clone, Debug)]
 pub(super) struct Neighbours<I> {
-    /// The neighbours in the tree, parent first, followed by those with backup links in order of
-    /// first contact.
+    /// Tree neighbours (parent first), then backup neighbours in order of first contact.
     list: Vec<Neighbour<I>>,
-    /// How many of the neighbours are in the tree.
+    /// The number of tree neighbours.
     in_tree: usize,
-    /// The index in `list`, by name.
+    /// Maps names to indices in `list`.
     index: BTreeMap<String, usize>,
     ack_delay: Duration,
     limits: Limits,
 
-    /// The names of all nodes, in the order of `init`.
+    /// All node names, in `init` order.
     ids: Vec<String>,
     /// This node's position in `ids`.
     own_position: usize,
-    /// How many nodes are hubs. They come first in `ids`.
+    /// The number of hubs, which come first in `ids`.
     hubs: usize,
 
     /// Each link's next timeout, with its index.
     timers: BTreeSet<(Instant, usize)>,
     /// The neighbours to handle at the end of this turn.
     touched: BTreeSet<usize>,
-    /// The neighbours whose links may have segments to send since the end of the last turn.
+    /// The neighbours whose links still need polling after the last turn.
     to_poll: BTreeSet<usize>,
 }
 
@@ -145,8 +144,8 @@ impl<I: Item> Neighbours<I> {
         })
     }
 
-    /// Returns the index of the neighbour called `name`. Any other node of the cluster is added
-    /// with a closed backup link.
+    /// Returns the index of neighbour `name`. If it is in the cluster but not yet a neighbour, adds
+    /// it with a closed backup link.
     pub(super) fn find_or_add(&mut self, name: &str) -> Result<usize, String> {
         if let Some(&index) = self.index.get(name) {
             return Ok(index);

@@ -1,15 +1,14 @@
 //! Suspects: how a node quickly notices that a neighbour has recovered.
 //!
-//! A suspect neighbour gets only probes, at growing intervals. That makes a long partition nearly
-//! free, but slows the discovery that it has healed. Two rules make up for that:
+//! A suspect neighbour gets only probes, at increasing intervals. This makes a long partition
+//! nearly free, but healing takes longer to detect. Two rules compensate:
 //!
-//! - **One recovery triggers probes to all suspects.** When one suspect replies, this node probes
-//!   all others immediately. A reply proves that both directions of a link work again, and the
-//!   network may have healed elsewhere too. Any other message proves one direction only, so it
-//!   triggers a probe on its own link and nowhere else.
-//! - **Round-robin probes.** A hub, or a backup hub, also probes one of its suspects every
-//!   [`PROBE_INTERVAL`]. That gets the first reply quickly. The interval grows during a long
-//!   outage.
+//! - **One recovery triggers probes to all suspects.** A reply proves that a link works in both
+//!   directions again, so the network may have healed elsewhere too, and this node immediately
+//!   probes all other suspects. Any other message proves only one direction, so it triggers a probe
+//!   on that link alone.
+//! - **Round-robin probes.** A hub or backup hub also probes one suspect every [`PROBE_INTERVAL`],
+//!   so that the first reply comes quickly. The interval grows during a long outage.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,11 +22,11 @@ use crate::time::Instant;
 
 /// The shortest interval between a hub's round-robin probes.
 ///
-/// A hub notices within this time that a short partition has healed. It costs four messages a
+/// A hub detects the end of a short partition within this time. The probes cost four messages a
 /// second, however many neighbours are suspect.
 pub const PROBE_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The round-robin interval is the time since the set of suspects last changed, divided by this.
+/// The time since the suspects last changed is divided by this to get the round-robin interval.
 ///
 /// It starts growing after 8 s and reaches [`BACKOFF_CAP`](link::BACKOFF_CAP) after 96 s, so a node
 /// that is down for good costs few messages.
@@ -55,7 +54,7 @@ impl Suspects {
         }
     }
 
-    /// The indices of the suspects. One that has replied stays until its link has been polled.
+    /// The suspects' indices. A suspect that has replied stays listed until its link is polled.
     pub(super) fn indices(&self) -> &BTreeSet<usize> {
         &self.indices
     }
@@ -123,13 +122,13 @@ impl Suspects {
         self.probe_at
     }
 
-    /// Probes the next suspect in turn, if that is due at `now`.
+    /// Probes the next suspect if a probe is due at `now`.
     pub(super) fn handle_timeout(&mut self, now: Instant, neighbours: &mut Neighbours<impl Item>) {
         if self.probe_at.take_if(|at| *at <= now).is_none() {
             return;
         }
-        // Every probe restarts the timer of its link, and that timer must expire before a parent
-        // counts as unreachable. Until then the parent gets no round-robin probes.
+        // A probe restarts its link's timer, which must expire before a parent counts as
+        // unreachable. So the parent gets no round-robin probes until then.
         let needs_probe = |index: &&usize| {
             let neighbour = &neighbours[**index];
             !neighbour.is_parent || neighbour.link.is_unreachable()

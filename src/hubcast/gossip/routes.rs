@@ -57,7 +57,8 @@ impl<I: Item> Gossip<I> {
             }
         }
         if let Some(child) = first_child {
-            // The parent does not batch items on the path to their first node.
+            // The parent does not batch items that are on their way to the node that needs them
+            // first.
             let is_batched = is_from_parent && child_on_path.is_none();
             self.batch_for_children(now, child, delivery, is_batched);
         }
@@ -94,7 +95,7 @@ impl<I: Item> Gossip<I> {
         }
     }
 
-    /// Whether a link to the node at `position` would send an item now.
+    /// Whether there is a link to the node at `position` that can send right now.
     pub(crate) fn has_working_link(&self, position: usize) -> bool {
         self.neighbours.at(position).is_some_and(|neighbour| {
             let Neighbour { kind, link, .. } = neighbour;

@@ -17,12 +17,11 @@
 //!       25 nodes, one hub                 ...    ...         level two: leaves
 //! ```
 //!
-//! **Why not several hubs?** A hub's work grows with its leaves. With the default latency target
-//! and occasional values, it sends about 5 messages a second to each of them. With several hubs,
-//! each has less to do, but that is the only gain. A value then takes two more hops. So a second
-//! round trip comes out of the latency target, and less of it is left for batching.
-//! `./run.sh scale` compares the two, and [measurements](crate::lesson::measurements) has its
-//! table.
+//! **Why not several hubs?** A hub's work grows with its leaf count: with the default latency
+//! target and occasional values, it sends each leaf about 5 messages a second. Several hubs share
+//! that work, but that is the only gain. A value then takes two more hops, so a second round trip
+//! comes out of the latency target, leaving less time for batching. `./run.sh scale` compares the
+//! two; see [measurements](crate::lesson::measurements) for the results.
 //!
 //! So there is one hub for up to [`ONE_HUB_LIMIT`] nodes. Beyond that there are about sqrt(n) hubs
 //! with about sqrt(n) leaves each. The first hub is the root, and has leaves of its own like every
@@ -35,11 +34,10 @@
 
 /// The largest cluster that uses a single hub.
 ///
-/// With the default latency target, 2000 nodes mean about 11 000 messages a second for the hub
-/// (`./run.sh scale`), and it can handle over a million of the simplest ones (`./run.sh bench`). A
-/// message costs the same with 2000 neighbours as with 25. With several hubs and 100 ms per
-/// message, no time would be left for batching, and the cluster would send nine times as many
-/// messages.
+/// With the default latency target, the hub of 2000 nodes handles about 11 000 messages a second
+/// (`./run.sh scale`), and can manage over a million simple ones (`./run.sh bench`). A message
+/// costs the same with 2000 neighbours as with 25. With several hubs and 100 ms latency, no time
+/// would be left for batching, and the cluster would send nine times as many messages.
 pub const ONE_HUB_LIMIT: usize = 2000;
 
 /// A node's place in the tree.
@@ -97,7 +95,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn trees_up_to_2000_nodes_span_all_nodes_in_two_levels() {
+    fn builds_a_two_level_spanning_tree_up_to_2000_nodes() {
         for nodes in 1..=2000 {
             for hubs in hub_counts(nodes) {
                 let places: Vec<Place> = (0..nodes).map(|i| place(nodes, hubs, i)).collect();
@@ -154,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn beyond_2000_nodes_there_are_about_sqrt_n_hubs() {
+    fn uses_about_sqrt_n_hubs_above_2000_nodes() {
         assert_eq!(default_hubs(2001), 45);
         assert_eq!(default_hubs(10_000), 100);
     }

@@ -27,9 +27,9 @@ use crate::time::Instant;
 
 /// The maximum number of guards. Each costs one ack when the load stops.
 ///
-/// Of 21 000 random runs with dead hubs and dropped messages, 32 diverged with one guard, 4 with
-/// two, and none with three. Of 41 000 more with three, 3 did: the messages to all guards were
-/// dropped, and the hub died before retransmitting.
+/// In 21 000 random runs with dead hubs and dropped messages, 32 diverged with one guard, 4 with
+/// two, and none with three. In another 41 000 runs with three guards, 3 diverged: the messages to
+/// every guard were dropped, and the hub died before retransmitting.
 const MAX_GUARDS: usize = 3;
 
 /// Which neighbours watch this node, and why.
@@ -39,12 +39,12 @@ pub(super) struct Watch {
     unsettled: BTreeSet<usize>,
     /// The neighbours that this node asks to watch it while another one is unsettled.
     guards: BTreeSet<usize>,
-    /// The neighbours that watch this node, according to the last segment to each.
+    /// The neighbours that were last told to watch this node.
     watching: BTreeSet<usize>,
 }
 
 impl Watch {
-    /// The state of a new incarnation: all neighbours are settled, and none watches.
+    /// The initial state: every neighbour is settled, and nobody is watching.
     pub(super) fn new(neighbours: &Neighbours<impl Item>) -> Watch {
         Watch {
             unsettled: BTreeSet::new(),
@@ -58,8 +58,7 @@ impl Watch {
         self.unsettled.insert(index);
     }
 
-    /// Decides whether the segment that is about to go to a neighbour asks it to watch, and
-    /// records the decision.
+    /// Decides whether an outgoing segment asks the neighbour to watch, and records the decision.
     pub(super) fn ask(&mut self, index: usize, is_standalone_ack: bool) -> bool {
         let is_asked = self.needs_watch(index, is_standalone_ack);
         if is_asked {
@@ -95,13 +94,13 @@ impl Watch {
             let neighbour = &neighbours[index];
             let is_suspect = neighbour.link.is_suspect();
             // An unresponsive earlier node gets its items from others, or when it recovers. But
-            // until a hub has replaced its parent, only its children may have its items, so they
+            // until a hub replaces its parent, its children may hold the only other copies, so they
             // keep watching.
             let is_parent_of_hub = neighbours.is_in_tree(index) && neighbours.children() > 0;
             let is_lost_parent = neighbour.is_parent && is_suspect && !is_parent_of_hub;
             let is_ignored = !neighbour.kind.is_wanted() || is_lost_parent;
-            // This node may be the neighbour's only watcher, so it needs guards itself. On backup
-            // links, two nodes would then watch each other forever.
+            // This node may be the neighbour's only watcher, so it needs guards itself. Backup
+            // links are excluded, or two nodes would watch each other forever.
             let is_watching = neighbours.is_in_tree(index) && neighbour.link.is_watching();
             if is_ignored || neighbour.link.is_settled() && !is_watching {
                 self.unsettled.remove(&index);
@@ -109,7 +108,7 @@ impl Watch {
                 self.unsettled.insert(index);
             }
             if !neighbour.kind.is_open() {
-                // The watch ends with the link, at both ends.
+                // Closing a link ends the watch at both ends.
                 self.watching.remove(&index);
             }
             let can_watch = neighbour.kind.is_open() && !is_suspect;
@@ -154,10 +153,10 @@ fn choose_guards(neighbours: &Neighbours<impl Item>) -> BTreeSet<usize> {
         .collect()
 }
 
-/// Whether to watch a neighbour after this segment from it, which is the case if:
+/// Whether to watch a neighbour after receiving this segment. True if any of these holds:
 ///
-/// - The segment asks for it, on an open link.
-/// - The neighbour is this node's backup hub, whichever of them opened the link.
+/// - The segment asks for a watch and the link is open.
+/// - The neighbour is this node's backup hub, no matter who opened the link.
 /// - The neighbour is a leaf whose hub this node cannot reach. The leaf may still reach that hub,
 ///   which could die later. Each ping makes the leaf ping its hub.
 pub(super) fn should_watch<I: Item>(
@@ -198,7 +197,7 @@ fn end_watch_below_recovered_hubs(neighbours: &mut Neighbours<impl Item>, suspec
     }
     for index in neighbours.backup_indices() {
         let hub = neighbours.parent_of(neighbours[index].position);
-        // An open link has other reasons for a watch, which ends when the link closes.
+        // An open link may be watched for other reasons; that watch ends when it closes.
         if !neighbours[index].kind.is_open() && hub.is_some_and(|hub| recovered.contains(&hub)) {
             neighbours.touch(index).link.end_watch();
         }

@@ -1,6 +1,6 @@
 //! The checksum for journal records.
 
-/// Returns the CRC-32 of IEEE 802.3, which gzip and PNG also use.
+/// Returns the IEEE 802.3 CRC-32, as used by gzip and PNG.
 ///
 /// It detects every burst error of up to 32 bits, and misses one in 4 billion longer ones.
 pub fn crc32(bytes: &[u8]) -> u32 {

@@ -15,7 +15,7 @@ pub struct NodeInfo {
     pub nodes: usize,
     /// Whether the node is the root of the tree.
     pub is_root: bool,
-    /// The epoch that this incarnation started with, unique among the node's incarnations.
+    /// This incarnation's starting epoch, unique among the node's incarnations.
     ///
     /// An epoch is larger than all earlier ones, unless the clock was set back.
     pub epoch: u64,
@@ -46,7 +46,7 @@ impl<'a, I> Effects<'a, I> {
         }
     }
 
-    /// Replies to `request` with the type `kind` and `fields`, if the client expects a reply.
+    /// Sends a reply of type `kind` with `fields`, if `request` expects one.
     pub fn reply(
         &mut self,
         request: &Message<'_>,
@@ -73,7 +73,7 @@ impl<'a, I> Effects<'a, I> {
         });
     }
 
-    /// As `reply_to`, with a prepared `body` that lacks only `in_reply_to`.
+    /// Like `reply_to`, but takes a prepared `body` that lacks only `in_reply_to`.
     pub(crate) fn reply_body(&mut self, client: &str, in_reply_to: &Json<'_>, body: &Verbatim) {
         let body = Json::parse(body.text().as_bytes()).unwrap_or(Json::Null);
         message::write(self.replies, self.node, client, |out| {

@@ -22,7 +22,7 @@ use crate::json;
 /// KiB. Smaller blocks would cause more cache misses on reads.
 const MAX_BLOCK: usize = 128;
 
-/// A set of `i64`, stored as ranges with gaps between them.
+/// A set of `i64`, stored as non-adjacent ranges.
 #[derive(Clone, Debug, Default)]
 pub struct IntervalSet {
     /// Inclusive ranges in ascending order, grouped into blocks. No two ranges touch.
@@ -47,9 +47,9 @@ impl IntervalSet {
         self.insert_range(value, value)
     }
 
-    /// Adds the values from `first` to `last`. Returns whether at least one of them is new.
+    /// Adds the values from `first` to `last`. Returns whether any of them were new.
     ///
-    /// The time depends on the number of ranges that are merged, not on the number of values.
+    /// The cost depends on how many ranges are merged, not on the number of values.
     pub fn insert_range(&mut self, first: i64, mut last: i64) -> bool {
         // Absorb the ranges that the new one overlaps or touches, highest first.
         while let Some(range) = self.last_range_up_to(last.saturating_add(1))
@@ -75,7 +75,7 @@ impl IntervalSet {
 
     /// The last range that starts at or below `value`.
     fn last_range_up_to(&mut self, value: i64) -> Option<&mut (i64, i64)> {
-        // If all ranges of a block start above `value`, the result is in the previous block.
+        // If every range in a block starts above `value`, the result is in the previous block.
         self.blocks
             .range_mut(..=value)
             .rev()
@@ -85,7 +85,7 @@ impl IntervalSet {
             })
     }
 
-    /// Adds a range that touches no other one.
+    /// Adds a range that does not touch any other.
     fn add_range(&mut self, first: i64, last: i64) {
         let Some((_, block)) = self.blocks.range_mut(..=first).next_back() else {
             self.blocks.insert(i64::MIN, vec![(first, last)]);
@@ -148,8 +148,8 @@ impl IntervalSet {
         self.ranges().flat_map(|(first, last)| first..=last)
     }
 
-    /// Returns the values of this set that are outside `ranges`. The ranges must be in ascending
-    /// order and must not overlap.
+    /// Returns the values in this set that fall outside `ranges`, which must be sorted and must not
+    /// overlap.
     pub fn without(&self, ranges: &[(i64, i64)]) -> Vec<i64> {
         let mut values = Vec::new();
         'own_ranges: for (mut first, last) in self.ranges() {
@@ -175,7 +175,7 @@ impl IntervalSet {
     }
 }
 
-/// The ranges of `block` that start at or below `value`.
+/// The ranges in `block` that start at or below `value`.
 fn ranges_up_to(block: &[(i64, i64)], value: i64) -> &[(i64, i64)] {
     &block[..block.partition_point(|&(first, _)| first <= value)]
 }
@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_range_replaces_all_blocks_that_it_covers() {
+    fn wide_range_replaces_the_blocks_it_covers() {
         let odd = || (0..5000).map(|value| 2 * value + 1);
         for (first, last) in [
             (1000, 9000),

@@ -35,15 +35,15 @@ pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {
         false
     }
 
-    /// Whether each hop checks that the next one responds. A sender asks for this after a timeout,
-    /// or if it has never had a reply.
+    /// Whether each hop checks that the next is responsive. A sender sets this after a timeout, or
+    /// if it has never had a reply.
     fn checks_route(&self) -> bool {
         false
     }
 
     /// The variable part of the item's JSON length, in bytes.
     ///
-    /// The total weight of a message or record is limited. Small fixed-size items weigh 0.
+    /// Messages and records have a weight limit. Small fixed-size items weigh 0.
     fn weight(&self) -> usize {
         0
     }
@@ -54,19 +54,19 @@ pub trait Item: Clone + std::fmt::Debug + PartialEq + 'static {
 pub enum Route {
     /// To all other nodes, with the next batch.
     All,
-    /// To all other nodes. On the path to the node with this index the item is sent at once, on
-    /// the others with the next batch.
+    /// To all other nodes: immediately along the path to the node with this index, and with the
+    /// next batch elsewhere.
     #[deprecated(note = "use `Route::Down`, or `Route::To` for a single node")]
     First(usize),
-    /// To the root, at once.
+    /// To the root, immediately.
     #[deprecated(note = "use `Route::To`, which reaches every node")]
     Up,
-    /// To the node with this index only, at once. An item that cannot be delivered is dropped.
+    /// Only to the node with this index, immediately. An undeliverable item is dropped.
     To(usize),
-    /// From a hub to all nodes below it: at once on the path to the node with this index, on the
-    /// others with the next batch.
+    /// From a hub to all nodes below it: immediately along the path to the node with this index,
+    /// and with the next batch elsewhere.
     Down(usize),
-    /// To no other node: the item is only for this node's journal.
+    /// Nowhere: the item is only written to this node's journal.
     Journal,
 }
 
@@ -152,7 +152,7 @@ impl Item for i64 {
     }
 }
 
-/// Consecutive integers, from the first to the last: `[0,812]`, or `815` for a single one.
+/// An inclusive run of integers: `[0,812]`, or `815` for a single value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Run(pub i64, pub i64);
 

@@ -51,7 +51,7 @@ impl Name {
     }
 }
 
-// `Name::ALL` is in the order of the variants.
+// `Name::ALL` must list the variants in declaration order.
 const _: () = {
     let mut index = 0;
     while index < Name::ALL.len() {

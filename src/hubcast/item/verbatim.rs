@@ -41,8 +41,7 @@ impl Verbatim {
         Ok(text)
     }
 
-    /// Copies the JSON from an item. The node that received it from a client has checked its
-    /// limits.
+    /// Copies the JSON from an item. Its limits were already checked when the client sent it.
     pub fn from_json(json: &Json<'_>) -> Verbatim {
         Verbatim(json.to_string().into())
     }
@@ -92,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn any_json_keeps_its_value() {
+    fn any_json_value_round_trips() {
         for text in [
             "null",
             "-0",

@@ -13,11 +13,11 @@ pub struct MemoryDisk {
     pub second_file: Option<Vec<u8>>,
     /// The journals that were set aside.
     pub copies: Rc<RefCell<Vec<Vec<u8>>>>,
-    /// The maximum length of the second file in bytes.
+    /// The space available for the second file, in bytes.
     pub room: usize,
     /// How many bytes of `file` have been read.
     pub position: usize,
-    /// The most bytes that one `read_line` returns; `None` for no limit.
+    /// The maximum bytes per `read_line`; `None` for no limit.
     pub max_read: Option<usize>,
 }
 

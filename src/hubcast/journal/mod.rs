@@ -154,7 +154,7 @@ pub use records::{Header, snapshot, write_epoch, write_items};
 /// Journals shorter than this many bytes are not compacted: they take only a millisecond to read.
 pub const MIN_COMPACTION_LENGTH: u64 = 64 << 10;
 
-/// The length at which a journal is compacted, as a multiple of its last snapshot's length.
+/// A journal is compacted when it reaches this multiple of its last snapshot's size.
 ///
 /// At 4, the node appends three times a snapshot's size between snapshots, so compaction adds at
 /// most a third to the bytes written, however large the state.
@@ -183,11 +183,11 @@ pub trait Disk: fmt::Debug {
     /// Makes everything written to the current file durable.
     fn sync(&mut self) -> io::Result<()>;
 
-    /// Creates an empty second file, which becomes the current one for [`append`](Disk::append) and
-    /// [`sync`](Disk::sync). It replaces a second file left by an earlier process.
+    /// Creates an empty second file and directs [`append`](Disk::append) and [`sync`](Disk::sync)
+    /// to it. Overwrites any second file left by an earlier process.
     fn create(&mut self) -> io::Result<()>;
 
-    /// Removes the second file, if there is one. The first file becomes the current one again.
+    /// Removes the second file, if any, and switches back to the first.
     fn discard(&mut self);
 
     /// Atomically renames the second file over the first: after a crash, the name refers to one or
@@ -197,8 +197,8 @@ pub trait Disk: fmt::Debug {
     /// Syncs the directory, making the file names durable.
     fn sync_folder(&mut self) -> io::Result<()>;
 
-    /// Stores a copy of the first file under a new name that contains `label`, and returns that
-    /// name. It never replaces a file.
+    /// Copies the first file to a new name containing `label`, and returns that name. Never
+    /// overwrites a file.
     fn keep_copy(&mut self, _label: &str) -> io::Result<String> {
         Err(io::ErrorKind::Unsupported.into())
     }
@@ -219,15 +219,15 @@ pub struct Journal<D: ?Sized = dyn Disk> {
     is_uncertain: bool,
 }
 
-/// An open journal, and the state that it restores.
+/// An open journal and the state recovered from it.
 pub type Opened<D, W> = (Journal<D>, RecoveredState<W>);
 
 impl<D: Disk + ?Sized> Journal<D> {
-    /// As [`open_with`](Journal::open_with), but accepts any workload name.
+    /// Like [`open_with`](Journal::open_with), but accepts any workload name.
     ///
     /// # Errors
     ///
-    /// Those of [`open_with`](Journal::open_with).
+    /// See [`open_with`](Journal::open_with).
     pub fn open<W: Workload>(
         disk: Box<D>,
         node: &str,
@@ -327,7 +327,7 @@ impl<D: Disk + ?Sized> Journal<D> {
     ///
     /// # Errors
     ///
-    /// Disk errors that leave its contents unknown.
+    /// Disk errors that leave the journal in an unknown state.
     pub fn compact(
         &mut self,
         snapshot: impl Iterator<Item = Vec<u8>>,
@@ -341,8 +341,8 @@ impl<D: Disk + ?Sized> Journal<D> {
         }
     }
 
-    /// Keeps the journal under a new name that contains `label`, and returns that name. The next
-    /// call of [`store`](Journal::store) starts a new journal from its snapshot.
+    /// Archives the journal under a name containing `label`, and returns that name. The next call
+    /// to [`store`](Journal::store) starts a new journal from a snapshot.
     ///
     /// # Errors
     ///
@@ -353,7 +353,7 @@ impl<D: Disk + ?Sized> Journal<D> {
         Ok(name)
     }
 
-    /// Stores a snapshot in a second file, and returns the length of that file.
+    /// Writes a snapshot to a second file and returns the file's length.
     fn write_second_file(&mut self, snapshot: impl Iterator<Item = Vec<u8>>) -> io::Result<u64> {
         self.disk.create()?;
         let mut length = 0;
@@ -361,7 +361,7 @@ impl<D: Disk + ?Sized> Journal<D> {
             self.disk.append(&record)?;
             length += record.len() as u64;
         }
-        // The marker precedes the sync, but holds by the time of the rename.
+        // The marker is written before the sync, but is true by the time of the rename.
         let marker = sync_marker(length);
         self.disk.append(&marker)?;
         self.disk.sync()?;
@@ -380,7 +380,7 @@ impl<D: Disk + ?Sized> Journal<D> {
     }
 }
 
-/// Explains why a node does not start if it cannot replace its journal.
+/// Builds the startup error for a journal that could not be replaced.
 ///
 /// A running node can skip compaction, because it knows that every sync succeeded. A starting node
 /// does not, and a full disk is a common cause of failed syncs. The old file may lack records that

@@ -17,7 +17,7 @@ use crate::item::{Item, Name};
 use crate::json::Json;
 use crate::workload::Workload;
 
-/// The state that a journal restores.
+/// The state recovered from a journal.
 #[derive(Clone, Debug, Default)]
 pub struct RecoveredState<W> {
     /// The workload, with every journalled item merged.
@@ -62,15 +62,15 @@ pub(super) struct Reader<'a, W: Workload> {
     /// The items of a turn whose last record has not been read yet.
     turn: Vec<W::Item>,
     section: Section,
-    /// The number of the last line that was read as a record.
+    /// The line number of the last record read.
     line: u64,
     /// The byte offset after the last line read.
     end: u64,
-    /// The last bytes that were read after a damaged line, at most [`MAX_MARKER_LENGTH`].
+    /// The most recent bytes read after a damaged line, up to [`MAX_MARKER_LENGTH`].
     tail: Vec<u8>,
 }
 
-/// The part of a journal that is being read. It decides which damage a crash can have caused.
+/// The journal section being read, which determines what damage a crash could explain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Section {
     /// Turn records, each turn followed by a sync marker. A crash can damage anything after the
@@ -112,13 +112,13 @@ impl<'a, W: Workload> Reader<'a, W> {
         }
     }
 
-    /// Whether `line` is incomplete, and may still turn out to be a record.
+    /// Whether `line` is incomplete and could still be a valid record.
     pub(super) fn needs_rest(&self, line: &[u8]) -> bool {
         let is_intact = self.line > 0 && self.state.torn.is_none();
         is_intact && !line.ends_with(b"\n") && line.len() < MAX_OLD_LINE
     }
 
-    /// Reads the next line, or a part of a line that is too long to be a record.
+    /// Reads the next line, or a fragment of a line too long to be a record.
     ///
     /// # Errors
     ///
@@ -176,7 +176,7 @@ impl<'a, W: Workload> Reader<'a, W> {
         io::Error::new(kind, self.corrupt_record(reason))
     }
 
-    /// An error about the last line that was read as a record.
+    /// Builds an error for the last record read.
     fn corrupt_record(&self, reason: String) -> CorruptRecord {
         CorruptRecord {
             line: self.line,
@@ -253,7 +253,7 @@ impl<'a, W: Workload> Reader<'a, W> {
             })
     }
 
-    /// Reads the header, and checks that this is this node's journal.
+    /// Reads the header and checks that the journal belongs to this node.
     fn read_header(&mut self, json: &Json<'_>) -> Result<(), String> {
         const NO_HEADER: &str = "a journal must begin with its version, node and workload";
         let (Json::Object(fields), Some(Json::Int(version))) = (json, json.get("journal")) else {
@@ -390,8 +390,8 @@ impl<'a, W: Workload> Reader<'a, W> {
     }
 }
 
-/// Returns the position of the sync marker at the end of `tail`, if there is one. `end` is the
-/// position after `tail` in the file.
+/// Returns the offset of the sync marker at the end of `tail`, if any. `end` is the file offset
+/// just past `tail`.
 ///
 /// No other record can look like one: JSON escapes quotes in strings, and the node writes no spaces
 /// outside them.
@@ -404,7 +404,7 @@ pub(super) fn find_marker_at_end(tail: &[u8], end: u64) -> Option<u64> {
     (tail[start..] == sync_marker(position)).then_some(position)
 }
 
-/// Checks that a log can continue with the current voters, which it identifies by index.
+/// Checks that the current voters are compatible with the log, which refers to them by index.
 fn check_voters(former: &[Json<'_>], present: &[String]) -> Result<(), String> {
     let former: Vec<&str> = former
         .iter()

@@ -17,7 +17,7 @@ pub(super) const VERSION_WITHOUT_CLUSTER: i64 = 5;
 /// The last version whose header does not name the workload. The node still reads it.
 pub(super) const VERSION_WITHOUT_WORKLOAD: i64 = 4;
 
-/// The version in the headers of formats 2 and 3, which the node still reads.
+/// The header version for formats 2 and 3. The node still reads it.
 pub(super) const EARLIER_VERSION: i64 = 2;
 
 /// The earliest version, which had no sync markers. The node still reads it.
@@ -39,12 +39,12 @@ pub(super) const MARKER_START: &[u8] = b" {\"synced\":";
 /// brace and a newline.
 pub(super) const MAX_MARKER_LENGTH: usize = CHECKSUM_LENGTH - 1 + MARKER_START.len() + 19 + 2;
 
-/// Returns the start of the line that contains `text`: eight hexadecimal digits and a space.
+/// Returns the line prefix for `text`: eight hex digits and a space.
 pub(super) fn checksum(text: &[u8]) -> String {
     format!("{:08x} ", crc32(text))
 }
 
-/// Appends one record: a line with a checksum and an object whose members `body` writes.
+/// Appends one record: a checksum and a JSON object, on one line. `body` writes the members.
 pub(super) fn write_record(out: &mut Vec<u8>, body: impl FnOnce(&mut Object<'_>)) {
     let start = out.len();
     out.resize(start + CHECKSUM_LENGTH, 0);
@@ -67,8 +67,7 @@ pub struct Header<'a> {
 }
 
 impl Header<'_> {
-    /// The reader rejects any other field, which it would otherwise drop when it rewrites the
-    /// journal.
+    /// The known fields. Any others are rejected, since rewriting the journal would drop them.
     pub(super) const FIELDS: [&'static str; 4] = ["journal", "node", "workload", "voters"];
 
     /// Appends the header to `out`.
@@ -108,14 +107,14 @@ pub(crate) fn write_cluster(out: &mut Vec<u8>, workload: &impl Workload) {
     }
 }
 
-/// Returns the sync marker for byte `position`: all bytes before it were synced.
+/// Returns a sync marker stating that the first `position` bytes were synced.
 pub(super) fn sync_marker(position: u64) -> Vec<u8> {
     let mut out = Vec::new();
     write_record(&mut out, |body| body.count("synced", position));
     out
 }
 
-/// Appends a turn's new items, in as many records as they need.
+/// Appends a turn's new items, split across records if needed.
 pub fn write_items<I: Item>(out: &mut Vec<u8>, items: &[I]) {
     for record in item_records::<I, _>("items", items.iter()) {
         out.extend_from_slice(&record);
@@ -151,8 +150,8 @@ fn item_records<I: Item, B: Borrow<I>>(
     })
 }
 
-/// Returns the records of a snapshot: a journal with this `header` that restores `workload` and
-/// nothing else.
+/// Returns a snapshot's records: a minimal journal that starts with `header` and restores
+/// `workload`.
 pub fn snapshot<W: Workload>(
     header: Header<'_>,
     epoch: u64,

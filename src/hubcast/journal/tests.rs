@@ -210,12 +210,12 @@ fn zeros_in_synced_records_are_rejected() {
 }
 
 #[test]
-fn a_marker_is_found_after_damage_that_is_read_in_parts() {
+fn finds_a_marker_after_damage_despite_partial_reads() {
     let many: Vec<i64> = (1000..1300).collect();
     let mut bytes = journal("n3", &[&many]);
     let (start, marker) = (journal("n3", &[]).len(), last_line(&bytes));
     bytes[start..marker].fill(0);
-    // A disk returns the header as a whole.
+    // Disks always return the header in one piece.
     let header = bytes.iter().position(|&byte| byte == b'\n');
     for max_read in header.expect("a line") + 1..3 * MAX_MARKER_LENGTH {
         let rejected = read_in_parts(&bytes, Some(max_read)).expect_err("rejected");
@@ -279,7 +279,7 @@ fn without_markers_only_the_last_line_may_be_torn() {
 }
 
 #[test]
-fn format_1_is_read_normally_after_its_first_marker() {
+fn format_1_follows_the_normal_rules_after_its_first_marker() {
     let mut torn = without_markers(&journal("n3", &[&[3], &[4, 5]]));
     torn.extend(items_record(&[6]));
     torn.extend(sync_marker(torn.len() as u64));
@@ -303,7 +303,7 @@ fn corruption_is_rejected_with_a_reason() {
     assert_eq!(rejection(b"my shopping list"), no_journal);
 }
 
-/// Returns why n3, whose workload is broadcast, cannot use an intact journal.
+/// Returns the error that n3, running broadcast, gives for an intact but foreign journal.
 fn foreign(bytes: &[u8]) -> String {
     let disk = MemoryDisk::with(bytes);
     let error = open(disk, "n3", 0).expect_err("rejected");

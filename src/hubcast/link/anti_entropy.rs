@@ -1,4 +1,4 @@
-//! Anti-entropy: how two neighbours find out which items one of them lacks.
+//! Anti-entropy: how two neighbours work out which items each is missing.
 //!
 //! They exchange *digests*, summaries of their items. For example, after a restart:
 //!
@@ -22,10 +22,10 @@ use super::*;
 /// replies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SyncRequest {
-    /// The end of the neighbour's stream, with all items that this node lacks.
+    /// The end of the neighbour's stream, including all items that this node lacks.
     StreamEnd,
-    /// The neighbour's digest as well, because its contents are unknown. No items are queued until
-    /// it arrives.
+    /// The neighbour's digest as well, because we do not know what it holds. No items are queued
+    /// until it arrives.
     Digest,
 }
 
@@ -95,8 +95,8 @@ impl<I: Item> Link<I> {
         self.round_trip = estimate.clone();
     }
 
-    /// Sends this node's digest, and requests the end of the neighbour's stream with all items
-    /// that this node lacks (see [`is_synced`](Link::is_synced)).
+    /// Sends this node's digest, and asks where the neighbour's stream ends once it includes
+    /// everything this node lacks (see [`is_synced`](Link::is_synced)).
     ///
     /// Does nothing while a sync request is open or its items are still arriving. The link retries
     /// such a request itself.
@@ -119,8 +119,8 @@ impl<I: Item> Link<I> {
         self.sync_request.is_some()
     }
 
-    /// Records the length in bytes of the digest that was just sent, so that the link allows time
-    /// for it and for a similar one in reply.
+    /// Records the size in bytes of the digest just sent, so that the timeout allows for it and for
+    /// a similar reply.
     pub(crate) fn record_digest(&mut self, bytes: usize) {
         self.sync_bytes = self.sync_bytes.max(2 * bytes);
     }
@@ -171,7 +171,7 @@ impl<I: Item> Link<I> {
         let is_reply = addressee != Addressee::Other && segment.end.is_some();
         if is_reply {
             self.sync_end = segment.end;
-            // If the neighbour has more items, an earlier incarnation of this node had them too.
+            // If the neighbour has extra items, an earlier incarnation of this node had them too.
             effects.former_life |= self.is_syncing();
             self.sync_request
                 .take_if(|request| *request == SyncRequest::StreamEnd);

@@ -3,10 +3,10 @@
 //! Segments can be dropped or reordered, so the receiver tracks the end of the stream and its
 //! *gaps*: earlier ranges that have not arrived.
 //!
-//! A new gap may just be a late segment. The receiver waits out the link's round-trip variation
+//! A new gap may just be a late segment, so the receiver waits out the link's round-trip variation
 //! (the *reordering window*) before reporting it. The sender then retransmits only that range
-//! (*selective repeat*). RFC 2018 reports the ranges that arrived; here the missing ones are
-//! shorter to list.
+//! (*selective repeat*). RFC 2018 reports the ranges that arrived; here, listing the missing ones
+//! is shorter.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use crate::time::Instant;
 /// An inclusive range of offsets.
 pub type Range = (u64, u64);
 
-/// The `report_at` of a gap that is never reported.
+/// The `report_at` value for a gap that should never be reported.
 const NEVER: Instant = Instant::from_micros(u64::MAX);
 
 /// The part of a stream that has arrived.
@@ -55,7 +55,7 @@ impl Incoming {
         self.received() > received.max(una)
     }
 
-    /// Extends the stream to `end`. The new offsets are a gap, to be reported at `report_at`.
+    /// Extends the stream to `end`. The new offsets form a gap, to be reported at `report_at`.
     pub fn extend_to(&mut self, end: u64, report_at: Instant) {
         if end > self.end {
             let start = std::mem::replace(&mut self.end, end);
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn items_in_order_leave_no_gap() {
+    fn in_order_items_leave_no_gap() {
         let mut incoming = Incoming::default();
         assert_eq!(incoming.insert(0, 3, ms(0)), 3);
         assert_eq!(incoming.insert(3, 4, ms(0)), 1);

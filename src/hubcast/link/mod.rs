@@ -68,10 +68,9 @@
 //! These rules suit a few kilobytes in flight. Beyond that, a slow link looks like a lossy one, and
 //! every retransmission would make it slower. So with more in flight:
 //!
-//! - Items are lost only if something that was sent later has arrived, as a gap or an echoed
-//!   timestamp shows.
+//! - Items count as lost only once a gap or an echoed timestamp shows that later ones arrived.
 //! - Probes are empty.
-//! - A timeout makes the link suspect only after a *grace period* that grows with the size.
+//! - A timeout makes the link suspect only after a *grace period* that grows with the load.
 //! - A very large segment is announced by an ack, so the receiver extends its grace period too.
 //!
 //! Detection takes time, and retransmissions can be lost too. So after a loss, the next deltas also
@@ -113,8 +112,8 @@
 //! 4. The node is *synced* once all items below `end` have arrived. If nothing arrives, it probes,
 //!    and retries the request when the probe is answered.
 //!
-//! New items overtake the missing ones that do not fit into the window yet. That moves `end`, so
-//! the following segments carry its new value.
+//! New items overtake missing ones that are still waiting for room in the window. This moves `end`,
+//! so subsequent segments carry the new value.
 //!
 //! The [lesson](crate::lesson) shows all of this in action, starting with [late, lost or
 //! dead](crate::lesson::late_lost_or_dead).
@@ -158,7 +157,7 @@ pub const MAX_ITEMS: usize = Limit::SegmentItems.default_value();
 /// The receiver rejects offsets beyond the window, since they cannot have been sent.
 pub const WINDOW: u64 = Limit::WindowItems.default_value() as u64;
 
-/// The minimum by which the [ack delay](ack_delay) exceeds the latency target.
+/// The [ack delay](ack_delay) exceeds the latency target by at least this much.
 ///
 /// With 25 nodes and 100 operations a second, a leaf sends two values a second, so most acks are
 /// piggybacked within a second. The delay only postpones the news that items arrived; losses are
@@ -187,15 +186,15 @@ const UNREACHABLE_TIMEOUTS: u32 = 2;
 /// The longest silence that a neighbour can announce: enough for 8 MB at 64 kB a second.
 const MAX_ANNOUNCED: Duration = Duration::from_secs(128);
 
-/// How many deltas after a loss also repeat the items in flight. At 1% loss, a link is redundant
-/// half the time; after a single loss it soon stops.
+/// How many deltas repeat the in-flight items after a loss. At 1% loss, a link sends redundant data
+/// half the time; after an isolated loss it soon stops.
 const REDUNDANT_DELTAS: u32 = 64;
 
-/// The highest valid epoch; segments with a higher one are rejected. As microseconds on a clock, it
-/// is the year 148 000. Like all numbers on the wire, it fits an `i64`.
+/// The highest valid epoch; anything higher is rejected. Read as a timestamp in microseconds, it
+/// falls in the year 148 000. Like all numbers on the wire, it fits in an `i64`.
 pub const MAX_EPOCH: u64 = 1 << 62;
 
-/// The number of distinct steps by which an epoch can be raised.
+/// The number of possible step sizes when raising an epoch.
 ///
 /// Two incarnations of a node may learn of the same higher epoch from different neighbours, yet
 /// their new epochs must differ. So the step depends on the microsecond at which each started.
@@ -275,7 +274,7 @@ pub struct Link<I> {
     epoch: u64,
     /// 0 until the first segment arrives.
     peer_epoch: u64,
-    /// How long an ack may wait to be piggybacked, at both ends.
+    /// How long either end may delay an ack in the hope of piggybacking it.
     ack_delay: Duration,
     limits: Limits,
 
@@ -283,11 +282,11 @@ pub struct Link<I> {
     sync_request: Option<SyncRequest>,
     /// Whether to send this node's digest, as a request, a reply or both.
     is_digest_due: bool,
-    /// From the neighbour's reply: the end of its stream, including everything this node lacked.
+    /// Where the neighbour said its stream ends, including everything this node lacked.
     sync_end: Option<u64>,
     /// Whether the neighbour has requested a digest that has not been sent yet.
     owes_digest: bool,
-    /// Bytes that this exchange may have in transit, besides the items in flight.
+    /// Bytes that this exchange may add on top of the items in flight.
     sync_bytes: usize,
 
     // The outgoing stream.
@@ -297,7 +296,7 @@ pub struct Link<I> {
     has_announced: bool,
     /// The retransmission timer. It runs while this node awaits a reply.
     retry_at: Option<Instant>,
-    /// The number of timeouts since the last reply. The link is suspect if there are any.
+    /// The number of timeouts since the last reply. Nonzero means that the link is suspect.
     timeouts: u32,
     /// The end of the grace period, during which large messages may be delaying the reply.
     grace_until: Option<Instant>,
@@ -405,8 +404,8 @@ impl<I: Item> Link<I> {
         is_accepted
     }
 
-    /// Whether the queue has reached a limit. For a suspect neighbour, that is the items that one
-    /// probe can carry.
+    /// Whether the queue has reached a limit. For a suspect neighbour, the limit is what one probe
+    /// can carry.
     ///
     /// A ping has a much shorter timeout than items do, so on a slow network it often expires
     /// although the neighbour is fine. Dropping the queue would then stall the stream for several
@@ -447,7 +446,7 @@ impl<I: Item> Link<I> {
         self.timeouts > 0
     }
 
-    /// Whether the link is suspect for a reliable reason.
+    /// Whether there is solid evidence that the neighbour is unreachable.
     ///
     /// Before the first round-trip sample the timeout is a guess, and an ack may just be slow. So
     /// it takes two timeouts, unless this node requested an immediate reply. A [watch](Link::watch)
@@ -587,7 +586,7 @@ impl<I: Item> Link<I> {
         Ok(effects)
     }
 
-    /// Rejects a segment that is stale, or that no correct neighbour can have sent.
+    /// Rejects stale segments, and any that a correct neighbour could not have sent.
     fn validate(&mut self, segment: &Segment<I>, addressee: Addressee) -> Result<(), LinkError> {
         let (epoch, peer) = (segment.epoch, self.peer_epoch);
         if epoch < peer {
@@ -615,7 +614,7 @@ impl<I: Item> Link<I> {
     /// Records a segment's items as received and schedules the ack. Returns how many are new.
     fn handle_items(&mut self, now: Instant, segment: &Segment<I>) -> u64 {
         let report_at = now + self.round_trip.reordering_window();
-        // Closing a gap lets the items after it be acknowledged.
+        // Once a gap closes, the items after it can be acknowledged.
         let has_closed_gap = self.incoming.skip_to(segment.una);
         let new_items = if segment.items.is_empty() {
             // An empty segment's offset shows how much has been sent.
@@ -698,7 +697,7 @@ impl<I: Item> Link<I> {
         debug_assert!(self.retry_at.is_some() || !self.is_awaiting_reply() || self.is_digest_due);
     }
 
-    /// Creates the next segment: a digest, a probe, a delta or an ack, in this order.
+    /// Creates the next segment. In order of priority: a digest, a probe, a delta or an ack.
     fn next_segment(&mut self, now: Instant, may_send_digest: bool) -> Option<Segment<I>> {
         if self.is_digest_due && may_send_digest {
             // A sync request asks for an immediate reply as well, so it replaces a probe.
@@ -730,8 +729,7 @@ impl<I: Item> Link<I> {
         delta
     }
 
-    /// Creates a delta: lost items first, and then new ones that may be sent. A suspect neighbour
-    /// gets none.
+    /// Creates a delta: lost items first, then any new ones that are ready. Suspects get no deltas.
     fn next_delta(&mut self, now: Instant) -> Option<Segment<I>> {
         if self.is_suspect() {
             return None;
@@ -763,7 +761,7 @@ impl<I: Item> Link<I> {
         let count = self
             .outgoing
             .count_sendable(self.window_bytes(), &self.limits);
-        // In the grace period the link is busy or broken, and more items would help with neither.
+        // During the grace period the link is either busy or broken, so more items would not help.
         if count == 0 || self.grace_until.is_some() {
             return None;
         }
@@ -799,7 +797,7 @@ impl<I: Item> Link<I> {
         self.outgoing.mark_sent(now, start, end);
         self.retry_at.get_or_insert(now + self.timeout());
         Segment {
-            // The ack should make room before the window is full.
+            // Request an ack early enough to free up room before the window fills.
             probe: self.outgoing.flight_bytes() >= room,
             ..self.segment(now, start, end - start)
         }
@@ -809,8 +807,8 @@ impl<I: Item> Link<I> {
         self.window.bytes(&self.limits)
     }
 
-    /// The segment size in bytes: half the window, so one half travels while the other is
-    /// acknowledged.
+    /// The segment size in bytes: half the window, so one half can be in flight while the other is
+    /// acked.
     fn segment_room(&self) -> usize {
         self.window_bytes().div_ceil(2)
     }

@@ -45,12 +45,12 @@ pub struct Outgoing<I> {
     pub released: u64,
     /// Items missing from the neighbour's digest that are not queued yet.
     pub backlog: VecDeque<I>,
-    /// The offset to which overtaking items have moved the end of the backlog; 0 if none have.
+    /// The backlog's end offset after new items have overtaken it; 0 if none have.
     moved_end: u64,
     queue_bytes: usize,
     flight_bytes: usize,
-    /// The largest backlog since the queue was last empty. It does not count towards the queue's
-    /// limits, or a state that exceeds them could never be sent.
+    /// The peak backlog since the queue was last empty. It is exempt from the queue limits;
+    /// otherwise a larger state could never be sent.
     exempt: Amount,
 }
 
@@ -65,7 +65,7 @@ pub struct Flight {
     pub is_resent: bool,
     /// Whether the items need to be retransmitted.
     pub is_lost: bool,
-    /// The bytes that were in flight when the items were last sent, including their own.
+    /// The bytes in flight when these items were last sent, including the items themselves.
     pub load: usize,
 }
 
@@ -96,12 +96,12 @@ impl<I: Item> Outgoing<I> {
         self.flights.back().map_or(self.una, |flight| flight.end)
     }
 
-    /// One past the offset that the last item of the backlog will get, if no others overtake it.
+    /// The offset at which the backlog will end, unless new items overtake it.
     pub fn backlog_end(&self) -> u64 {
         self.end() + self.backlog.len() as u64
     }
 
-    /// The end of the backlog if items have overtaken it, until the neighbour has reached it.
+    /// The backlog's new end, if items have overtaken it and the neighbour has not acked that far.
     pub fn moved_end(&self) -> Option<u64> {
         Some(self.moved_end).filter(|end| *end > self.una)
     }
@@ -158,7 +158,7 @@ impl<I: Item> Outgoing<I> {
         debug_assert!(self.flights.iter().map(|flight| flight.end).is_sorted());
         debug_assert!(self.una <= self.released && self.released.max(self.nxt()) <= self.end());
         debug_assert!(self.backlog.is_empty() || !self.queue.is_empty());
-        // Adding up a long queue in every turn would take quadratic time.
+        // Summing a long queue on every turn would take quadratic time.
         if self.queue.len() <= MAX_ITEMS {
             debug_assert_eq!(self.queue_bytes, self.bytes(self.una, self.end()));
             debug_assert_eq!(self.flight_bytes, self.bytes(self.una, self.nxt()));
@@ -281,7 +281,7 @@ impl<I: Item> Outgoing<I> {
         self.flight_bytes += self.bytes(nxt, end.max(nxt));
         let first = self.flights.partition_point(|flight| flight.end <= start);
         let after = self.flights.partition_point(|flight| flight.end <= end);
-        // Merge the flights within the range. One that only starts in it keeps its send time.
+        // Merge the flights inside the range. One that extends beyond it keeps its send time.
         self.flights.drain(first..after);
         let flight = Flight {
             end,

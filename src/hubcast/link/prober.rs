@@ -6,8 +6,8 @@
 
 use super::*;
 
-/// How many times the interval between watch pings doubles. With the default latency target and a
-/// 200 ms round trip, it grows from 5 s to 77 s.
+/// How many times the watch ping interval can double. With the default latency target and a 200 ms
+/// round trip, it grows from 5 s to 77 s.
 const MAX_WATCH_DOUBLINGS: u32 = 4;
 
 /// Tracks when a link should probe, and which probes are unanswered.
@@ -19,7 +19,7 @@ pub struct Prober {
     pub cause: ResendCause,
     /// When the last probe or sync request was sent.
     pub sent_at: Option<Instant>,
-    /// When the first probe since the last reply or sync request was sent.
+    /// When the link first probed after the last reply or sync request.
     asked_at: Option<Instant>,
     /// Whether a ping is due or unanswered.
     is_pinging: bool,
@@ -105,8 +105,8 @@ impl<I: Item> Link<I> {
 
     /// How long a watched neighbour may be silent before it is pinged.
     ///
-    /// It waits for delayed acks from other nodes and then delays its own. The time doubles with
-    /// each ping, since one of those nodes may be down for good.
+    /// The neighbour waits for other nodes' delayed acks and then delays its own. The time doubles
+    /// with each ping, since one of those nodes may be down for good.
     fn watch_delay(&self) -> Duration {
         let delay = 3 * (self.round_trip.longest() + self.ack_delay);
         delay * (1 << self.prober.watch_pings.min(MAX_WATCH_DOUBLINGS))
@@ -118,7 +118,7 @@ impl<I: Item> Link<I> {
         if has_reason {
             self.prober.watch_at = Some(now + self.watch_delay());
         } else if segment.ack >= self.outgoing.una {
-            // A late segment, from before the last ack, does not end the watch.
+            // A stale segment that predates the last ack does not end the watch.
             self.end_watch();
         }
     }

@@ -6,10 +6,10 @@
 //!    Flights whose ack is overdue count as lost too.
 //! 3. The next delta carries the lost flights ([`next_delta`](Link::next_delta)).
 //!
-//! If no reply arrives at all, the retransmission timer expires, and the link becomes suspect. Then
-//! it sends probes ([`probe_segment`](Link::probe_segment)) until the neighbour replies
-//! ([`handle_reply`](Link::handle_reply)). While a large message may explain the silence, the
-//! link probes without becoming suspect ([`handle_silence`](Link::handle_silence)).
+//! If nothing comes back, the retransmission timer expires and the link becomes suspect. It then
+//! sends probes ([`probe_segment`](Link::probe_segment)) until the neighbour replies
+//! ([`handle_reply`](Link::handle_reply)). If a large message could explain the silence, the link
+//! probes without becoming suspect ([`handle_silence`](Link::handle_silence)).
 
 use std::fmt;
 
@@ -86,8 +86,8 @@ impl<I: Item> Link<I> {
         self.prober.is_due = true;
     }
 
-    /// Allows for an exchange of digests of this many bytes on another link, which may share this
-    /// one's bandwidth.
+    /// Allows extra time for a digest of `bytes` bytes on another link, which may share bandwidth
+    /// with this one.
     pub(crate) fn expect_congestion(&mut self, now: Instant, bytes: usize) {
         let bytes = bytes.saturating_sub(Limit::ProbeBytes.default_value());
         if bytes > 0 {
@@ -123,8 +123,8 @@ impl<I: Item> Link<I> {
         self.sync_request.is_some() || self.prober.is_pinging()
     }
 
-    /// When the wait for the current reply started: the time of the last probe or sync request, or
-    /// of the oldest unacknowledged items. `None` if nothing was sent.
+    /// When the current wait began: when the last probe or sync request was sent, or else the
+    /// oldest unacknowledged items. `None` if nothing was sent.
     pub fn awaiting_since(&self) -> Option<Instant> {
         self.in_flight_since()
             .filter(|_| !self.has_open_request())
@@ -161,7 +161,7 @@ impl<I: Item> Link<I> {
         let was_suspect = self.is_suspect() || Some(start) <= self.timed_out_at;
         self.round_trip.sample(now - start, was_suspect);
         if !self.round_trip.is_measured() {
-            // The sample was implausible. Another one shows whether the network is that slow.
+            // The sample was implausible. Take another to see if the network really is that slow.
             self.ack.is_due = true;
             self.is_echo_wanted = true;
         }
@@ -172,8 +172,8 @@ impl<I: Item> Link<I> {
         Some(now - start)
     }
 
-    /// Handles the ack and the echo of a segment for this incarnation. Returns whether it
-    /// acknowledges new items.
+    /// Handles the ack and echo in a segment addressed to this incarnation. Returns whether new
+    /// items were acknowledged.
     pub(super) fn handle_ack(&mut self, segment: &Segment<I>, trip: Option<Duration>) -> bool {
         if let Some(trip) = trip {
             let load = self
@@ -200,22 +200,22 @@ impl<I: Item> Link<I> {
 
     /// Marks the flights that the segment shows to be lost. There are two signs:
     ///
-    /// - The segment reports offsets of the flight as missing.
-    /// - The segment does not acknowledge the flight, although the flight was last sent more than
-    ///   a round trip ago (RFC 9002, 6.1.2).
+    /// - The segment reports part of the flight as missing.
+    /// - The flight was last sent over a round trip ago, yet the segment does not acknowledge it
+    ///   (RFC 9002, 6.1.2).
     ///
-    /// Under a large load, a flight's age proves nothing, because the link may be slow. Such a
-    /// flight is lost only if something that was sent later has arrived (RFC 9002, 6.1).
+    /// Under heavy load, a flight's age proves nothing, because the link may just be slow. The
+    /// flight then counts as lost only if something sent later has arrived (RFC 9002, 6.1).
     pub(super) fn detect_losses(&mut self, now: Instant, segment: &Segment<I>) {
         let loss_delay = self.loss_delay();
-        // A report follows about one round trip after the transmission that was lost. An earlier
-        // report is about a previous transmission, and the last one may still arrive.
+        // A loss is reported about one round trip after the send. Any sooner, and the report refers
+        // to an earlier transmission; the latest may still arrive.
         let fastest_report = loss_delay.min(self.round_trip.smoothed()) * 7 / 8;
         let reordering_window = self.round_trip.reordering_window();
         let echo = segment.echo.map(Instant::from_micros);
         let is_overtaken = |flight: &Flight| echo > Some(flight.sent_at + reordering_window);
-        // The ack says nothing about the flights after the first, but a few small ones are cheaper
-        // to repeat than to ask about one by one.
+        // The ack says nothing about later flights, but retransmitting a few small ones is cheaper
+        // than asking about each.
         let first = self
             .outgoing
             .flights
@@ -234,8 +234,9 @@ impl<I: Item> Link<I> {
             let mut is_missing = age >= fastest_report && segment.missing.iter().any(has_overlap);
             is_overdue &= age > loss_delay;
             if self.limits.is_exceeded(Limit::RedundantBytes, flight.load) {
-                // A gap shows that the first transmission was overtaken, but not a later one. With
-                // a full window nothing follows that could overtake it, so its age has to decide.
+                // A gap proves that the original was overtaken, but says nothing about a
+                // retransmission. With a full window nothing can overtake that, so fall back on its
+                // age.
                 let delay = self.ack_delay + self.window.transfer_time(flight.load);
                 let is_stale = age > fastest_report + delay;
                 is_missing &= is_overtaken(flight) || !flight.is_resent || is_stale;
@@ -264,8 +265,8 @@ impl<I: Item> Link<I> {
         }
     }
 
-    /// The age at which an item counts as lost for the first time. It is also the minimum time
-    /// between two probes that incoming segments trigger.
+    /// How old an unacknowledged item must be to count as lost. Also the minimum interval between
+    /// probes triggered by incoming segments.
     ///
     /// Before the first round-trip sample it is 250 ms, the initial reordering window. With a
     /// longer delay, only the retransmission timer would detect the loss of a leaf's first value,
@@ -318,8 +319,9 @@ impl<I: Item> Link<I> {
         self.prober.is_due = true;
     }
 
-    /// Creates a probe: a segment that asks for an immediate ack. It repeats the items in flight,
-    /// lost or not, if they are few. Otherwise it is empty, and the reply shows what was lost.
+    /// Creates a probe: a segment that requests an immediate ack. If only a few items are in
+    /// flight, it repeats them all, lost or not. Otherwise it is empty, and the reply shows what
+    /// was lost.
     pub(super) fn probe_segment(&mut self, now: Instant) -> Segment<I> {
         self.prober.record_probe(now);
         self.resend_cause = std::mem::take(&mut self.prober.cause);

@@ -33,11 +33,11 @@ pub struct RoundTrip {
     /// Until the first sample, the estimate is a guess.
     is_measured: bool,
     smoothed: Duration,
-    /// The mean deviation from the smoothed round trip. It is 0 after the first sample. RFC 6298
-    /// starts with a guess, because only the timeout prevents unnecessary retransmissions there.
-    /// Here each timeout also includes an ack delay of at least a second.
+    /// The mean deviation from the smoothed round trip; 0 after the first sample. RFC 6298 starts
+    /// with a guess, because TCP has no other protection against spurious retransmissions. Here
+    /// every timeout also includes an ack delay of at least a second.
     deviation: Duration,
-    /// A long first sample from a suspect link, pending a second one.
+    /// A long first sample from a suspect link, awaiting confirmation.
     unconfirmed: Option<Duration>,
 }
 
@@ -90,7 +90,7 @@ impl RoundTrip {
         self.deviation * 4
     }
 
-    /// How long a missing message may just be late: the variation, but at least 10 ms.
+    /// How long to wait for a reordered message: the variation, but at least 10 ms.
     pub fn reordering_window(&self) -> Duration {
         self.variation().max(GRANULARITY)
     }
@@ -100,7 +100,7 @@ impl RoundTrip {
         self.smoothed + self.reordering_window()
     }
 
-    /// Whether there was a valid first sample.
+    /// Whether a valid sample has been taken.
     pub fn is_measured(&self) -> bool {
         self.is_measured
     }

@@ -22,7 +22,7 @@ pub struct Segment<I> {
     pub epoch: u64,
     /// The receiver's epoch, or 0 if the sender has not heard from it yet.
     pub peer: u64,
-    /// The receiver needs no item of the sender's stream below this offset. Omitted if equal to
+    /// The receiver needs nothing below this offset in the sender's stream. Omitted if equal to
     /// `offset`.
     pub una: u64,
     /// The offset of the first item. Without items, the next offset that the sender will use.
@@ -41,15 +41,15 @@ pub struct Segment<I> {
     /// To a hub or on a backup link: the age of the oldest item, in whole milliseconds. Omitted
     /// when 0.
     pub waited: u64,
-    /// To a child: milliseconds until items must arrive for the next flush, and between flushes;
-    /// `None` if there is no flush schedule. In an ack: how long the next segment may take to
-    /// arrive, and 0.
+    /// To a child: the time until items must arrive for the next flush, and the flush interval, in
+    /// milliseconds; `None` without a schedule. In an ack: how long the next segment may take to
+    /// arrive, paired with 0.
     pub next: Option<(u64, u64)>,
     /// Whether the segment carries a digest.
     pub digest: bool,
-    /// With a digest: the end of the sender's stream, with all items that the receiver lacks.
-    /// Omitted until the sender has queued these items. In other segments: the new end, if new
-    /// items have overtaken them.
+    /// With a digest: where the sender's stream ends, including everything the receiver lacks.
+    /// Omitted until those items are queued. In other segments: the new end, if new items have
+    /// overtaken them.
     pub end: Option<u64>,
     /// On a backup link: a version number that is odd while the sender needs the link. One node is
     /// then the other's backup hub. The number is incremented on each change, so a lower number

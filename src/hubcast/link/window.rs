@@ -1,9 +1,9 @@
 //! The congestion window: how many bytes may be in flight (RFC 9002, 7).
 //!
-//! Whatever a link sends beyond the network's bandwidth waits in some queue, and delays every ack,
-//! probe and new item after it. Maelstrom's queues never overflow, so loss is not a useful signal.
-//! Instead the window follows the delay, as in TCP Vegas: it is the amount that the network
-//! delivers within the *target delay*.
+//! Anything sent beyond the network's bandwidth sits in a queue and delays every ack, probe and new
+//! item behind it. Maelstrom's queues never overflow, so loss is not a useful signal. Instead the
+//! window is delay-based, as in TCP Vegas: it is the amount that the network can deliver within the
+//! *target delay*.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::limits::{Limit, Limits};
 /// The initial and smallest window, in bytes.
 const MIN_BYTES: usize = 64 << 10;
 
-/// The smallest window while flights overtake each other, in bytes. It has room for
+/// The minimum window while flights are being reordered, in bytes. It has room for
 /// [`Limit::WindowItems`] integers.
 const REORDERING_BYTES: usize = 3 * MIN_BYTES;
 
@@ -20,7 +20,7 @@ const REORDERING_BYTES: usize = 3 * MIN_BYTES;
 /// a full window causes no timeouts in the other direction.
 const QUEUE_DELAY: Duration = Duration::from_millis(500);
 
-/// The window grows to at most this multiple of an amount that has actually been in flight.
+/// Limits growth to this multiple of a load that has actually been in flight.
 const MAX_GROWTH: usize = 4;
 
 /// A link's bandwidth estimate.
@@ -28,7 +28,7 @@ const MAX_GROWTH: usize = 4;
 pub struct Window {
     /// The bytes that the network delivers within the target delay.
     bytes: usize,
-    /// The shortest round trip with a small load, which presumably includes no queueing.
+    /// The shortest round trip under light load, assumed to be free of queueing.
     min_round_trip: Option<Duration>,
 }
 
@@ -47,8 +47,8 @@ impl Window {
         self.bytes.min(limits.get(Limit::WindowBytes))
     }
 
-    /// Adapts the window to a round-trip sample. `load` is the bytes that were in flight when it
-    /// began, or 0 if unknown.
+    /// Adapts the window to a round-trip sample. `load` is the number of bytes in flight when the
+    /// trip began, or 0 if unknown.
     pub fn sample(&mut self, trip: Duration, load: usize) {
         if load < MIN_BYTES {
             self.min_round_trip = Some(self.min_round_trip.unwrap_or(trip).min(trip));
@@ -64,8 +64,8 @@ impl Window {
         }
     }
 
-    /// Widens the window because a flight has arrived before an earlier one. A queue does not do
-    /// that, so the delays say little about the bandwidth.
+    /// Widens the window after one flight overtakes another. Queues do not reorder, so the delays
+    /// say little about bandwidth.
     pub fn handle_reordering(&mut self) {
         self.bytes = self.bytes.max(REORDERING_BYTES);
     }
@@ -75,7 +75,7 @@ impl Window {
         self.bytes = MIN_BYTES;
     }
 
-    /// A generous estimate of the time that `bytes` take to arrive: one second for each window.
+    /// A generous estimate of how long `bytes` take to arrive: one second per window.
     pub fn transfer_time(&self, bytes: usize) -> Duration {
         Duration::from_millis(bytes as u64 * 1000 / self.bytes as u64)
     }

@@ -60,7 +60,7 @@ pub trait AnyNode: std::fmt::Debug {
     /// An invalid line only causes an event, plus an error reply if the envelope is valid.
     fn handle_line(&mut self, now: Instant, line: &[u8]);
 
-    /// The node's name, if the driver has to open the journal now.
+    /// Returns the node's name if the driver must now open the journal.
     fn wants_journal(&self) -> Option<&str>;
 
     /// Opens the journal on `disk`, and restores the node's state from it. The node continues in a
@@ -70,7 +70,7 @@ pub trait AnyNode: std::fmt::Debug {
     ///
     /// # Errors
     ///
-    /// The errors of [`Journal::open_with`]. The node cannot be used after an error.
+    /// See [`Journal::open_with`]. The node is unusable after an error.
     fn open_journal(
         &mut self,
         now: Instant,
@@ -78,22 +78,21 @@ pub trait AnyNode: std::fmt::Debug {
         min_length: u64,
     ) -> io::Result<Journal>;
 
-    /// Whether the journal's [cluster](crate::cluster) differs from that of a majority of the
-    /// voters.
+    /// Whether the journal is from a different [cluster](crate::cluster) than most voters are in.
     fn has_stale_journal(&self) -> bool {
         false
     }
 
-    /// Keeps a stale journal under another name, and starts afresh in the majority's cluster.
+    /// Archives a stale journal and starts afresh in the majority's cluster.
     ///
     /// # Errors
     ///
-    /// The errors of [`Journal::set_aside`]. The driver must then stop the node.
+    /// See [`Journal::set_aside`]. The driver must then stop the node.
     fn set_journal_aside(&mut self, _now: Instant, _journal: &mut Journal) -> io::Result<()> {
         Ok(())
     }
 
-    /// Ends a turn at `now`, after all lines that have arrived.
+    /// Ends the turn, once all available lines have been handled.
     fn end_turn(&mut self, now: Instant);
 
     /// Appends the new journal records to `out`. Returns whether there are any.
@@ -103,24 +102,23 @@ pub trait AnyNode: std::fmt::Debug {
     #[must_use]
     fn poll_persist(&mut self, out: &mut Vec<u8>) -> bool;
 
-    /// The records of a snapshot, which replace the journal when it is compacted.
+    /// The snapshot records that replace the journal during compaction.
     fn short_form(&self) -> Box<dyn Iterator<Item = Vec<u8>> + '_>;
 
-    /// Appends output to `out`: all replies that are ready, a part of a long one, or one message to a
-    /// neighbour. Returns whether there was any.
+    /// Appends output to `out`: all ready replies, part of a long reply, or one message to a
+    /// neighbour. Returns whether anything was written.
     #[must_use]
     fn poll_transmit(&mut self, out: &mut Vec<u8>) -> bool;
 
-    /// When the next turn is due; `None` if no turn is due before a line arrives.
+    /// When the next turn is due; `None` if the node is only waiting for input.
     #[must_use]
     fn poll_timeout(&self) -> Option<Instant>;
 
-    /// Takes the oldest event, if there is one. The node keeps only events of the levels that
-    /// [`Config::log`] includes.
+    /// Takes the oldest event, if any. Only events enabled by [`Config::log`] are queued.
     #[must_use]
     fn poll_event(&mut self) -> Option<Event>;
 
-    /// Takes the latest error about the node's cluster, which the driver logs at every level.
+    /// Takes the latest cluster error. The driver logs it regardless of the log level.
     #[must_use]
     fn poll_cluster_error(&mut self) -> Option<ClusterError> {
         None
@@ -129,7 +127,7 @@ pub trait AnyNode: std::fmt::Debug {
     /// The neighbours in tree order, with their links' stream offsets. Empty before `init`.
     fn links(&self) -> Vec<(&str, LinkState)>;
 
-    /// The number of items that the node holds.
+    /// How many items the node holds.
     fn items(&self) -> u64;
 
     /// Copies the node. The testbed uses copies to look ahead.
@@ -139,12 +137,12 @@ pub trait AnyNode: std::fmt::Debug {
     fn as_any(&self) -> &dyn Any;
 }
 
-/// Creates a node with the configured workload. It waits for its `init`.
+/// Creates an uninitialised node for the configured workload.
 pub fn create_node(config: Config) -> Box<dyn AnyNode> {
     create_node_with_limits(config, Limits::default())
 }
 
-/// As [`create_node`], with other limits. For simulators.
+/// Like [`create_node`], but with custom limits. For simulators.
 pub fn create_node_with_limits(config: Config, limits: Limits) -> Box<dyn AnyNode> {
     match config.workload {
         Name::Broadcast => Box::new(Node::<Broadcast>::with_limits(config, limits)),

@@ -1,4 +1,4 @@
-//! Staying in one [cluster](crate::cluster): checking each peer's ID, and acting on the census.
+//! [Cluster](crate::cluster) membership: checking peers' cluster IDs and acting on the census.
 //!
 //! ```text
 //! {"type":"census","cluster":"5be0c19a77d3","lists":[3],"vote":true,"asks":1250000}
@@ -45,7 +45,7 @@ impl<W: Workload> Running<W> {
         Ok(self.census.verdict() == Verdict::Serve)
     }
 
-    /// Returns the sender's index and cluster, if it is a node and names one.
+    /// Returns the sender's index and cluster ID, if it is a node and included one.
     fn read_cluster(
         &mut self,
         message: &Message<'_>,
@@ -120,8 +120,8 @@ impl<W: Workload> Running<W> {
         self.core.workload.member()?.claim()
     }
 
-    /// Stores an ID that this node has just learned, and tells the neighbours except its `source`.
-    /// An idle one would not hear of it otherwise.
+    /// Stores a newly learned ID and tells every neighbour except `source`, since idle neighbours
+    /// would otherwise never hear of it.
     fn announce_cluster(&mut self, source: Option<usize>) {
         self.stored_cluster = self.cluster();
         if self.core.config.data_dir.is_some() {
@@ -158,7 +158,7 @@ impl<W: Workload> Running<W> {
         }
     }
 
-    /// The conflict that keeps this node from serving.
+    /// The conflict preventing this node from serving, if any.
     fn conflict(&self) -> Option<ClusterError> {
         let (peer, other) = match self.census.verdict() {
             Verdict::Serve => return None,
@@ -182,7 +182,7 @@ impl<W: Workload> Running<W> {
         })
     }
 
-    /// Sets the journal aside, if the census has found it stale.
+    /// Sets the journal aside if the census found it to be stale.
     pub(super) fn leave_stale_cluster(
         &mut self,
         now: Instant,

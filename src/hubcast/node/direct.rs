@@ -4,8 +4,8 @@
 //! {"type":"direct","values":[{"from":3,"to":1,...}]}
 //! ```
 //!
-//! Nothing acknowledges or retransmits such a message. It carries only [direct](Item::is_direct)
-//! items, whose senders retry what matters.
+//! These messages are never acknowledged or retransmitted. They carry only
+//! [direct](Item::is_direct) items, which the sender retries itself if needed.
 
 use super::{Running, write_cluster};
 use crate::item::{Effects, Item};
@@ -15,9 +15,9 @@ use crate::time::Instant;
 use crate::workload::Workload;
 
 impl<W: Workload> Running<W> {
-    /// Sends an item straight to the node at `position`. A working link to it is cheaper, because
-    /// the item can share a message there. But a heavy item would hold up the link's stream, and one
-    /// that checks the route must not wait in it.
+    /// Sends an item straight to the node at `position`. Prefers a working link, where the item can
+    /// share a message. Heavy items bypass the link because they would hold up its stream, and
+    /// route checks because they must not queue.
     pub(super) fn send_direct(&mut self, now: Instant, position: usize, item: W::Item) {
         if self.gossip.name_of(position).is_none() {
             return;
@@ -32,7 +32,7 @@ impl<W: Workload> Running<W> {
         }
     }
 
-    /// Queues an item for the node at `position`, in the last message to it if that has room.
+    /// Queues an item for the node at `position`, adding it to the last message if there is room.
     fn queue_direct(&mut self, position: usize, item: W::Item) {
         let has_room = |items: &[W::Item]| {
             let bytes = items.iter().map(Item::weight).sum();
@@ -69,7 +69,7 @@ impl<W: Workload> Running<W> {
     ///
     /// # Errors
     ///
-    /// [`Refusal`] if it has anything but direct items.
+    /// [`Refusal`] if the message contains any non-direct items.
     pub(super) fn handle_direct(
         &mut self,
         now: Instant,

@@ -28,7 +28,7 @@ fn read_init<'a>(message: &Message<'a>) -> Result<(&'a str, Vec<String>), String
 }
 
 impl<W: Workload> Running<W> {
-    /// Handles the first `init`. It copies `core`, so that an invalid `init` changes nothing.
+    /// Handles the first `init`. Works on a copy of `core`, so an invalid `init` changes nothing.
     pub(super) fn from_init(
         core: &Core<W>,
         now: Instant,
@@ -70,7 +70,7 @@ impl<W: Workload> Running<W> {
         Ok(node)
     }
 
-    /// Replies to an identical `init` again, in case the first reply was dropped.
+    /// Acknowledges a duplicate `init`, in case the first reply was dropped.
     pub(super) fn handle_repeated_init(
         &mut self,
         now: Instant,

@@ -39,13 +39,13 @@ pub use crate::hubcast::deprecated::node;
 pub use any::{AnyNode, create_node, create_node_with_limits};
 use cluster::write_cluster;
 
-/// How many bytes of a rejected line its event keeps. The log shows even fewer.
+/// How many bytes of a rejected line to keep in its event. The log shows even fewer.
 const MAX_REJECTED_LINE: usize = 1000;
 
-/// The bytes of capacity that the reply buffer keeps: enough for one turn's small replies.
+/// The reply buffer's retained capacity in bytes: enough for one turn's small replies.
 const REPLY_CAPACITY: usize = 64 << 10;
 
-/// The requests whose only effect is their reply. Without a `msg_id`, they do nothing.
+/// Read-only request types. Without a `msg_id`, they do nothing.
 const QUERIES: [&str; 7] = [
     "echo",
     "stats",
@@ -67,19 +67,19 @@ enum State<W: Workload> {
     Running(Box<Running<W>>),
 }
 
-/// What a node has both before and after `init`.
+/// State that exists both before and after `init`.
 #[derive(Clone, Debug)]
 struct Core<W: Workload> {
     config: Config,
     limits: Limits,
     workload: W,
-    /// Replies to clients, for the driver to take.
+    /// Client replies waiting for the driver.
     replies: Vec<u8>,
-    /// Journal records, for the driver to take.
+    /// Journal records waiting for the driver.
     records: Vec<u8>,
     /// New items, for the next journal record.
     unsaved_items: Vec<W::Item>,
-    /// Whether the state comes from a journal.
+    /// Whether the state was restored from a journal.
     is_restored: bool,
     events: Events,
 }
@@ -92,24 +92,24 @@ struct Running<W: Workload> {
     node_ids: Vec<String>,
     place: NodeInfo,
     gossip: Gossip<W::Item>,
-    /// Direct messages for the driver to take, each with its receiver's position.
+    /// Direct messages waiting for the driver, each with its receiver's position.
     direct: VecDeque<(usize, Vec<W::Item>)>,
-    /// The time of a turn that continues when the driver has taken its output.
+    /// The time of a suspended turn, which resumes once the driver drains the output.
     unfinished_turn: Option<Instant>,
     needs_journal: bool,
-    /// The cluster's ID in the journal.
+    /// The cluster ID stored in the journal.
     stored_cluster: Option<ClusterId>,
     census: Census,
     /// The current conflict, once it has been logged.
     logged_conflict: Option<ClusterError>,
-    /// An error for the driver to take.
+    /// An error waiting for the driver.
     cluster_error: Option<ClusterError>,
 }
 
 impl<W: Workload> AnyNode for Node<W> {
     fn handle_line(&mut self, now: Instant, line: &[u8]) {
         if let Some(node) = self.running_mut() {
-            // This line's turn takes over any backlog.
+            // Any backlog carries over into this line's turn.
             node.unfinished_turn = None;
         }
         // Editors and PowerShell put a byte-order mark before the first message.
@@ -235,12 +235,12 @@ impl<W: Workload> AnyNode for Node<W> {
 }
 
 impl<W: Workload> Node<W> {
-    /// Creates a node that waits for its `init`.
+    /// Creates an uninitialised node.
     pub fn new(config: Config) -> Node<W> {
         Node::with_limits(config, Limits::default())
     }
 
-    /// As [`new`](Node::new), with other limits. For simulators.
+    /// Like [`new`](Node::new), but with custom limits. For simulators.
     pub fn with_limits(config: Config, limits: Limits) -> Node<W> {
         Node(State::BeforeInit(Core {
             events: Events::new(config.log),
@@ -254,7 +254,7 @@ impl<W: Workload> Node<W> {
         }))
     }
 
-    /// The workload, with all items that the node holds.
+    /// The workload, which holds all the node's items.
     pub fn workload(&self) -> &W {
         &self.core().workload
     }
@@ -275,8 +275,7 @@ impl<W: Workload> Node<W> {
         }
         let core = self.core_mut();
         core.is_restored = recovered.length > 0;
-        // The clock may have been set back, and the journal may have been lost, so take the higher
-        // of their epochs.
+        // The clock may have been set back or the journal lost, so take the higher epoch.
         let epoch = core.config.epoch.max(recovered.epoch + 1);
         core.config.epoch = epoch;
         journal::write_epoch(&mut records, epoch);
@@ -455,12 +454,12 @@ impl<W: Workload> Running<W> {
         timers.into_iter().flatten().min()
     }
 
-    /// The mean round trip of the links that have received anything; `None` if none has. Links
-    /// without a sample have only a guess, which counts until any link has been measured.
+    /// The mean round trip over links that have received anything, or `None` if there are none.
+    /// Unmeasured links contribute their initial guess only until some link has a real sample.
     ///
-    /// A link with a lot of jitter counts with its longest expected round trip. Its estimate is too
-    /// low then, because fast messages overtake slow ones and long samples are capped, and a
-    /// deadline that is too early fails requests that would have succeeded.
+    /// Jittery links contribute their longest expected round trip. Their estimate runs low, because
+    /// fast messages overtake slow ones and long samples are capped, and too early a deadline would
+    /// fail requests that could have succeeded.
     fn mean_round_trip(&self) -> Option<Duration> {
         let heard = || {
             self.gossip
@@ -485,7 +484,7 @@ impl<W: Workload> Running<W> {
         sum.checked_div(count)
     }
 
-    /// Appends output that is ready. Returns whether there was any.
+    /// Appends any pending output. Returns whether there was any.
     fn take_output(&mut self, out: &mut Vec<u8>) -> bool {
         if self.core.take_replies(out)
             || self.core.workload.poll_reply(out)
@@ -527,7 +526,7 @@ impl<W: Workload> Running<W> {
         self.stored_cluster = self.cluster();
         let core = &mut self.core;
         self.place.epoch = core.config.epoch;
-        // Without journals, nothing can outlive its cluster.
+        // Without journals, no state can outlive its cluster.
         if let Some(member) = core.workload.member_mut()
             && core.config.data_dir.is_some()
         {
@@ -537,7 +536,7 @@ impl<W: Workload> Running<W> {
         core.workload.begin(self.place, now);
     }
 
-    /// Raises this node's epoch above `seen`, the one that `src` has seen, if it is lower.
+    /// Raises this node's epoch above `seen` if `src` has seen a higher epoch than ours.
     ///
     /// That happens if the clock was set back between runs. The neighbour would otherwise reject
     /// all our segments as stale.
@@ -683,7 +682,7 @@ impl<W: Workload> Core<W> {
     }
 }
 
-/// Whether the journal keeps an item. Items for a single node are messages, not state.
+/// Whether an item is journalled. Items addressed to one node are messages, not state.
 fn is_stored(config: &Config, item: &impl Item) -> bool {
     config.data_dir.is_some() && !matches!(item.route(), Route::To(_))
 }

@@ -19,7 +19,7 @@ use crate::workload::txn::Txn;
 use crate::workload::unique_ids::UniqueIds;
 
 impl<W: Workload> Core<W> {
-    /// Rejects a `read` of a key in a workload without keys, which would otherwise succeed.
+    /// Rejects a keyed `read` in a keyless workload, where it would otherwise succeed.
     pub(super) fn reject_foreign_read(&self, message: &Message<'_>) -> Result<(), Refusal> {
         let is_keyed_read = message.kind() == Ok("read") && message.body.get("key").is_some();
         if is_keyed_read && !self.intended_workloads(message).is_empty() {
@@ -31,7 +31,7 @@ impl<W: Workload> Core<W> {
         Ok(())
     }
 
-    /// Names the `--workload` that a rejected request needs, unless the node already runs it.
+    /// Suggests the right `--workload` for a rejected request, unless it is already in use.
     pub(super) fn add_workload_hint(&self, message: &Message<'_>, refusal: &mut Refusal) {
         let names = match self.intended_workloads(message).as_slice() {
             [] => return,
@@ -43,7 +43,7 @@ impl<W: Workload> Core<W> {
             format!("this request needs --workload {names}, but the node runs {own}: {reason}");
     }
 
-    /// The workloads that a request may be meant for. Empty if this node's is one of them.
+    /// The workloads a request might be meant for. Empty if they include this node's.
     fn intended_workloads(&self, message: &Message<'_>) -> Vec<&'static str> {
         let (own, kind) = (self.config.workload, message.kind().unwrap_or_default());
         let accepts = |name| request_types(name).contains(&kind) && fits(name, kind, message.body);
@@ -74,7 +74,7 @@ fn request_types(workload: Name) -> &'static [&'static str] {
     }
 }
 
-/// Whether a request's fields are consistent with a workload that has this request type.
+/// Whether a request's fields match what `workload` expects for this request type.
 fn fits(workload: Name, kind: &str, body: Fields<'_>) -> bool {
     let has = |field| body.get(field).is_some();
     let has_operation = |wanted: &str| {

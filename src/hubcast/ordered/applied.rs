@@ -16,7 +16,7 @@ use crate::message::Fields;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct AppliedCommands(BTreeMap<[u64; 2], IntervalSet>);
 
-/// The maximum bytes of JSON for a range and its process: five numbers of up to 19 digits.
+/// The maximum JSON size of a range and its process, in bytes: five numbers of up to 19 digits.
 const MAX_RANGE: usize = 128;
 
 impl AppliedCommands {

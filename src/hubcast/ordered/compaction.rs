@@ -8,7 +8,7 @@
 use crate::item::Item;
 use crate::limits::{Limit, Limits};
 
-/// The bytes of replies that count as one byte of log.
+/// How many reply bytes count as one byte of log.
 ///
 /// A read is a short entry, but replay builds its reply again. This bounds that work to 32 times
 /// the size of a large state.
@@ -24,7 +24,7 @@ pub struct LogSize {
 }
 
 impl LogSize {
-    /// The size of a log that consists of a snapshot.
+    /// The size of a log that holds only a snapshot.
     pub fn of_snapshot(bytes: usize) -> LogSize {
         LogSize {
             bytes,

@@ -1,4 +1,4 @@
-//! Commands that non-voters have forwarded to this voter, until their results are known.
+//! Tracks commands forwarded by non-voters until their results are known.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub struct ForwardedCommand {
 #[derive(Clone, Debug, Default)]
 pub struct ForwardedCommands {
     commands: BTreeMap<Origin, ForwardedCommand>,
-    /// When to drop those whose clients have given up.
+    /// When to drop commands whose clients have given up.
     prune_at: Instant,
 }
 

@@ -1,4 +1,4 @@
-//! The [cluster](crate::cluster) membership of [`OrderedCommands`].
+//! [Cluster](crate::cluster) membership for [`OrderedCommands`].
 
 use super::voter::Voter;
 use super::{OrderedCommands, StateMachine};

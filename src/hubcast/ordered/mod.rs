@@ -1,4 +1,4 @@
-//! Totally ordered commands: the shared base of the services that need them.
+//! Totally ordered commands: the common foundation for services that need them.
 //!
 //! Such a service is a [`StateMachine`]. Each voter has a copy, and applies the same commands in
 //! the same order. [`OrderedCommands`] carries the commands there and the results back:
@@ -47,8 +47,8 @@ use restored::RestoredRecords;
 use transport::{Arrival, Transport};
 use voter::Voter;
 
-/// How many nodes vote, counting from the start of `init`'s node list. In a smaller cluster, all
-/// do. Five voters tolerate two failures.
+/// The number of voters, taken from the front of `init`'s node list. In a smaller cluster, every
+/// node votes. Five voters tolerate two failures.
 const VOTERS: usize = consensus::MAX_VOTERS;
 
 /// A deterministic state machine: the same commands in the same order yield the same state and
@@ -77,10 +77,10 @@ pub trait StateMachine: Item + Default {
     /// Checks the state's byte counters, in debug builds.
     fn assert_invariants(&self) {}
 
-    /// Drops what the state keeps beyond the limits. Called after each command.
+    /// Discards state that exceeds the limits. Called after each command.
     fn trim(&mut self, _limits: &Limits) {}
 
-    /// The request that a command comes from.
+    /// Identifies the request behind a command.
     fn origin(command: &Self::Command) -> Origin;
 
     /// Whether a command was applied.
@@ -109,7 +109,7 @@ pub type Record<M> = consensus::Record<CommandOf<M>, M>;
 /// Committed commands and their results.
 pub type Results<M> = Vec<(CommandOf<M>, <M as StateMachine>::Output)>;
 
-/// A node's client commands, and its role in ordering them.
+/// Tracks a node's client commands and takes part in ordering them.
 #[derive(Clone, Debug, Default)]
 pub struct OrderedCommands<M: StateMachine> {
     /// `None` until the node has started.
@@ -118,13 +118,13 @@ pub struct OrderedCommands<M: StateMachine> {
     voters: usize,
     /// The cluster's ID, if it came from the journal or from another node.
     adopted: Option<ClusterId>,
-    /// Whether this node proposes an ID if it leads.
+    /// Whether this node may propose an ID as leader.
     may_found: bool,
     /// The number of commands that this node has created.
     sent: u64,
     /// Client requests, by command number.
     requests: Requests<CommandOf<M>>,
-    /// The bytes of the commands that the voter still holds after their requests expired.
+    /// The size in bytes of commands that the voter still holds for expired requests.
     abandoned_bytes: usize,
 
     /// `None` on a non-voter.
@@ -143,7 +143,7 @@ pub struct OrderedCommands<M: StateMachine> {
 }
 
 impl<M: StateMachine> OrderedCommands<M> {
-    /// Starts with the records from the journal.
+    /// Starts up from the journal's records.
     pub fn begin(&mut self, info: NodeInfo) {
         self.process = Some(ProcessId {
             node: info.index,
@@ -164,7 +164,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         }
     }
 
-    /// Sets how long this node's clients wait for a reply, on a network with this round trip.
+    /// Sets how long this node's clients wait for a reply, given the network's round trip.
     pub fn set_client_timeout(&mut self, timeout: Duration, round_trip: Duration) {
         self.requests.set_client_timeout(timeout, round_trip);
     }
@@ -204,7 +204,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.sent += 1;
         let process = self.process.unwrap_or_default();
         let command = make_command(RequestId { process, number }.into());
-        // The request keeps its client's name, which has no limit of its own.
+        // The request stores the client's name, whose length is not otherwise limited.
         let (now, bytes) = (effects.now, command.weight() + request.src.len());
         if let Some(voter) = &mut self.voter {
             self.requests.insert(now, number, request, bytes, None);
@@ -310,8 +310,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         }
     }
 
-    /// Replies to the node that forwarded a command, if any. If the result `is_in_flight` there
-    /// anyway, replies only if that node has had trouble with the tree.
+    /// Replies to the node that forwarded a command, if any. If the result is already on its way
+    /// (`is_in_flight`), replies only if that node has had trouble with the tree.
     pub fn reply_to_forwarder<I: From<Packet<M>>>(
         &mut self,
         origin: Origin,
@@ -348,7 +348,7 @@ impl<M: StateMachine> OrderedCommands<M> {
     }
 
     /// The records restored so far, for the journal reader to add to. `None` once the node has
-    /// started, because only its own journal is a source of records.
+    /// started, because records may only come from its own journal.
     pub fn restored(&mut self) -> Option<&mut RestoredRecords<M>> {
         self.process.is_none().then_some(&mut self.restored)
     }
@@ -415,13 +415,13 @@ impl<M: StateMachine> OrderedCommands<M> {
         Some(self.apply_committed(now))
     }
 
-    /// Whether committed commands may be left, because the last results reached
+    /// Whether committed commands may remain unapplied because the last batch of results hit
     /// [`Limit::TurnReplyBytes`].
     pub fn has_backlog(&self) -> bool {
         self.has_backlog
     }
 
-    /// Applies what the voter has committed, until the results reach their limit.
+    /// Applies committed commands until the results reach their size limit.
     fn apply_committed(&mut self, now: Instant) -> Results<M> {
         let mut results = Vec::new();
         let Some(voter) = &mut self.voter else {
@@ -458,8 +458,8 @@ impl<M: StateMachine> OrderedCommands<M> {
                 .or_else(|| self.machine.recall(&command));
             let output_bytes = output.as_ref().map_or(0, M::output_weight);
             self.machine.trim(&self.limits);
-            // Compacting for the sake of a quick replay would drop the entries that a voter needs
-            // after the snapshot that it is being sent.
+            // Compacting just to speed up replay would drop entries that another voter will need
+            // once it has received its snapshot.
             let replay_bytes = if self.transport.is_sending(now) {
                 0
             } else {
@@ -487,8 +487,8 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.requests.take(now, number)
     }
 
-    /// Sends an error to the clients that have waited too long. `reason` says what they were
-    /// waiting for, and this appends what is missing.
+    /// Sends an error to clients that have waited too long. The text is `reason`, which says what
+    /// they were waiting for, followed by what is missing.
     pub fn expire<I>(&mut self, effects: &mut Effects<'_, I>, reason: &str) {
         let (voter, target) = (&self.voter, self.requests.target);
         let count = self.requests.len();
@@ -499,7 +499,7 @@ impl<M: StateMachine> OrderedCommands<M> {
             };
             format!("{reason}: {missing}")
         });
-        // This takes a pass over the pending commands, so a healthy voter skips it.
+        // This scans all pending commands, so a healthy voter skips it.
         if self.abandoned_bytes > 0 || self.requests.len() < count {
             let pending_bytes = voter.as_ref().map_or(0, Voter::pending_bytes);
             self.abandoned_bytes = pending_bytes.saturating_sub(self.requests.bytes());
@@ -507,7 +507,7 @@ impl<M: StateMachine> OrderedCommands<M> {
         self.assert_invariants();
     }
 
-    /// Checks what must hold at the end of a turn, in debug builds.
+    /// Checks the end-of-turn invariants in debug builds.
     fn assert_invariants(&self) {
         debug_assert!(!self.has_backlog, "a turn ends with unapplied commands");
         debug_assert!(self.requests.len() <= self.limits.get(Limit::WaitingRequests));

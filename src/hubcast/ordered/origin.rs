@@ -1,4 +1,4 @@
-//! Identifies the request that a command comes from.
+//! Identifies the request behind a command.
 
 /// Identifies a command's request by its node's index, that node's epoch, and the request's number.
 pub type Origin = [u64; 3];

@@ -9,8 +9,8 @@
 //! a snapshot at index 8 | some keys at index 8 | other keys at index 8
 //! ```
 //!
-//! - **Messages.** The [transport](super::transport) delivers the parts, and a message counts only
-//!   as a whole.
+//! - **Messages.** The [transport](super::transport) delivers the parts, and a message is handled
+//!   only once it is complete.
 //! - **Records.** The parts are records too, written in the same turn. Snapshots with the same
 //!   index are merged, and entries are appended. The journal restores only whole turns.
 
@@ -131,7 +131,7 @@ impl<'a, M: StateMachine> Content<'a, M> {
     }
 }
 
-/// Splits elements into groups, closing each as soon as it exceeds [`MAX_PART`].
+/// Splits elements into groups, starting a new one as soon as the last exceeds [`MAX_PART`].
 pub fn group<T, G: FromIterator<T>>(
     elements: impl IntoIterator<Item = T>,
     weight: impl Fn(&T) -> usize,
@@ -173,7 +173,7 @@ pub fn split_record<M: StateMachine>(
         .filter_map(move |part| match part {
             Part::State(state) => Some(consensus::Record::Compaction { index, state }),
             Part::Entries(entries) => Some(consensus::Record::Entries(entries)),
-            // Only messages have commands.
+            // Only messages contain commands.
             Part::Commands(_) => None,
         });
     [record].into_iter().chain(parts)
@@ -217,7 +217,7 @@ pub fn add_record<M: StateMachine>(records: &mut Vec<Record<M>>, record: &Record
     }
 }
 
-/// Moves a long message's content out in parts. A short message yields none.
+/// Splits a long message's content off into parts. A short message yields none.
 pub fn split_message<M: StateMachine>(
     message: &mut Message<M::Command, M>,
     limits: &Limits,
@@ -244,7 +244,7 @@ mod tests {
 
     /// A new leader sends entries that the journal's snapshot already covers.
     #[test]
-    fn long_log_that_starts_below_the_snapshot_keeps_its_position() {
+    fn long_log_overlapping_the_snapshot_keeps_its_position() {
         let commands = long_commands(9, MAX_PART / 2).into_iter();
         let part = LogPart {
             snapshot: None,

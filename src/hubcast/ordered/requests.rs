@@ -5,11 +5,11 @@
 //! thread that reads the node's output throws. So every request has a deadline just before its
 //! client gives up, and gets an error if it has no result by then.
 //!
-//! On a slow network, that error could be late itself: Maelstrom can hold a request for one latency
-//! before the node sees it. With the default timeout, the deadline moves forward by that much, and a
-//! node that has missed it, because it was paused, stays silent. In `lin-kv`'s short timeout, an
-//! earlier deadline would waste too many results, so the node sends no error on such a network. To a
-//! client, a timeout means the same.
+//! On a slow network, even that error could be late: Maelstrom can hold a request for one latency
+//! before the node sees it. With the default timeout, the deadline is brought forward by that much,
+//! and a node that misses it because it was paused stays silent. With `lin-kv`'s short timeout, an
+//! earlier deadline would waste too many results, so the node sends no error on such a network. To
+//! the client, a timeout is equivalent.
 //!
 //! A non-voter also keeps the commands, and retries each with the next voter until it has the
 //! result. The result identifies the leader, which gets all further commands.
@@ -26,15 +26,15 @@ use crate::time::Instant;
 /// How long a client waits by default.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long a request is kept, and its latest deadline: half a second under [`DEFAULT_TIMEOUT`], to
-/// allow for slow machines and networks.
+/// How long a request is kept, which also caps its deadline. It is half a second under
+/// [`DEFAULT_TIMEOUT`], to allow for slow machines and networks.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
-/// How long before a client's timeout its request expires. It is short because any result that
-/// arrives within it is wasted.
+/// How long before the client's timeout a request expires. The margin is small because any result
+/// that arrives during it is wasted.
 const REPLY_MARGIN: Duration = Duration::from_millis(10);
 
-/// How long before a client's default timeout its request expires, on top of one latency.
+/// The expiry margin under the default client timeout, on top of one latency.
 const SLOW_MARGIN: Duration = Duration::from_millis(250);
 
 /// The shortest wait before retrying a command with the next voter. On a slow network, the wait is
@@ -48,11 +48,11 @@ const FIRST_TIMEOUT: Duration = Duration::from_secs(1);
 /// three voters before its client gives up.
 const MAX_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// How many bytes of waiting commands are cheap to retransmit.
+/// How many bytes of waiting commands can be retransmitted cheaply.
 const CHEAP_BYTES: usize = 32 << 10;
 
-/// How long each further byte may take to reach a voter. Retries wait that much longer, so that they
-/// cannot swamp a link of 100 kB/s.
+/// The transmission time allowed for each additional byte. Retries wait that much longer, so they
+/// cannot swamp a 100 kB/s link.
 const BYTE_TIME: Duration = Duration::from_micros(10);
 
 /// Requests by command number, which increases with time.
@@ -61,14 +61,14 @@ pub struct Requests<C> {
     requests: BTreeMap<u64, Request<C>>,
     /// The total weight of their commands.
     bytes: usize,
-    /// The voter that gets the commands.
+    /// The voter that commands are sent to.
     pub target: usize,
     timeout: Duration,
-    /// How long after its arrival a request expires. At most [`MAX_WAIT`].
+    /// How long a request may wait before it expires. At most [`MAX_WAIT`].
     deadline: Duration,
     /// Whether an error sent at the deadline reaches the client before it gives up.
     is_error_in_time: bool,
-    /// How long after a request's arrival its client has certainly not given up.
+    /// How long a client is guaranteed to keep waiting after its request arrives.
     patience: Duration,
     /// Requests below this number have expired. They are kept until [`MAX_WAIT`] anyway, because
     /// retrying their commands is how a non-voter finds a working voter.
@@ -90,7 +90,7 @@ struct Request<C> {
 #[derive(Clone, Debug)]
 struct Proposal<C> {
     command: C,
-    /// The voter that got it last.
+    /// The voter it was last sent to.
     voter: usize,
     retry_at: Instant,
     is_retry: bool,
@@ -147,13 +147,13 @@ impl<C: Clone> Requests<C> {
         self.requests.insert(number, request);
     }
 
-    /// How long a command that is sent now waits for its result.
+    /// How long to wait before retrying a command sent now.
     fn retry_pause(&self) -> Duration {
         let bytes = self.bytes.saturating_sub(CHEAP_BYTES);
         MAX_WAIT.min(self.timeout + BYTE_TIME * bytes as u32)
     }
 
-    /// Sets how long clients wait, on a network with this round trip.
+    /// Sets how long clients wait, given the network's round trip.
     pub fn set_client_timeout(&mut self, timeout: Duration, round_trip: Duration) {
         if timeout < DEFAULT_TIMEOUT {
             self.deadline = timeout.saturating_sub(REPLY_MARGIN).min(MAX_WAIT);
@@ -181,7 +181,7 @@ impl<C: Clone> Requests<C> {
         debug_assert_eq!(self.bytes, weights.sum::<usize>(), "the waiting bytes");
     }
 
-    /// The lowest number that a client is waiting for.
+    /// The lowest command number whose client is still waiting.
     pub fn first_waiting(&self) -> Option<u64> {
         self.requests
             .iter()
@@ -234,7 +234,7 @@ impl<C: Clone> Requests<C> {
         self.retry(now, is_overdue)
     }
 
-    /// Returns the commands whose last retry may not have reached the target, for lack of a route.
+    /// Returns the commands whose last retry may have had no route to the target.
     pub fn take_retried(&mut self, now: Instant) -> Vec<C> {
         self.retry(now, |proposal| proposal.is_retry)
     }
@@ -264,7 +264,7 @@ impl<C: Clone> Requests<C> {
             .range(self.expired_below..)
             .next()
             .map(|(_, request)| request.created + self.deadline);
-        // On a voter no request has a command, so the first one ends the search.
+        // A voter's requests hold no commands, so the search stops at the first one.
         self.requests
             .values()
             .map_while(|request| request.proposal.as_ref())
@@ -274,7 +274,7 @@ impl<C: Clone> Requests<C> {
             .min()
     }
 
-    /// Drops all requests, and returns the clients that have had no error yet.
+    /// Drops all requests and returns the clients that have not been sent an error yet.
     pub fn take_clients(&mut self) -> impl Iterator<Item = Client> + use<C> {
         self.bytes = 0;
         let waiting = std::mem::take(&mut self.requests).split_off(&self.expired_below);
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_result_of_a_retried_command_lengthens_the_timeout() {
+    fn slow_result_after_a_retry_increases_the_timeout() {
         let json = Json::parse(br#"{"src":"c1","dest":"n5","body":{"msg_id":1}}"#).expect("JSON");
         let request = Message::read(&json).expect("a message");
         let mut requests = Requests::default();

@@ -18,12 +18,12 @@ pub struct Cluster<W: Workload> {
     pub journals: Vec<Vec<W::Item>>,
     /// The nodes that are cut off completely.
     pub away: Vec<usize>,
-    /// The nodes that only direct items reach, as if their hub were cut off.
+    /// Nodes reachable only by direct items, as if their hub were cut off.
     pub off_tree: Vec<usize>,
     in_transit: VecDeque<(usize, W::Item)>,
     /// The size of the longest item so far, in bytes of JSON.
     pub longest: usize,
-    /// The time on all clocks.
+    /// The current time, shared by all nodes.
     pub now: Instant,
     replies: Vec<u8>,
 }
@@ -139,7 +139,7 @@ impl<I: Item, W: Workload<Item = I, Piece = I>> Cluster<W> {
     }
 }
 
-/// `lin-kv` writes from node 1, each with a value of this many bytes.
+/// `lin-kv` writes from node 1, each with a value `bytes` long.
 pub fn long_commands(count: u64, bytes: usize) -> Vec<CommandOf<State<Registers>>> {
     let value = "x".repeat(bytes);
     let command = |number: u64| {

@@ -39,9 +39,9 @@ pub struct Packet<C, S> {
 /// The route of a packet that does not follow the tree.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Detour {
-    /// The node to which this copy is sent.
+    /// The next hop for this copy.
     pub next: usize,
-    /// The nodes between the sender and the receiver, in order. In a flood, those so far.
+    /// The nodes between sender and receiver, in order. For a flood, the ones visited so far.
     pub relays: Vec<usize>,
     /// Whether every voter relays the packet.
     pub is_flood: bool,
@@ -56,7 +56,7 @@ pub enum Letter<C, S> {
         asks: bool,
         /// A summary of the sender's log, if it has restarted and needs it verified.
         memory: Option<Memory>,
-        /// In the reply to such a summary, whether nothing is known to be missing.
+        /// In reply to such a summary: true unless something is known to be missing.
         is_complete: Option<bool>,
     },
     /// A client's command, forwarded by a non-voter.
@@ -74,18 +74,18 @@ pub enum Letter<C, S> {
     Log(Message<C, S>),
     /// A part of a long message. See [`parts`](crate::ordered::parts).
     Part {
-        /// The sender's number for the transfer.
+        /// The transfer ID, assigned by the sender.
         transfer: u64,
-        /// The part's position, counted from 0.
+        /// The part's zero-based position.
         index: u64,
         /// The content.
         part: Part<C, S>,
     },
     /// A long message without its parts. It ends each round of the transfer.
     End {
-        /// The sender's number for the transfer.
+        /// The transfer ID, assigned by the sender.
         transfer: u64,
-        /// The round, counted from 1.
+        /// The round number, starting at 1.
         round: u64,
         /// The number of parts.
         parts: u64,
@@ -96,34 +96,34 @@ pub enum Letter<C, S> {
     Receipt {
         /// The epoch of the transfer's sender.
         epoch: u64,
-        /// Its number for the transfer.
+        /// The transfer ID, assigned by that sender.
         transfer: u64,
         /// The round being acknowledged; 0 for a part.
         round: u64,
         /// The indices of the parts that have arrived.
         have: Ranges,
     },
-    /// A search for a route, with the time on the sender's clock.
+    /// A route probe, stamped with the sender's clock.
     Ping(Instant),
     /// The reply to a ping.
     Pong {
-        /// The time in the ping.
+        /// The ping's timestamp.
         sent_at: Instant,
-        /// The relays through which the ping came.
+        /// The relays that the ping passed through.
         relays: Vec<usize>,
         /// Whether the sender is in the middle of a transfer.
         is_busy: bool,
     },
-    /// The relays through which a pong came.
+    /// The relays that a pong passed through.
     WayBack(Vec<usize>),
 }
 
 /// A part of a long message or record.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Part<C, S> {
-    /// A part of the state in a snapshot.
+    /// Part of a snapshot's state.
     State(S),
-    /// Some entries of the log.
+    /// Some log entries.
     Entries(Vec<Entry<C>>),
     /// Some commands for the leader.
     Commands(Vec<C>),
@@ -331,7 +331,7 @@ impl<C: Item, S: Item> Packet<C, S> {
         })
     }
 
-    /// The node to which the packet travels next, by the tree or directly.
+    /// Where the packet goes next, via the tree or directly.
     pub fn route(&self) -> Route {
         Route::To(self.detour.as_ref().map_or(self.to, |detour| detour.next))
     }

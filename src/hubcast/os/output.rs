@@ -43,7 +43,7 @@ impl Output {
     ///
     /// # Errors
     ///
-    /// `BrokenPipe` if the reader has closed the pipe, and the other errors of write(2).
+    /// `BrokenPipe` if the reader has closed the pipe, or any other write(2) error.
     pub fn write_all(&mut self, mut bytes: &[u8]) -> io::Result<()> {
         while !bytes.is_empty() {
             match self.file.write(bytes) {

@@ -134,9 +134,9 @@ impl<const G_SET: bool> Workload for Set<G_SET> {
         self.limits = limits.clone();
     }
 
-    /// Dense values have few ranges, so the limit is rarely reached. For sparse values, a complete
+    /// Dense values need few ranges, so the limit is rarely reached. For sparse values, a complete
     /// digest would be as long as the values themselves. (A Merkle tree or a Bloom filter would be
-    /// shorter, but would take more code than it saves here.)
+    /// shorter, but is not worth the extra code here.)
     fn digest(&self) -> Ranges {
         let count = self
             .limits

@@ -24,8 +24,8 @@ use crate::message::{Message, Refusal};
 use crate::time::Instant;
 use crate::workload::{self, Workload};
 
-/// The cap on each of an incarnation's sums, so that the value still fits in an `i64` after a
-/// thousand incarnations.
+/// The cap on each per-incarnation sum, so the value still fits in an `i64` after a thousand
+/// incarnations.
 const MAX_SUM: u64 = i64::MAX as u64 / 1000;
 
 /// A replicated counter. It accepts negative additions only if `DOWN` is true.

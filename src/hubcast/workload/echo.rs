@@ -9,7 +9,7 @@ use crate::workload::{self, Workload};
 #[derive(Clone, Debug, Default)]
 pub struct Echo;
 
-/// The uninhabited item type of a workload with no items.
+/// An uninhabited item type for workloads that have no items.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Nothing {}
 

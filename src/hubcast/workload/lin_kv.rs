@@ -28,7 +28,7 @@ use crate::ordered::parts::group;
 /// The workload.
 pub type LinKv = OrderedService<Registers>;
 
-/// The values of all keys.
+/// The key-value map.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Registers {
     /// Copy-on-write: clones share the map.
@@ -40,19 +40,19 @@ pub struct Registers {
 /// A request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Command {
-    /// Returns the value of a key.
+    /// Returns a key's value.
     Read(Verbatim),
-    /// Sets the value of a key.
+    /// Sets a key's value.
     Write(Verbatim, Verbatim),
     /// Compare-and-set.
     Cas {
         /// The key.
         key: Verbatim,
-        /// The value that the key must have.
+        /// The expected current value.
         from: Verbatim,
         /// The new value.
         to: Verbatim,
-        /// Whether the key may be missing.
+        /// Whether to create the key if it is missing.
         creates: bool,
     },
 }

@@ -25,7 +25,7 @@ use crate::message::{Fields, Refusal};
 use crate::ordered::parts::group;
 use crate::workload::operations::{self, KeyAndWrite, Operation as _};
 
-/// The maximum size of the lists that one transaction reads, in bytes of JSON. Replay checks it
+/// The maximum total size of the lists read by one transaction, in bytes of JSON. Replay checks it
 /// too, so changing it would change stored data.
 const MAX_READS: usize = 1 << 20;
 
@@ -35,7 +35,7 @@ const MIN_BLOCK: usize = 64 << 10;
 /// The workload.
 pub type TxnListAppend = OrderedService<Lists>;
 
-/// The lists of all keys.
+/// The lists, by key.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Lists {
     /// Copy-on-write: clones share the map.
@@ -47,7 +47,7 @@ pub struct Lists {
 /// A list, stored as blocks of comma-separated JSON values. Clones share the blocks.
 #[derive(Clone, Debug, PartialEq)]
 struct List {
-    /// The blocks before the last one. Each has at least [`MIN_BLOCK`] bytes.
+    /// All blocks but the last. Each holds at least [`MIN_BLOCK`] bytes.
     full: Vec<Arc<String>>,
     /// Most lists have only this block.
     last: Arc<String>,
@@ -58,7 +58,7 @@ impl List {
         self.full.iter().chain([&self.last])
     }
 
-    /// Appends the elements of a block.
+    /// Appends a block of elements.
     fn append(&mut self, elements: Arc<String>) {
         if self.last.len() < MIN_BLOCK {
             let last = Arc::make_mut(&mut self.last);
@@ -85,9 +85,9 @@ impl List {
 /// One operation of a transaction.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Operation {
-    /// Reads the list of a key.
+    /// Reads a key's list.
     Read(Verbatim),
-    /// Appends an element to the list of a key.
+    /// Appends an element to a key's list.
     Append(Verbatim, Verbatim),
 }
 
@@ -120,7 +120,7 @@ impl operations::Operation for Operation {
 }
 
 impl Lists {
-    /// The list of a key as JSON; `null` if there is none.
+    /// A key's list as JSON; `null` if there is none.
     pub fn get(&self, key: &Verbatim) -> String {
         self.lists.get(key).map_or("null".into(), List::to_json)
     }
@@ -130,7 +130,7 @@ impl Lists {
         self.lists.iter().map(|(key, list)| (key, list.to_json()))
     }
 
-    /// Appends the elements of a block.
+    /// Appends a block of elements.
     fn append(&mut self, key: &Verbatim, elements: Arc<String>) {
         self.bytes += elements.len() + 1;
         match Arc::make_mut(&mut self.lists).entry(key.clone()) {
@@ -320,7 +320,7 @@ mod tests {
 
     /// The reply would be 3 GB.
     #[test]
-    fn transaction_that_reads_too_much_appends_nothing() {
+    fn transaction_over_the_read_limit_appends_nothing() {
         let mut lists = Lists::default();
         let append = format!(r#"["append",1,"{}"]"#, "x".repeat(100_000));
         let reads = vec![r#"["r",1,null]"#; 30_000].join(",");

@@ -12,10 +12,10 @@ use crate::json::encode_int;
 /// are not copied whole. Tests use small parts.
 const PART: usize = if cfg!(test) { 64 } else { 1 << 20 };
 
-/// The most bytes cached between reads.
+/// The maximum number of bytes cached between reads.
 const MAX_CACHED: usize = 64 << 20;
 
-/// A set as an unterminated JSON array: `[5,7,6`. Empty while no client reads.
+/// A set as an unterminated JSON array: `[5,7,6`. Empty unless clients are reading.
 #[derive(Clone, Debug, Default)]
 pub struct Listing {
     text: Vec<u8>,
@@ -26,7 +26,7 @@ pub struct Listing {
 }
 
 impl Listing {
-    /// Adds a value that the set did not have.
+    /// Adds a value that is new to the set.
     pub fn add(&mut self, value: i64) {
         if self.text.is_empty() {
             return;

@@ -66,29 +66,29 @@ use crate::time::Instant;
 
 /// A state machine that is replicated on all nodes.
 pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
-    /// The unit in which changes spread, and in which the journal stores them.
+    /// The unit of change that is spread to other nodes and stored in the journal.
     ///
     /// An item should be small, because each link keeps a copy until the neighbour has
     /// acknowledged it.
     type Item: Item;
 
-    /// The unit in which a journal's snapshot stores the whole state. A workload without a more
-    /// compact form uses its items.
+    /// The unit of state in a journal snapshot. A workload with no more compact form uses its
+    /// items.
     type Piece: Item;
 
     /// A short summary of the state, for anti-entropy.
     type Digest: Digest;
 
-    /// The request types, which the error for an unknown one lists.
+    /// The supported request types, listed in the error for an unknown type.
     ///
     /// Every node also handles `init`, `echo` and `stats`, which do not reach the workload.
     const REQUESTS: &'static [&'static str];
 
-    /// The requests that the root alone handled. The node ignores this list.
+    /// Requests that only the root used to handle. The node now ignores this list.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     const ROOT_DECIDES: &'static [&'static str] = &[];
 
-    /// Returns the workload's part in its [cluster](crate::cluster), if it uses the replicated log.
+    /// Returns the workload's [cluster](crate::cluster) membership, if it uses the replicated log.
     fn member(&self) -> Option<&dyn Member> {
         None
     }
@@ -139,7 +139,7 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// measurement, the node calls this before each [`handle_timeout`](Workload::handle_timeout).
     fn set_round_trip(&mut self, _round_trip: std::time::Duration) {}
 
-    /// Once told the root to start deciding. The node no longer calls it.
+    /// Formerly told the root to start deciding. The node no longer calls it.
     #[deprecated(note = "a replicated log gives commands their order: `consensus::Replica`")]
     fn settled(&mut self, _effects: &mut Effects<'_, Self::Item>) {}
 
@@ -165,10 +165,10 @@ pub trait Workload: Clone + Default + std::fmt::Debug + 'static {
     /// that the node has.
     fn missing(&self, have: &Self::Digest) -> Vec<Self::Item>;
 
-    /// Returns the whole state as the content of a snapshot.
+    /// Returns the whole state, for a snapshot.
     fn pieces(&self) -> impl Iterator<Item = Self::Piece>;
 
-    /// Merges a part of a snapshot into the state.
+    /// Merges one piece of a snapshot into the state.
     fn restore(&mut self, piece: &Self::Piece);
 
     /// The number of items that the node holds.

@@ -7,7 +7,7 @@ use crate::item::verbatim::Verbatim;
 use crate::json::Json;
 use crate::message::{Fields, Refusal};
 
-/// One operation: its key, and the value that it writes, or `None` for a read.
+/// An operation's key and the value it writes (`None` for a read).
 pub type KeyAndWrite<'a> = (&'a Verbatim, Option<&'a Verbatim>);
 
 /// A read or a write.
@@ -25,7 +25,7 @@ pub trait Operation: Sized {
     /// The arguments of [`new`](Operation::new).
     fn parts(&self) -> KeyAndWrite<'_>;
 
-    /// The size of what a read returns after `value` is written, if it was `before` bytes.
+    /// The size of a read's result after writing `value`, given its size `before`, in bytes.
     fn size_after_write(before: usize, value: &Verbatim) -> usize;
 }
 

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `txn`, `txn`: `[["r", key, null], ["w", key, value], ...]` | `txn_ok`, `txn`: the same operations, with the values that were read |
 //!
-//! Keys and values are any JSON. A key that was never written has the value `null`.
+//! Keys and values are any JSON. A key that was never written reads as `null`.
 //!
 //! **Total availability.** A transaction runs immediately on its node's state, without
 //! coordination. All its writes travel as one item and are merged in one step, so no transaction
@@ -39,8 +39,8 @@ use crate::workload::{self, Workload};
 /// shares a line with others.
 const MAX_WRITES: usize = 2 << 20;
 
-/// The maximum size of a transaction's operations with the values that it reads, in bytes of JSON.
-/// The reply then fits in a line of 16 MiB.
+/// The maximum size of a transaction's operations, including the values read, in bytes of JSON.
+/// This keeps the reply within a 16 MiB line.
 const MAX_REPLY: usize = 15 << 20;
 
 /// A transaction's timestamp: a Lamport clock, the node's index and its epoch, compared in that
@@ -52,10 +52,10 @@ pub type Stamp = [u64; 3];
 /// The written values by key.
 pub type Writes = BTreeMap<Verbatim, Verbatim>;
 
-/// A transaction that a node keeps.
+/// A stored transaction.
 ///
-/// Its writes are sorted by key, and shared between registers. Most transactions write few keys,
-/// for which a map would take ten times the memory.
+/// Its writes are sorted by key and shared between registers. Most transactions write only a few
+/// keys, so a map would take ten times the memory.
 #[derive(Clone, Debug)]
 struct Transaction {
     stamp: Stamp,
@@ -150,7 +150,7 @@ const BUCKETS: usize = 32;
 /// The registers' digest: for each of 32 buckets, a hash of its keys and their timestamps.
 ///
 /// The neighbour sends its transactions for the buckets that differ, so a few recent writes do not
-/// cost the whole state, although more than about a hundred do.
+/// trigger a full state transfer. More than about a hundred do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Hash([u128; BUCKETS]);
 
@@ -210,7 +210,7 @@ impl Txn {
         self.writers.get(key)?.get(key)
     }
 
-    /// The transactions that wrote the current values of the chosen keys, in order and once each.
+    /// The transactions that last wrote the selected keys, sorted and deduplicated.
     fn transactions(
         &self,
         is_chosen: impl Fn(&Verbatim) -> bool,
@@ -242,7 +242,7 @@ impl Txn {
         });
         let room = MAX_REPLY.saturating_sub(repeated.sum());
         let stored_size = |key: &Verbatim| self.get(key).map_or(0, Verbatim::weight);
-        // A short transaction fits whatever it reads, which saves a lookup per key.
+        // A short transaction fits no matter what it reads, which saves a lookup per key.
         if operations.len() > room / verbatim::MAX_LENGTH {
             operations::check_reads(&operations, room, stored_size)?;
         }

@@ -29,10 +29,10 @@
 //!
 //! No item travels to other nodes.
 //!
-//! **Limitation.** Without a journal, only the wall clock separates the IDs of two incarnations. If
-//! it is set back before a restart, IDs can repeat. The same is true with an old copy of a journal,
-//! and if the nodes are listed in another order. Each start may also put the IDs a second ahead of
-//! the clock. So after several quick restarts, wait as many seconds before such a change.
+//! **Limitation.** Without a journal, only the wall clock keeps two incarnations' IDs apart. If it
+//! is set back before a restart, IDs can repeat. The same goes for restoring an old journal or
+//! reordering the node list. Each start may also push the IDs a second ahead of the clock, so after
+//! several quick restarts, wait one second per restart before making such a change.
 
 #[allow(deprecated)]
 pub use crate::hubcast::deprecated::Mark;
@@ -49,7 +49,7 @@ const START_OF_2020_MS: u64 = 1_577_836_800_000;
 /// The number of bits for the node and the count together.
 const LOW_BITS: u32 = 22;
 
-/// The maximum number of bits for the count. It has fewer if there are more than 1024 nodes.
+/// The maximum number of bits for the count. Clusters of more than 1024 nodes use fewer.
 const MAX_COUNT_BITS: u32 = 12;
 
 /// How far ahead one journal record reserves IDs. A restart skips up to this much; a shorter time

@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-/// Stands for the program's name in our messages. [`adapt_text`] replaces it.
+/// Placeholder for the program name in our messages. [`adapt_text`] replaces it.
 const PLACEHOLDER: &str = "./run.sh";
 
 #[derive(Debug)]
@@ -88,10 +88,10 @@ pub fn is_maelstrom() -> bool {
     program_name() == "maelstrom"
 }
 
-/// Returns `text` with the program name that the user typed. An installed `hubcast` has no `target`
-/// directory: `flood` and `star` are next to it.
+/// Substitutes the program name the user typed into `text`. An installed `hubcast` has no `target`
+/// directory: `flood` and `star` sit next to it.
 ///
-/// Pass only the testbed's own words: a user's file may also be called `./run.sh`.
+/// Only pass text the testbed wrote itself: a user's file could be called `./run.sh` too.
 pub fn adapt_text(text: &str) -> String {
     let program = &caller().program;
     let text = if is_hubcast() {

@@ -7,7 +7,7 @@
 use super::caller::quote;
 use crate::args::{STRAY_SPACE_HINT, find_option, split_node_args, takes_value};
 
-/// A character, its name, and the plain text that it replaces, which is empty if it is invisible.
+/// A character, its name, and its ASCII equivalent (empty for invisible characters).
 type Lookalike = (char, &'static str, &'static str);
 
 const LOOKALIKES: [Lookalike; 36] = [
@@ -73,7 +73,7 @@ pub fn explain(text: &str) -> String {
     }
 }
 
-/// Describes the words that are passed to the nodes although no `--` precedes them.
+/// Describes stray arguments that get passed to the nodes without a preceding `--`.
 pub fn describe_words(help: &str, words: &[String]) -> String {
     let quoted: Vec<String> = words.iter().map(|word| quote(word)).collect();
     let with_option = |word| Some((word, plain_option(help, word)?.remove(0)));
@@ -90,8 +90,8 @@ pub fn describe_words(help: &str, words: &[String]) -> String {
     format!("arguments passed to the node: {words}{reason}\n")
 }
 
-/// Replaces lookalikes in the names of the options that `help` lists. Also returns a note about the
-/// replacements, which is empty if there were none.
+/// Replaces lookalikes in any option name listed in `help`. Also returns a note about what was
+/// replaced, or an empty string.
 ///
 /// With `--bin`, a word that does not begin with `-` belongs to the node, as in Maelstrom, and is
 /// left alone.
@@ -133,8 +133,8 @@ pub fn fix_lookalikes(help: &str, args: &[String]) -> (Vec<String>, String) {
     (names, change)
 }
 
-/// The option that `arg` looks like, in ASCII, followed by its value if that is attached. `None` if
-/// it is not an option, or needs no repair.
+/// The ASCII option that `arg` resembles, followed by any attached value. `None` if `arg` is not an
+/// option or needs no fixing.
 fn plain_option(help: &str, arg: &str) -> Option<Vec<String>> {
     let text = plain(arg);
     let letters = text.trim_start_matches('-');
@@ -146,7 +146,7 @@ fn plain_option(help: &str, arg: &str) -> Option<Vec<String>> {
     }
     let end = letters.find(['=', ' ']).unwrap_or(letters.len());
     let (name, after) = letters.split_at(end);
-    // Some pages replace two hyphens with one dash.
+    // Some websites turn two hyphens into one dash.
     let name = match name.len() {
         1 => format!("-{name}"),
         _ => format!("--{name}"),
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn every_lookalike_is_named() {
+    fn errors_name_every_lookalike_character() {
         for (found, name, _) in LOOKALIKES {
             let explained = explain(&format!("'{found}x'"));
             assert!(explained.contains(name), "{explained}");

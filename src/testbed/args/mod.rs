@@ -11,7 +11,7 @@ use std::time::Duration;
 use crate::workloads::join_with_or;
 use hubcast::config::{UsageError, find_similar, parse_integer};
 
-/// The longest time that an option accepts, in seconds.
+/// The maximum duration an option accepts, in seconds.
 const DAY: f64 = 86_400.0;
 
 /// The column where descriptions start in a help text.
@@ -22,12 +22,12 @@ const HELP_COLUMN: usize = 27;
 pub struct Arg<'a> {
     /// The option's first name in the help text.
     pub name: &'a str,
-    /// The value as the user typed it; empty for an option without one.
+    /// The value as typed; empty for a flag.
     pub value: &'a str,
 }
 
-/// Calls `set` for each option that `help` lists. Returns the positional arguments, and those after
-/// `--`.
+/// Calls `set` for each option, as declared in `help`. Returns the positional arguments and
+/// everything after `--`.
 ///
 /// # Errors
 ///
@@ -71,7 +71,7 @@ pub fn parse_with_words<'a>(
                 return reject(format!("{name} takes no value, not '{value}'"));
             }
             (None, false, _) => "",
-            // Most programs have a `--quiet` that means something else.
+            // In most programs, `--quiet` means something else.
             (None, true, next)
                 if name == "--quiet" && next.is_none_or(|(next, _)| next.starts_with('-')) =>
             {
@@ -101,8 +101,8 @@ pub fn parse_with_words<'a>(
     Ok((words, rest))
 }
 
-/// The node's options that a run passes on, in the form of a help text. That excludes `--workload`,
-/// which the testbed sets, and includes `--pace`, which the node's help leaves out.
+/// Help text for the options a run forwards to its nodes. It omits `--workload`, which the testbed
+/// sets, and adds `--pace`, which the node's help leaves out.
 pub fn node_options() -> String {
     hubcast::config::HELP
         .lines()
@@ -141,7 +141,7 @@ fn split_option<'a>(help: &str, arg: &'a str) -> (&'a str, Option<&'a str>) {
 pub const STRAY_SPACE_HINT: &str =
     ": check for a space after the backslash that continues the line";
 
-/// The error for a word that belongs to no option.
+/// The error for a stray positional argument.
 pub fn unexpected_word(help: &str, word: &str) -> UsageError {
     let is_program = find_option(help, "--bin").is_some() && Path::new(word).is_file();
     UsageError(if is_program {
@@ -181,8 +181,8 @@ fn option_specs(help: &str) -> impl Iterator<Item = Vec<&str>> {
 }
 
 impl<'a> Arg<'a> {
-    /// Panics because a command's help lists this option, but its `set` has no arm for it. A test
-    /// passes every option in the help, so users never see this.
+    /// Panics on an option that is in a command's help but has no arm in its `set`. A test tries
+    /// every documented option, so users never see this.
     pub fn unhandled(self) -> ! {
         unreachable!("{} is only in the help", self.name)
     }
@@ -219,12 +219,12 @@ impl<'a> Arg<'a> {
         }
     }
 
-    /// Parses a time in seconds, from `min` to a day.
+    /// Parses a duration in seconds, between `min` and one day.
     pub fn seconds(self, min: f64) -> Result<Duration, UsageError> {
         self.number(min, DAY).map(Duration::from_secs_f64)
     }
 
-    /// Parses a time in milliseconds, up to a second.
+    /// Parses a duration in milliseconds, up to one second.
     pub fn millis(self) -> Result<Duration, UsageError> {
         let ms = self.number(0.0, 1000.0)?;
         Ok(Duration::from_secs_f64(ms / 1e3))

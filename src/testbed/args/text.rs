@@ -2,8 +2,8 @@
 
 /// Decodes a file, and normalises its line endings to `\n`.
 ///
-/// Notepad and PowerShell begin a file with a byte-order mark, or save it as UTF-16. Old editors
-/// end a line with a carriage return alone.
+/// Notepad and PowerShell add a byte-order mark or save as UTF-16. Old editors end lines with a
+/// bare carriage return.
 ///
 /// # Errors
 ///

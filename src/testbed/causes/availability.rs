@@ -11,10 +11,10 @@ use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::plural;
 use crate::workloads::words::{list, seconds};
 
-/// The item that stands for these operations in `trace`.
+/// The item name that selects these operations in `trace`.
 pub const ITEM: &str = "errors";
 
-/// The most reasons that are spelled out.
+/// The maximum number of reasons to describe individually.
 const MAX_REASONS: usize = 3;
 
 /// Why an operation did not succeed.
@@ -22,7 +22,7 @@ const MAX_REASONS: usize = 3;
 pub(super) enum Reason {
     /// The testbed replaced the client.
     Replaced,
-    /// The testbed had stopped reading the node.
+    /// The testbed had stopped reading the node's output.
     Unread,
     Kill,
     Pause,
@@ -32,8 +32,8 @@ pub(super) enum Reason {
     Unusable,
 }
 
-/// Counts the unsuccessful operations by reason, with the first example of the most common one.
-/// Returns `None` if all succeeded.
+/// Counts the unsuccessful operations by reason, and shows an example of the most common. Returns
+/// `None` if all succeeded.
 pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
     let mut groups: BTreeMap<Reason, Vec<&Operation<'_>>> = BTreeMap::new();
     for (index, operation) in run.operations.iter().enumerate() {

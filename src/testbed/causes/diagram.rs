@@ -9,10 +9,10 @@ use crate::terminal::{self, Style};
 /// The width of a lane, in columns.
 pub const LANE: usize = 5;
 
-/// The width of the clock before the first lane, in columns.
+/// The width of the timestamp to the left of the lanes, in columns.
 const CLOCK: usize = 11;
 
-/// The fewest columns left for text. Lines overflow a terminal that leaves less.
+/// The minimum text width, in columns. Lines overflow if the terminal is too narrow.
 const MIN_TEXT_WIDTH: usize = 12;
 
 /// How a line is styled.
@@ -52,7 +52,7 @@ pub struct Sentence {
     pub marks: Vec<(usize, char)>,
     /// The index of the message that the sentence describes.
     pub message: Option<usize>,
-    /// Whether it is a fault in a timeline of messages.
+    /// Whether this row marks a fault in a message timeline.
     pub is_fault: bool,
     pub words: String,
 }
@@ -77,7 +77,7 @@ impl Sentence {
         }
     }
 
-    /// Makes this a sentence about a message, with an arrow from its sender `src`.
+    /// Attaches a message, drawn as an arrow from its sender `src`.
     pub(super) fn with_message(mut self, src: usize, message: usize) -> Sentence {
         self.marks.insert(0, (src, '|'));
         self.message = Some(message);
@@ -115,15 +115,14 @@ pub fn head<'a>(names: impl IntoIterator<Item = &'a str>, words: &str) -> String
     above + &draw_row(&margin, last.chars().count() / LANE, words, Tone::Plain)
 }
 
-/// Draws a sentence, wrapped to the terminal's width. Each mark goes in the lane with its node's
-/// index.
+/// Draws a sentence, wrapped to the terminal's width. A mark's node index selects its lane.
 pub fn draw(lanes: usize, sentence: &Sentence, tone: Tone) -> String {
     let clock = format!("{:>7.3} s  ", sentence.at.as_secs_f64());
     let margin = clock + &draw_marks(lanes, &sentence.marks);
     draw_row(&margin, lanes, &sentence.words, tone)
 }
 
-/// Puts `words` to the right of `margin`, and continues the lanes beside any further lines.
+/// Puts `words` to the right of `margin`, and extends the lanes down past any wrapped lines.
 fn draw_row(margin: &str, lanes: usize, words: &str, tone: Tone) -> String {
     let continued = " ".repeat(CLOCK) + &draw_marks(lanes, &[]);
     let room = terminal::width()
@@ -215,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn long_words_and_titles_stay_clear_of_the_lanes() {
+    fn long_words_and_titles_do_not_wrap_into_the_lanes() {
         let words = format!("n0 sends {} to n1", "%".repeat(200));
         for lanes in 1..=9 {
             let sentence = Sentence::at_nodes(Instant::ZERO, &[0], 'o', words.clone());

@@ -13,7 +13,7 @@ use crate::story::{KEY, Story};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::words::{duration, list, plural, seconds};
 
-/// The most findings about nodes that a verdict spells out.
+/// The maximum number of per-node findings to list in a verdict.
 const MAX_CLAUSES: usize = 2;
 
 /// What was wrong with a story's run, and what it left untested.
@@ -21,7 +21,7 @@ const MAX_CLAUSES: usize = 2;
 pub struct Findings {
     /// The reasons to fail, one clause each.
     pub problems: Vec<String>,
-    /// Limits on what the run shows, such as a fault that had no effect, one clause each.
+    /// Caveats, such as a fault that had no effect, one clause each.
     pub warnings: Vec<String>,
 }
 
@@ -42,7 +42,7 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
         .iter()
         .filter(|(_, action)| action.is_write())
         .count();
-    // The requests that warm up a cluster have other values.
+    // Warm-up requests use different values.
     let is_from_story = |operation: &&Operation<'_>| {
         let has_value = |field| {
             let value = operation.request.get(field).and_then(Json::as_int);
@@ -67,7 +67,7 @@ pub fn check_ending(story: &Story, run: &Recorded<'_>, checked: Findings) -> Fin
     } else if (0..run.nodes.len()).all(|node| is_down(run, node)) {
         problems = vec!["no node is running at the end, so there is nothing to check".into()];
     } else if !missing.is_empty() {
-        // Except for a log, the checker would only say the same in more words.
+        // Unless this is a log story, the checker's problems would only repeat this.
         if !story.is_log() {
             problems.clear();
         }
@@ -92,7 +92,7 @@ pub fn had_fault(run: &Recorded<'_>) -> bool {
         || run.outages.iter().any(|outages| !outages.is_empty())
 }
 
-/// Describes the first request that timed out although nothing went wrong around it.
+/// Describes the first request that timed out in a fault-free run.
 fn find_hang(run: &Recorded<'_>) -> Option<String> {
     let hung = run
         .operations
@@ -109,7 +109,7 @@ fn find_hang(run: &Recorded<'_>) -> Option<String> {
     ))
 }
 
-/// Describes the first node that did not list an offset which another node had acknowledged.
+/// Describes the first case where a node failed to list a commit acknowledged by another node.
 pub fn find_stale_commit(run: &Recorded<'_>) -> Option<String> {
     let (offset, [commit, list]) = kafka::find_missed_commit(run, |a, b| a != b)?;
     let (node, other) = (&run.nodes[list.node?], &run.nodes[commit.node?]);
@@ -119,8 +119,8 @@ pub fn find_stale_commit(run: &Recorded<'_>) -> Option<String> {
     ))
 }
 
-/// Whether later final reads might have passed: nothing was counted twice or overwritten, and the
-/// nodes do communicate.
+/// Whether the final reads might have passed given more time: nothing was counted twice or
+/// overwritten, and the nodes do communicate.
 pub fn may_be_late(story: &Story, run: &Recorded<'_>) -> bool {
     let sums = replay(run, Consistency::default()).sums;
     let is_too_high = sums.is_some_and(|sums| {
@@ -157,7 +157,7 @@ fn is_down(run: &Recorded<'_>, node: usize) -> bool {
 enum Defect {
     NoReply,
     WrongSum(i64),
-    /// It lacks these items.
+    /// These items are missing.
     Missing(Vec<i64>),
 }
 
@@ -213,7 +213,7 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
             .collect();
         (!missing.is_empty()).then_some(Defect::Missing(missing))
     };
-    // Only the final read counts: an earlier one does not show what the node has kept.
+    // Only the final read counts: the node may have lost data since an earlier one.
     let last = run.operations.iter().rfind(|each| each.node == Some(node));
     let succeeded = last.filter(|each| each.outcome == Outcome::Ok);
     match run.workload() {
@@ -241,8 +241,8 @@ fn find_defect(run: &Recorded<'_>, node: usize, sums: &[(i64, i64)]) -> Option<D
     }
 }
 
-/// The messages in a node's final polls, and whether any of those polls failed. They start over
-/// from the first message after a client crash.
+/// The messages in a node's final polls, and whether any of those polls failed. After a client
+/// crash, polling restarts from the first message.
 fn find_final_polls(run: &Recorded<'_>, node: usize) -> (Vec<i64>, bool) {
     let (mut shown, mut has_failed) = (Vec::new(), false);
     let is_own = |each: &&Operation<'_>| each.client % run.nodes.len() == node;

@@ -8,7 +8,7 @@ use hubcast::time::Instant;
 use crate::recording::reader::Recorded;
 use crate::workloads::words::seconds;
 
-/// How long after an event a node may still log why it failed.
+/// How long after an event to keep looking for a logged error.
 const MOMENT: Duration = Duration::from_millis(500);
 
 /// Whether a log line reports a fatal error. Most languages print its type, such as `ValueError`.

@@ -4,7 +4,7 @@
 //! found in strings, object keys and `[first, last]` ranges. A field carries items if the run is
 //! consistent with these rules:
 //!
-//! 1. A client had sent each of its numbers before the message.
+//! 1. Each of its numbers had already been sent by a client.
 //! 2. The sender could have known each number, from a client or from a delivered message. This is
 //!    applied to all fields together until no contradiction is left. It removes ids, offsets,
 //!    counters and times.
@@ -34,7 +34,7 @@ use crate::world::services;
 /// The fraction of a field's numbers that may break a rule, since nodes have bugs.
 const MAX_CONTRADICTIONS: f64 = 0.002;
 
-/// The same limit when no field passes, which means that items also travel in an unrecognised
+/// The looser limit used if no field passes, a sign that items also travel in an unrecognised
 /// encoding.
 const MAX_FALLBACK_CONTRADICTIONS: f64 = 0.3;
 
@@ -45,7 +45,7 @@ const MAX_UNEXPLAINED: f64 = 0.1;
 /// How many distinct items are tracked per field.
 const MAX_DISTINCT: usize = 50;
 
-/// The longest string that is searched for embedded numbers.
+/// The maximum length of a string to search for embedded numbers.
 const MAX_TEXT: usize = 200;
 
 /// Field names for the elements of a tuple.
@@ -55,7 +55,7 @@ const POSITIONS: [&str; 4] = ["[0]", "[1]", "[2]", "[3]"];
 #[derive(Clone, Debug)]
 pub struct Item {
     pub number: i64,
-    /// When a client sent it, and to which node, earliest first.
+    /// When and to which node clients sent it, earliest first.
     pub given: Vec<(Mark, usize)>,
 }
 
@@ -78,7 +78,7 @@ pub struct Carriers {
     pub by_item: ItemIndex,
     /// The same, plus messages that only mention an item.
     pub mentions: ItemIndex,
-    /// The names of the fields with items; empty if none was found.
+    /// The names of the fields that carry items; empty if none were found.
     pub fields: Vec<String>,
     /// How many items in final reads never arrived in a known field.
     pub unexplained: usize,
@@ -107,12 +107,12 @@ struct Field {
     children: BTreeMap<String, usize>,
     /// How many numbers it held across all messages.
     numbers: usize,
-    /// How many of them no client had sent before.
+    /// How many of those had not yet been sent by a client.
     unknown: usize,
     /// How many numbers it holds in the current message, and the most in any message.
     length: usize,
     longest: usize,
-    /// The last number on each link, and how often a number changed by +1 or by any other amount.
+    /// The last number seen on each link, and how many changes were +1 versus anything else.
     last: BTreeMap<(Party, Party), i64>,
     steps: [usize; 2],
     /// Its first [`MAX_DISTINCT`] distinct items.
@@ -131,7 +131,7 @@ struct ItemRange {
     field: u32,
     first: u32,
     last: u32,
-    /// How often each of the items occurs.
+    /// How many times each item occurs.
     times: u32,
 }
 
@@ -181,7 +181,7 @@ struct Search<'a> {
     fields: Vec<Field>,
     /// The items in each message.
     found: Vec<Box<[ItemRange]>>,
-    /// What happens to items, in chronological order.
+    /// Item events, in chronological order.
     events: Vec<(u64, Event)>,
 }
 
@@ -390,7 +390,7 @@ impl<'a> Search<'a> {
             .flat_map(|found| found.items().map(|item| (found.field(), item)))
     }
 
-    /// What the candidate fields delivered to nodes: the field, the node and the item.
+    /// Every delivery through a candidate field, as (field, node, item).
     fn deliveries(&self) -> impl Iterator<Item = (usize, usize, usize)> {
         self.run
             .messages
@@ -527,7 +527,7 @@ impl<'a> Search<'a> {
         if best <= 0.5 {
             return;
         }
-        // With this much evidence for one field, a field with none delivered nothing.
+        // Given this much evidence for one field, assume that a field with none delivered nothing.
         let is_certain = candidates.iter().any(|field| effects[*field][1] >= 30);
         for field in candidates {
             let [without, with] = effects[field];
@@ -599,7 +599,7 @@ impl<'a> Search<'a> {
         received
     }
 
-    /// Rule 4. With many items, a message type that has no chosen field keeps its candidates.
+    /// Rule 4. With many items, a message type keeps its candidates if none of them was chosen.
     fn keep_fewest(&mut self) {
         let mut left = self.received_items();
         let candidates = self.candidates();
@@ -646,7 +646,7 @@ impl<'a> Search<'a> {
         words.iter().any(|word| name.contains(word))
     }
 
-    /// Indexes the messages by the items in their chosen fields.
+    /// Indexes messages by the items they carry in the chosen fields.
     fn find_messages(&self, is_chosen: impl Fn(&Field) -> bool) -> ItemIndex {
         let mut index = ItemIndex::new(self.items.len());
         for (message, all) in self.found.iter().enumerate() {

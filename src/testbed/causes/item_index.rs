@@ -15,7 +15,7 @@ pub struct ItemIndex {
 }
 
 impl ItemIndex {
-    /// An index of this many items, without messages.
+    /// Creates an empty index for `items` items.
     pub fn new(items: usize) -> ItemIndex {
         ItemIndex {
             segments: vec![Vec::new(); 2 * items],
@@ -44,7 +44,7 @@ impl ItemIndex {
             .map(|segment| &self.segments[segment])
     }
 
-    /// The messages that carry an item, ascending.
+    /// The messages that carry an item, in ascending order.
     pub fn get(&self, item: usize) -> Vec<usize> {
         let mut messages: Vec<usize> = self
             .segments_of(item)
@@ -57,7 +57,7 @@ impl ItemIndex {
         messages
     }
 
-    /// The messages that carry any item, in no order and with repetitions.
+    /// The messages that carry any item, unordered and possibly with duplicates.
     pub fn messages(&self) -> impl Iterator<Item = usize> {
         self.segments
             .iter()

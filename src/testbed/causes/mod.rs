@@ -49,13 +49,13 @@ use diagram::Sentence;
 use timeline::Timeline;
 use witness::{Witnesses, kafka};
 
-/// The maximum number of causes that are reported for a run.
+/// The maximum number of causes reported per run.
 const MAX_CAUSES: usize = 3;
 
 /// The [`Cause::mistake`] for [`CauseKind::Unknown`].
 const UNKNOWN: &str = "went wrong for a reason that is not known";
 
-/// The maximum number of items whose explanations are compared to find the causes.
+/// The maximum number of items to explain when looking for causes.
 const MAX_ITEMS: usize = 2000;
 
 /// What happened to an item, and why.
@@ -63,7 +63,7 @@ const MAX_ITEMS: usize = 2000;
 pub struct Explanation {
     /// The item, as the user types it after `trace RUN`.
     pub item: String,
-    /// What the item is: "value 6".
+    /// The item's display name, such as "value 6".
     pub title: String,
     /// What to look for in the nodes' logs. If `None`, log lines are picked by time instead.
     pub word: Option<String>,
@@ -75,7 +75,7 @@ pub struct Explanation {
     pub nodes: Vec<usize>,
     /// The last sentence: the cause, or how the item reached all nodes.
     pub conclusion: String,
-    /// What was left out, and counts over the whole run. Each is a complete sentence.
+    /// Notes on omissions and whole-run totals, each a complete sentence.
     pub facts: Vec<String>,
     /// The kind of failure, as the end of a sentence: "was dropped and not sent again". Items are
     /// grouped by it. `None` if nothing is wrong or no cause was found.
@@ -97,22 +97,22 @@ pub struct Cause {
     kind: CauseKind,
     /// The command that traces this item, quoted for the shell.
     pub command: String,
-    /// The messages that show it.
+    /// The supporting message timeline.
     pub timeline: Option<Timeline>,
 }
 
-/// What a cause's [`why`](Cause::why) says.
+/// What kind of statement a cause's [`why`](Cause::why) is.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum CauseKind {
     /// The violated rule in the checker's words, which the verdict then quotes.
     Rule,
-    /// A failure that the recording shows.
+    /// A failure visible in the recording.
     Mistake,
-    /// Only what the nodes had seen, because the cause is uncertain.
+    /// The cause is uncertain, so it only reports what the nodes saw.
     Unknown,
 }
 
-/// Explains one workload's items, and holds the analysis that a run's explanations share.
+/// Explains one workload's items, and holds the analysis shared between them.
 pub trait Explainer {
     /// The items that failed, for workloads whose checker cannot name them.
     fn find_wrong_items(&self) -> Vec<String> {
@@ -123,13 +123,13 @@ pub trait Explainer {
     /// items.
     fn find_example(&self) -> Option<String>;
 
-    /// The items that are recognised in messages.
+    /// The items that can be recognised in messages.
     fn items(&self) -> Vec<i64> {
         Vec::new()
     }
 
-    /// The messages that carry the item at this position of [`Explainer::items`]: their indices in
-    /// [`Recorded::messages`].
+    /// The indices into [`Recorded::messages`] of the messages that carry an item, given its
+    /// position in [`Explainer::items`].
     fn carriers(&self, _item: usize) -> Vec<usize> {
         Vec::new()
     }
@@ -138,7 +138,7 @@ pub trait Explainer {
     ///
     /// # Errors
     ///
-    /// If the run has no such item. The error lists the ones it has.
+    /// If the run has no such item. The error lists the valid ones.
     fn explain(&self, item: &str) -> Result<Explanation, String>;
 
     /// The items' failures, most frequent first. See [`causes`] for the arguments.
@@ -171,7 +171,7 @@ pub fn explain(run: &Recorded<'_>, item: Option<&str>) -> Result<Explanation, St
     explain_each(run)(item.as_deref())
 }
 
-/// Returns a function that explains any item, or an example, and analyses the run only once.
+/// Returns a function that explains any item (or an example), analysing the run only once.
 pub fn explain_each<'a>(
     run: &'a Recorded<'a>,
 ) -> impl Fn(Option<&str>) -> Result<Explanation, String> + 'a {
@@ -209,8 +209,8 @@ pub fn silent_nodes(run: &Recorded<'_>) -> Vec<Explanation> {
 }
 
 /// The causes of a failed run: unresponsive nodes first, then the most frequent item failures.
-/// `items` are the ones that the checker flagged, if its verdict is available. `command` traces an
-/// item that is appended to it. A truncated recording has no causes.
+/// `items` are the ones that the checker flagged, if its verdict is available. `command` is the
+/// trace command, minus the item. A truncated recording has no causes.
 pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause> {
     if run.is_truncated {
         return Vec::new();
@@ -221,7 +221,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     let mut first = group_by_failure(silences, command, |items| {
         format!(" (likewise {})", list(&items[1..]))
     });
-    // Everything else may follow from a total silence.
+    // A total silence could account for every other failure.
     if is_total {
         return first;
     }
@@ -237,7 +237,7 @@ pub fn causes(run: &Recorded<'_>, items: &[String], command: &str) -> Vec<Cause>
     first
 }
 
-/// Explains the unsuccessful operations, or one that broke a rule, if `item` names them.
+/// Explains `item` if it names the unsuccessful operations or an operation that broke a rule.
 pub fn explain_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     match item {
         availability::ITEM => availability::explain(run),
@@ -245,7 +245,7 @@ pub fn explain_errors(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     }
 }
 
-/// The evidence for a checker's problem that is not about an item.
+/// The evidence for a checker problem that is not tied to an item.
 pub fn broken_rule(
     run: &Recorded<'_>,
     check: CheckId,
@@ -263,12 +263,12 @@ pub fn broken_rule(
     })
 }
 
-/// The operations that did not succeed, as the cause of a run that had too many of them.
+/// The cause to report when too many operations were unsuccessful.
 pub fn unsuccessful_operations(run: &Recorded<'_>, command: &str) -> Option<Cause> {
     availability::explain(run).map(|explanation| Cause::new(explanation, command))
 }
 
-/// Groups explanations by failure, the most frequent known one first. `describe_others` describes
+/// Groups explanations by failure, known failures first, by frequency. `describe_others` describes
 /// the rest of a group.
 fn group_by_failure(
     explanations: impl Iterator<Item = Explanation>,
@@ -291,7 +291,7 @@ fn group_by_failure(
         causes.push(cause);
     }
     causes.sort_by_key(|cause| (!cause.is_known(), Reverse(cause.count)));
-    // The others often follow from the first, and `trace` has their evidence.
+    // Later causes often stem from the first, and `trace` can show their evidence.
     for cause in causes.iter_mut().skip(1) {
         cause.timeline = None;
     }
@@ -328,7 +328,7 @@ impl Cause {
 }
 
 impl std::fmt::Display for Cause {
-    /// What went wrong with how many items, and the one sentence that says why.
+    /// Says what went wrong, how many items were affected, and why.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.rule() {
             Some(rule) => write!(f, "{rule}{}.", self.others),

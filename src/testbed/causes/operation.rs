@@ -1,5 +1,5 @@
-//! The evidence for a problem whose checker names no operations, such as a violation of a stricter
-//! rule. Checking ever shorter parts of the history finds the operation that completes it.
+//! Finds evidence when the checker names no operations, as when a stricter rule is violated.
+//! Bisecting the history finds the operation that triggers the problem.
 //!
 //! An item is an operation's position in the history, counted from 1: `op12`.
 
@@ -10,12 +10,12 @@ use super::witness::{outcome, unquoted};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::{CheckId, Mark};
 
-/// The prefix of an item.
+/// The prefix of these items' names.
 const PREFIX: &str = "op";
 
-/// The item for the operation after which `check` first fails. A problem that depends on the final
-/// requests cannot always be replayed, and gets the last operation. Returns `None` if even an empty
-/// history has the problem.
+/// Finds the operation that first makes `check` fail, and returns its item. Problems that depend on
+/// the final requests cannot always be replayed, and fall back to the last operation. Returns
+/// `None` if even an empty history fails.
 pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     let has_problem = |limit| {
         let verdict = replay_until(run, run.consistency.unwrap_or_default(), Some(limit));
@@ -33,8 +33,8 @@ pub fn find(run: &Recorded<'_>, check: CheckId) -> Option<String> {
     Some(format!("{PREFIX}{number}"))
 }
 
-/// Shows an operation after the last successful ones on the same key: its node's last of the same
-/// type, another node's, and the last of another type. Returns `None` if there is no such item.
+/// Shows an operation with the latest successful ones on its key: the same type on the same node,
+/// the same type on another node, and a different type. Returns `None` if there is no such item.
 pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     let number: usize = item.strip_prefix(PREFIX)?.parse().ok()?;
     let last = run.operations.get(number.checked_sub(1)?)?;

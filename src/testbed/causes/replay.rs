@@ -90,7 +90,7 @@ fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Oper
     }
 }
 
-/// Rebuilds the reply that [`Load::write_reply`] recorded. It has at most one workload field.
+/// Rebuilds a reply recorded by [`Load::write_reply`]. It has at most one workload field.
 fn rebuild_reply(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'static> {
     let Some(name) = load.reply_fields(kind).first() else {
         return Json::Object(Vec::new());

@@ -1,4 +1,4 @@
-//! An explanation as text, with the nodes' own log lines.
+//! Renders an explanation as text, along with the nodes' log lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,8 +16,8 @@ use crate::workloads::words::{duration, list, seconds};
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;
 
-/// If more of a node's log lines contain the item, it is too common a word, and only the first
-/// lines around its events are shown.
+/// The maximum number of log lines per node. If more mention the item, the word is too common, so
+/// only the first few near the item's events are shown.
 const MAX_LOG_LINES: usize = 6;
 
 /// The maximum length of a quoted log line, in characters.
@@ -26,11 +26,11 @@ const MAX_LOG_LINE: usize = 110;
 /// The maximum length of a quoted payload, in characters.
 const MAX_PAYLOAD: usize = 60;
 
-/// How long after an event a node's log lines belong to it.
+/// How long after an event a log line still counts as related.
 const MOMENT: Duration = Duration::from_millis(60);
 
 impl Explanation {
-    /// The timeline of some operations, as an explanation that still needs its item and conclusion.
+    /// Builds an explanation from a timeline. The caller fills in the item and conclusion.
     pub(super) fn around(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Explanation {
         let Timeline { rows, facts } = Timeline::around(exchanges, focus);
         Explanation {
@@ -93,7 +93,7 @@ impl Explanation {
             .join(" ")
     }
 
-    /// The events as a short timeline. If there are too many, those at the nodes that matter stay.
+    /// The events as a short timeline. If there are too many, only the key nodes' events are kept.
     pub fn timeline(&self) -> Timeline {
         let (mut rows, mut facts) = (self.sentences.clone(), self.facts.clone());
         rows.sort_by_key(|row| row.at);
@@ -110,7 +110,7 @@ impl Explanation {
         Timeline { rows, facts }
     }
 
-    /// The node of each mark in the sentences.
+    /// The nodes marked in the sentences.
     fn marked_nodes(&self) -> impl Iterator<Item = usize> {
         self.sentences
             .iter()
@@ -118,7 +118,7 @@ impl Explanation {
             .map(|(node, _)| *node)
     }
 
-    /// The nodes that get a lane. If not all fit, those that matter come first.
+    /// The nodes that get a lane. If not all fit, the key nodes take priority.
     fn choose_lanes(&self, nodes: usize) -> Vec<usize> {
         let mut lanes = BTreeSet::new();
         let important = self.nodes.iter().copied().chain(self.marked_nodes());
@@ -130,7 +130,7 @@ impl Explanation {
         lanes.into_iter().collect()
     }
 
-    /// Adds the kills, pauses and restarts that happened meanwhile.
+    /// Adds the kills, pauses and restarts within the explanation's time span.
     pub(super) fn add_outages(&mut self, run: &Recorded<'_>) {
         let times = self.sentences.iter().map(|sentence| sentence.at);
         let Some((first, last)) = times.clone().min().zip(times.max()) else {
@@ -196,13 +196,13 @@ impl Recorded<'_> {
         list(nodes.into_iter().map(|node| &self.nodes[*node]))
     }
 
-    /// These nodes, followed by the singular or the plural of a verb: "n0 and n1 are".
+    /// Lists these nodes with a verb that agrees in number: "n0 and n1 are".
     pub(super) fn subject(&self, nodes: &[usize], [one, many]: [&str; 2]) -> String {
         let verb = if nodes.len() == 1 { one } else { many };
         format!("{} {verb}", self.names(nodes))
     }
 
-    /// What the testbed and its machine did to the run, one paragraph each; empty if nothing.
+    /// Describes any interference by the testbed or the host, one paragraph each.
     pub fn describe_interference(&self) -> String {
         let describe = |unread| self.describe_unread(unread);
         let mut notes: Vec<String> = self.unread.iter().map(describe).collect();
@@ -291,7 +291,7 @@ mod tests {
     use super::has_word;
 
     #[test]
-    fn a_date_or_a_time_is_not_a_value() {
+    fn dates_and_times_are_not_mistaken_for_values() {
         for line in [
             "2026/12/25 x",
             "2026-12-25",

@@ -1,9 +1,9 @@
-//! Requests that got no reply. They are reported before any rule that was broken, because much
-//! follows from them: a node that hangs also stops forwarding values.
+//! Explains requests that got no reply. They are reported before any broken rule because they have
+//! knock-on effects: a node that hangs also stops forwarding values.
 //!
-//! The testbed's own actions come first. Once it stops reading a node, that node and all that wait
-//! for it appear silent, so nothing else is reported. A request that timed out during a kill, a
-//! pause or a long stall of the machine is not held against the node either.
+//! The testbed's own actions come first. Once it stops reading a node, that node and any nodes
+//! waiting on it appear silent, so nothing else is reported. A request that timed out during a
+//! kill, a pause or a long stall of the machine is not held against the node either.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -20,19 +20,19 @@ use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, Unr
 use crate::workloads::words::{duration, seconds};
 use crate::workloads::{Mark, plural};
 
-/// The fewest unanswered requests that are worth reporting.
+/// The minimum number of unanswered requests worth reporting.
 const MIN_UNANSWERED: usize = 2;
 
-/// The smallest share of unanswered requests of one type that is worth reporting.
+/// The minimum unanswered fraction of one request type worth reporting.
 const MIN_SHARE: f64 = 0.2;
 
-/// A pause or a stall of this length is not ordinary scheduling noise.
+/// A pause or stall this long is more than scheduling noise.
 const LONG: Duration = Duration::from_secs(1);
 
 /// A node whose replies are wrong, missing or ignored.
 #[derive(Debug)]
 pub struct Silence {
-    /// Whether everything that happens later may follow from it.
+    /// Whether it could account for every later failure.
     pub is_total: bool,
     /// The evidence. Its item is the node's name.
     pub explanation: Explanation,
@@ -204,7 +204,7 @@ impl<'a> Requests<'a> {
         self.all.iter().filter(|each| each.is_open)
     }
 
-    /// What the node sent after this moment.
+    /// The messages that the node sent after `at`.
     fn sent_after(&self, at: Mark) -> impl Iterator<Item = &'a Message<'a>> {
         self.run
             .messages_after(at)
@@ -212,7 +212,7 @@ impl<'a> Requests<'a> {
             .filter(|each| each.src == Party::Node(self.node))
     }
 
-    /// A total silence whose evidence is these requests, and some other messages.
+    /// Reports a total silence, with `requests` and `others` as evidence.
     fn report(
         &self,
         mistake: &'static str,
@@ -273,9 +273,9 @@ impl<'a> Requests<'a> {
         silence
     }
 
-    /// The node's replies have the wrong `in_reply_to`.
+    /// Detects replies with the wrong `in_reply_to`.
     fn find_wrong_id(&self) -> Option<Silence> {
-        // A late reply to an earlier request does not have a wrong id.
+        // Don't mistake a late reply to an earlier request for a wrong id.
         let was_asked = |reply: &Message<'_>| {
             self.all.iter().any(|each| {
                 each.message.src == reply.dest
@@ -325,7 +325,7 @@ impl<'a> Requests<'a> {
         })
     }
 
-    /// The node's replies only appeared when its stdin was closed.
+    /// Detects replies that only appeared once the node's stdin was closed.
     fn find_unflushed(&self) -> Option<Silence> {
         let closed = self.run.input_ended?;
         let late: BTreeSet<_> = self
@@ -350,7 +350,7 @@ impl<'a> Requests<'a> {
         Some(self.report("were answered when the input ended", text, &[first], None))
     }
 
-    /// The node stopped replying for good.
+    /// Detects a node that stopped replying for good.
     fn find_stop(&self) -> Option<Silence> {
         let succeeded = self
             .all
@@ -390,8 +390,8 @@ impl<'a> Requests<'a> {
         })
     }
 
-    /// Says what the node sent after this moment. If it fell silent, also returns its last message
-    /// and the next one that it received.
+    /// Says what the node sent after `since`. If it fell silent, also returns its last message and
+    /// the next one that it received.
     fn describe_activity(&self, since: Mark) -> (String, Vec<&'a Message<'a>>) {
         let Some(last) = self.sent_after(Mark::default()).last() else {
             return Default::default();
@@ -417,7 +417,7 @@ impl<'a> Requests<'a> {
         (text, [last].into_iter().chain(next).collect())
     }
 
-    /// The node left many requests of one type unanswered.
+    /// Detects a node that left many requests of one type unanswered.
     fn find_gaps(&self) -> Option<Silence> {
         let first = self.open().next()?;
         let kind = first.message.kind();

@@ -7,11 +7,11 @@
 use crate::args::caller;
 use crate::run::options;
 
-/// The overview (`@ help`), and each command's usage and own options. The options that runs share
-/// are in [`options::HELP`].
+/// The overview (`@ help`), plus each command's usage and specific options. Options common to all
+/// runs are in [`options::HELP`].
 const USAGE: &str = include_str!("usage.txt");
 
-/// The names of all commands, except those that only `run.sh` has.
+/// All command names, except those specific to `run.sh`.
 pub fn command_names() -> impl Iterator<Item = &'static str> {
     USAGE.lines().filter_map(|line| line.strip_prefix("@ "))
 }
@@ -34,8 +34,8 @@ pub fn help(topic: &str) -> Option<String> {
     (!text.is_empty()).then(|| caller::adapt_text(&text))
 }
 
-/// The text that lists every option `command` accepts. All runs accept the same options, although
-/// each one's help shows only those that are useful for it.
+/// Help text covering every option `command` accepts. All runs accept the same options, but each
+/// command's help shows only the relevant ones.
 pub fn accepted_options(command: &str) -> String {
     match command {
         "test" | "efficient" | "partition" | "crash" | "workload" => options::accepted(),
@@ -43,7 +43,7 @@ pub fn accepted_options(command: &str) -> String {
     }
 }
 
-/// The sections that name `command`, in order.
+/// The help sections tagged with `command`, in order.
 fn page(command: &str) -> String {
     let mut text = String::new();
     let mut is_shown = false;
@@ -64,7 +64,6 @@ mod tests {
     use crate::run::options::Options;
     use hubcast::config::UsageError;
 
-    /// The long name of each option in a help text.
     fn option_names(text: &str) -> Vec<&str> {
         text.lines()
             .filter(|line| line.starts_with("  -"))
@@ -72,12 +71,11 @@ mod tests {
             .collect()
     }
 
-    /// Removes line breaks.
     fn flatten(text: &str) -> String {
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     }
 
-    /// The settings of the run that a command line describes, in a comparable form.
+    /// Parses a run's command line and returns its settings in a comparable form.
     fn settings(line: &str) -> String {
         let Ok(Command::Run(options)) = parse_line(line) else {
             panic!("{line}: {:?}", parse_line(line));
@@ -94,11 +92,11 @@ mod tests {
     }
 
     #[test]
-    fn the_parser_knows_every_option_in_the_help() {
+    fn the_parser_accepts_every_documented_option() {
         for command in command_names() {
             let words = command.replace("workload", "workload echo");
             for name in option_names(&page(command)) {
-                // An option that only the help knows makes the parser panic.
+                // The parser panics on an option that exists only in the help.
                 for line in [format!("{words} {name}=?"), format!("{words} {name}")] {
                     if let Err(UsageError(error)) = parse_line(&line) {
                         assert!(!error.contains("unknown option"), "{line}: {error}");
@@ -120,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_shows_only_the_options_that_apply() {
+    fn command_help_shows_only_relevant_options() {
         assert!(!page("efficient").contains("--key-count"));
         assert!(!page("partition").contains("--volatile"));
         assert_eq!(
@@ -137,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_in_the_help_are_the_real_ones() {
+    fn documented_defaults_match_the_actual_defaults() {
         for command in ["test", "efficient", "partition", "crash", "workload"] {
             let words = command.replace("workload", "workload echo");
             let mut checked = 0;
@@ -160,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn the_help_lists_the_same_values_as_the_error() {
+    fn help_and_error_messages_list_the_same_values() {
         let text = flatten(&page("options"));
         for name in [
             "-w",

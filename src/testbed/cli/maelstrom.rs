@@ -1,11 +1,11 @@
-//! Maelstrom options that take another form here, or have no effect.
+//! Maelstrom options that are spelled differently here or have no effect.
 
 use hubcast::workload::Name;
 
 use crate::args::split_node_args;
 use crate::run::options::Options;
 
-/// Options that may have the value `true` in Maelstrom.
+/// Flags that Maelstrom allows to be followed by `true`.
 const FLAGS: [&str; 3] = ["--log-stderr", "--log-net-send", "--log-net-recv"];
 
 /// Options for remote machines, and whether each takes a value. They have no effect in Maelstrom
@@ -20,8 +20,8 @@ const WITHOUT_EFFECT: [(&str, bool); 7] = [
     ("--ssh-private-key", true),
 ];
 
-/// Rewrites the arguments of `test` for our parser. Options without an effect are dropped and
-/// recorded in `options`, which also gets Maelstrom's default workload.
+/// Rewrites the arguments to `test` for our parser. Ignored options are removed and recorded in
+/// `options`. Also sets Maelstrom's default workload.
 pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
     options.workload = Name::LinKv;
     let (own, for_nodes) = split_node_args(args);
@@ -58,7 +58,7 @@ mod tests {
     }
 
     #[test]
-    fn the_workload_may_be_attached_or_left_out() {
+    fn the_workload_value_can_be_attached_or_omitted() {
         for line in ["test -wecho", "test -w=echo", "test --workload=echo"] {
             assert_eq!(options(line).workload, Name::Echo, "{line}");
         }

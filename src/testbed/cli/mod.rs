@@ -43,20 +43,20 @@ pub enum Command {
     Serve(Serve),
     /// Writes the lesson's programs and stories to this directory.
     Examples(PathBuf),
-    /// Measures how messages depend on the latency target and the rate.
+    /// Measures how the message count varies with the latency target and the rate.
     Frontier,
     /// Compares clusters of different sizes.
     Scale,
-    /// Compares real with virtual time.
+    /// Compares real-time and virtual-time runs.
     Agreement,
-    /// Measures the speed and the memory of a node.
+    /// Measures a node's speed and memory use.
     Bench,
     /// Prints this text.
     Help(String),
 }
 
-/// Replaces lookalike characters in option names. Also returns a note about the replacements, which
-/// is empty if there were none.
+/// Replaces lookalike characters in option names. Also returns a note about what was replaced, or
+/// an empty string.
 pub fn fix_lookalikes(args: &[String]) -> (Vec<String>, String) {
     match args.split_first() {
         Some((command, rest)) => {
@@ -72,8 +72,8 @@ pub fn fix_lookalikes(args: &[String]) -> (Vec<String>, String) {
 ///
 /// # Errors
 ///
-/// [`UsageError`] for an unknown command or option, for a missing or bad value, and for options
-/// that contradict each other.
+/// [`UsageError`] for an unknown command or option, a missing or invalid value, or conflicting
+/// options.
 pub fn parse(args: &[String]) -> Result<Command, UsageError> {
     let Some((command, args)) = args.split_first() else {
         return show_help("help");
@@ -133,7 +133,7 @@ fn parse_run(defaults: Options, args: &[String]) -> Result<Command, UsageError> 
     Ok(Command::Run(Box::new(defaults.with(args)?)))
 }
 
-/// Parses `workload NAME` or `workload -w NAME`, and the options of the run.
+/// Parses `workload NAME` or `workload -w NAME`, followed by run options.
 fn parse_workload(args: &[String]) -> Result<Command, UsageError> {
     let names = Name::ALL.map(|(name, _)| name).join(", ");
     let (name, args) = match args {
@@ -163,8 +163,8 @@ fn parse_test(args: &[String]) -> Result<Command, UsageError> {
     parse_run(defaults, &args)
 }
 
-/// Calls `set` for each option of a command that takes no node options. Returns the positional
-/// arguments, of which there may be `max_words`.
+/// Calls `set` for each option of a command that takes no node options. Returns up to `max_words`
+/// positional arguments.
 fn parse_options(
     command: &str,
     args: &[String],
@@ -182,7 +182,7 @@ fn parse_options(
     Ok(words)
 }
 
-/// Parses `challenges [ID]...` and its options. The IDs add to those of `--only`.
+/// Parses `challenges [ID]...` and its options. The IDs are combined with any `--only` list.
 fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     let mut challenges = Challenges::default();
     let set = |arg: Arg<'_>| challenges.set(arg);
@@ -229,13 +229,13 @@ fn parse_picture(args: &[String]) -> Result<Command, UsageError> {
     Ok(Command::Picture(picture))
 }
 
-/// The option that the argument of `play [FILE | WORKLOAD]` is short for.
+/// Decides which option the argument in `play [FILE | WORKLOAD]` stands for.
 fn play_option(word: &str) -> &'static str {
     let is_workload = Name::ALL.iter().any(|(name, _)| *name == word);
     if is_workload { "-w" } else { "--story" }
 }
 
-/// Parses what `trace` shows: a story, or an item of a run.
+/// Parses the arguments to `trace`: a story, or an item from a run.
 fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
     let mut trace = Trace::default();
     trace.words = parse_options("trace", args, usize::MAX, |arg| trace.set(arg))?;
@@ -250,7 +250,7 @@ fn parse_trace(args: &[String]) -> Result<Command, UsageError> {
     }
 }
 
-/// Returns the command if it has no arguments.
+/// Returns `command`, rejecting any arguments.
 fn parse_no_options(name: &str, args: &[String], command: Command) -> Result<Command, UsageError> {
     match args.first() {
         None => Ok(command),
@@ -275,7 +275,7 @@ mod tests {
     }
 
     #[test]
-    fn natural_guesses_mean_the_same_as_the_full_form() {
+    fn shorthands_parse_the_same_as_the_full_form() {
         for (guess, full) in [
             ("challenges 3b", "challenges --only 3b"),
             ("challenges 3c 3B", "challenges --only 3b,3c"),

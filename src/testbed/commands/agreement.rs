@@ -1,4 +1,4 @@
-//! Checks that runs in virtual time have the same results as runs with real processes.
+//! Checks that virtual-time runs give the same results as runs with real processes.
 
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ const SETTINGS: [(&str, &str); 3] = [
     ("3e", "--within-ms 1700"),
 ];
 
-/// The largest relative difference between virtual and real messages per operation.
+/// The maximum relative difference in messages per operation between virtual and real runs.
 const MAX_MESSAGE_DIFFERENCE: f64 = 0.05;
 
-/// The largest difference between virtual and real latencies (median and maximum), in milliseconds.
-/// Real processes run a little late on a busy machine.
+/// How far virtual and real latencies (median and maximum) may differ, in milliseconds. Real
+/// processes lag a little on a busy machine.
 const MAX_LATENCY_DIFFERENCE: u64 = 30;
 
 /// Runs the same settings with real processes and in virtual time, and prints the table. Returns

@@ -22,7 +22,7 @@ use hubcast::stdio;
 
 const ROUNDS: usize = 5;
 
-/// Requests per round. They take about half a second.
+/// Requests per round, about half a second's worth.
 const REQUESTS: usize = 1_000_000;
 
 /// Reads per round.
@@ -37,13 +37,13 @@ const DELTAS: usize = 200_000;
 /// Values per delta: as many as the hub batches by default.
 const DELTA_VALUES: usize = 8;
 
-/// Values in a read without consecutive numbers, which is the slowest kind to encode.
+/// Values in the sparse read. Non-consecutive numbers are the slowest to encode.
 const SPARSE_VALUES: usize = 300_000;
 
-/// The unit in which Linux reports CPU time.
+/// The unit Linux uses for CPU time.
 const TICK: Duration = Duration::from_millis(10);
 
-/// The sets on which reads are compared with encoding from scratch: values, and reads per round.
+/// Set size and reads per round, for comparing reads against encoding from scratch.
 const SETS: [(i64, usize); 3] = [(1000, 20_000), (300_000, 200), (1_000_000, 60)];
 
 /// A node process, which is killed on drop.
@@ -54,7 +54,7 @@ struct Node {
 }
 
 impl Node {
-    /// Starts a node, with a fresh journal in `dir` if there is one.
+    /// Starts a node, with a fresh journal in `dir` if given.
     fn start(program: &Path, dir: Option<&Path>) -> Result<Node, Failure> {
         let mut command = Command::new(program);
         command.args(["--log", "error"]);
@@ -108,7 +108,7 @@ impl Node {
         })
     }
 
-    /// The node's CPU time so far, if the system reports it.
+    /// The node's CPU time so far, if available.
     fn cpu_time(&self) -> Option<Duration> {
         let stat = std::fs::read_to_string(format!("/proc/{}/stat", self.process.id())).ok()?;
         // The program's name is in parentheses, and may contain spaces.
@@ -312,7 +312,7 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
     for _ in 0..ROUNDS {
         let mut node = Node::start(program, None)?;
         node.exchange(&create_init(&["n0", "n1"]))?;
-        // The output also has acks, so counting lines would not work.
+        // The output also contains acks, so counting lines would not work.
         let mut output = Vec::new();
         let (time, _) = node.exchange_until(&deltas, |chunk| {
             output.extend_from_slice(chunk);
@@ -324,8 +324,8 @@ fn measure_requests(program: &Path) -> Result<String, Failure> {
     Ok(text + &row(&name, per_second(median(delta_rates))))
 }
 
-/// Compares the CPU time of a read after a broadcast with that of encoding all values from scratch.
-/// The two are interleaved, so the machine's load matters little.
+/// Compares the CPU cost of a read after a broadcast with encoding all values from scratch. The two
+/// are interleaved, so machine load has little effect.
 fn measure_reads(program: &Path) -> Result<String, Failure> {
     let mut text = String::new();
     for (count, reads) in SETS {

@@ -1,6 +1,6 @@
 //! Compares hubcast with the star in four situations: when does the full node pay off?
 //!
-//! The minimalist node `star.rs` is nearly as good in a healthy network. The full node is for
+//! The minimal node `star.rs` is nearly as good on a healthy network. The full node is for
 //! everything else. `./run.sh efficient --virtual --verbose` prints this table.
 
 use std::path::Path;
@@ -16,15 +16,15 @@ use crate::world::nemesis::Tool;
 /// The latency target in the second row, in milliseconds.
 const LONG_TARGET: u64 = 1700;
 
-/// The time limit of a run with faults, in seconds. It allows for two faults.
+/// The time limit for runs with faults, in seconds. Long enough for two faults.
 const FAULT_RUN_SECS: u64 = 5;
 
-/// Returns the table after hubcast's default verbose virtual run, and `None` after any other. The
+/// Returns the table if `result` is hubcast's default verbose virtual run, or else `None`. The
 /// extra runs write to `dir`, which is deleted afterwards.
 ///
 /// # Errors
 ///
-/// [`Failure`] if a run or its files fail.
+/// [`Failure`] if a run fails or its files cannot be written.
 pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> {
     let options = &result.options;
     if !options.verbose || options.job != Job::Efficient || options.typed != ["--virtual"] {
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn other_settings_get_no_table() {
+    fn the_table_is_omitted_for_non_default_settings() {
         let typed = ["--virtual", "--rate", "1"].map(String::from).into();
         assert_eq!(
             table_for(&Options {

@@ -8,7 +8,7 @@ use std::path::Path;
 use crate::nodes::{Failure, with_path};
 use crate::workloads::plural;
 
-/// Pairs the name of each file in some directories of `src/lesson` with its text.
+/// Builds (name, contents) pairs for files in subdirectories of `src/lesson`.
 macro_rules! files {
     ($($dir:literal: [$($name:literal)*])*) => {
         &[$($(($name, include_str!(concat!("../../lesson/", $dir, "/", $name))),)*)*]
@@ -39,7 +39,7 @@ const FILES: &[(&str, &str)] = files! {
     ]
 };
 
-/// Writes the files that `dir` does not have yet, and returns a summary. Scripts are executable.
+/// Writes any files missing from `dir` and returns a summary. Scripts are made executable.
 ///
 /// # Errors
 ///

@@ -26,7 +26,7 @@ const TARGETS: [u64; 12] = [
 /// The rates in the second table, in operations per second. The target is the default.
 const RATES: [f64; 7] = [1.0, 3.0, 10.0, 30.0, 100.0, 300.0, 1000.0];
 
-/// The fewest operations in a run, so runs at low rates take longer. Half of them are broadcasts.
+/// The minimum number of operations per run, so low-rate runs take longer. Half are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;
 
 /// One row of a table, and one point of a plot.
@@ -60,7 +60,7 @@ impl Point {
 ///
 /// # Errors
 ///
-/// [`Failure`] if a run or its files fail.
+/// [`Failure`] if a run fails or its files cannot be written.
 pub fn main() -> Result<String, Failure> {
     let dir = open_run_dir("frontier", "frontier")?;
     let header = |name: &str| {
@@ -153,11 +153,11 @@ fn lower_bound(options: &Options) -> Option<f64> {
 struct Panel {
     /// The left edge. All positions are in pixels.
     left: f64,
-    /// The horizontal axis's label.
+    /// The x-axis label.
     name: &'static str,
-    /// The horizontal axis's range.
+    /// The x-axis range.
     range: [f64; 2],
-    /// The values with a grid line and a label.
+    /// The values that get a grid line and a label.
     ticks: &'static [f64],
 }
 
@@ -165,7 +165,7 @@ impl Panel {
     const WIDTH: f64 = 380.0;
     const TOP: f64 = 60.0;
     const BOTTOM: f64 = 400.0;
-    /// The vertical axis's range.
+    /// The y-axis range.
     const MESSAGES: [f64; 2] = [0.1, 30.0];
 
     fn x(&self, at: f64) -> f64 {
@@ -178,7 +178,6 @@ impl Panel {
         Self::BOTTOM - (messages / min).ln() / (max / min).ln() * (Self::BOTTOM - Self::TOP)
     }
 
-    /// Draws the grid and its labels.
     fn draw_grid(&self, svg: &mut String) {
         let (left, right) = (self.left, self.left + Self::WIDTH);
         let (top, bottom) = (Self::TOP, Self::BOTTOM);
@@ -287,21 +286,21 @@ mod tests {
 
     #[test]
     fn without_batching_each_value_costs_one_message_per_link() {
-        // One value every thousand seconds. Of every 25, a leaf gets 23 from other leaves and has
-        // one of its own.
+        // One value every thousand seconds. Out of every 25, a leaf gets 23 from other leaves and
+        // originates one.
         let found = bound_of(0.002, "400").expect("a bound");
         assert!((found - 24.0 * 0.5 * 24.0 / 25.0).abs() < 0.01, "{found}");
     }
 
     #[test]
-    fn without_time_for_batching_there_is_no_bound() {
+    fn there_is_no_bound_if_the_target_leaves_no_time_to_batch() {
         assert_eq!(bound_of(100.0, "200"), None);
         assert_eq!(bound_of(100.0, "150"), None);
         assert!(bound_of(100.0, "201").is_some());
     }
 
     #[test]
-    fn each_point_is_inside_its_own_plot() {
+    fn points_are_drawn_inside_the_correct_plot() {
         let point = |at| Point {
             at,
             messages: 1.5,

@@ -75,7 +75,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     if is_last || !result.exits_successfully() {
         print(&shorten_paths(&text, &dir.path));
     } else {
-        // The next run is about to move `store/latest`.
+        // The next run is about to repoint `store/latest`.
         print(&text);
     }
     if !result.exits_successfully() {
@@ -109,8 +109,8 @@ fn warn_about_old_journals(options: &Options, layout: Layout) -> Option<String> 
     })
 }
 
-/// Reports a run that a node aborted as a failure, followed by `warning`. Other failures are passed
-/// on.
+/// If a node aborted the run, reports that as a failure, followed by `warning`. Other failures are
+/// propagated.
 fn report_abort(
     options: &Options,
     failure: Failure,
@@ -131,7 +131,7 @@ fn report_abort(
     Ok(false)
 }
 
-/// Replaces the run's timestamped directory in `text` with `store/latest`, if that link leads
+/// Replaces the run's timestamped directory in `text` with `store/latest`, if the link points
 /// there. Absolute paths are left alone, because `text` may quote a node's output.
 pub fn shorten_paths(text: &str, dir: &Path) -> String {
     let latest = caller::runs_dir().join("latest");
@@ -153,7 +153,7 @@ pub fn shorten_paths(text: &str, dir: &Path) -> String {
 ///
 /// # Errors
 ///
-/// [`Failure`] if the run is on Maelstrom and has options that Maelstrom lacks.
+/// [`Failure`] if the run uses Maelstrom with options it does not support.
 pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
     options.maelstrom |= !options.virtual_time && maelstrom::is_set();
     if options.maelstrom {
@@ -204,7 +204,7 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
         let _node_files = NodeFiles::watch(dir);
         let mut nodes = start_nodes(options, &program, dir)?;
         let finished = run(options, &mut nodes, recording, show_progress).map_err(|failure| {
-            // Scripts show the end of this log. There are no results, as in Maelstrom.
+            // Scripts print the tail of this log. As in Maelstrom, there is no results file.
             let _ = std::fs::write(dir.join("jepsen.log"), format!("{failure}\n"));
             // The report shows the run up to the failure.
             let page = page::write_failure(options, &failure.text, dir);
@@ -230,7 +230,7 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
     }
 }
 
-/// Starts the nodes of a run as processes of `program`, with their logs in `dir`.
+/// Starts one `program` process per node, logging to `dir`.
 pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Processes, Failure> {
     let (ids, args) = (options.node_ids(), options.program_args());
     Processes::start(&ids, program, args, dir, options.log_stderr)
@@ -286,7 +286,7 @@ fn path_hint(name: &Path) -> Option<String> {
     }
 }
 
-/// The file to start for a run. `flood` and `star` fall back to the ones next to hubcast.
+/// The executable for a run. `flood` and `star` fall back to the binaries next to hubcast.
 pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
     let bin = options.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
@@ -298,8 +298,8 @@ pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
     }
 }
 
-/// The node's program: `--bin`, or `hubcast` next to the testbed itself. Symlinks are not resolved,
-/// because a program may check the name it was called by.
+/// The node program: `--bin`, or the `hubcast` next to the testbed. Symlinks are not resolved,
+/// because a program may check the name it was invoked under.
 ///
 /// # Errors
 ///
@@ -322,7 +322,7 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
         let chmod = "it is not executable; run chmod +x on it";
         return Err(no_program(hint.as_deref().unwrap_or(chmod)));
     }
-    // The nodes run in a directory of their own.
+    // The nodes run in a different working directory.
     Ok(std::path::absolute(path)?)
 }
 
@@ -332,7 +332,7 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     #[test]
-    fn a_link_keeps_its_name() {
+    fn a_symlinked_program_is_not_resolved() {
         in_scratch_folder(|dir| {
             std::fs::create_dir_all(dir).expect("a directory");
             let link = dir.join("3a");

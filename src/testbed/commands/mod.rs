@@ -57,7 +57,8 @@ fn programs_on_path(name: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// From now on Ctrl-C lets a run stop its nodes, and ends the testbed within a second in any case.
+/// Makes Ctrl-C give the run a chance to stop its nodes. The testbed exits within a second
+/// regardless.
 fn handle_signals() {
     signals::store_signals_with_watchdog(|number| {
         NodeFiles::finish_all();

@@ -12,12 +12,12 @@ use crate::nodes::{Failure, describe_path};
 use crate::recording::reader::Files;
 use crate::show::motion::{Scene, picture};
 
-/// The options of `picture`.
+/// Options for `picture`.
 #[derive(Clone, Debug)]
 pub struct Picture {
     /// The runs' directories.
     pub runs: Vec<PathBuf>,
-    /// Their titles. There may be fewer.
+    /// Titles for the runs; there may be fewer titles than runs.
     pub titles: Vec<String>,
     /// How many values to follow.
     pub values: usize,
@@ -55,7 +55,7 @@ impl Picture {
     }
 }
 
-/// Draws the picture, and returns a line that says where it is.
+/// Draws the picture and returns a message with its path.
 ///
 /// # Errors
 ///

@@ -11,12 +11,11 @@ use hubcast::tree::ONE_HUB_LIMIT;
 /// Cluster sizes, in nodes.
 const SIZES: [usize; 5] = [25, 100, 400, 1000, 2000];
 
-/// Runs each cluster with one hub, and with as many hubs as the square root of its size. Returns
-/// the table.
+/// Runs each cluster size n with one hub and with sqrt(n) hubs. Returns the table.
 ///
 /// # Errors
 ///
-/// [`Failure`] if a run or its files fail.
+/// [`Failure`] if a run fails or its files cannot be written.
 pub fn main() -> Result<String, Failure> {
     let dir = open_run_dir("scale", "scale")?;
     let mut text = format!(

@@ -1,4 +1,4 @@
-//! A series: runs of one job with different settings, each a row of a table.
+//! A series runs one job with different settings, producing one table row per run.
 
 use std::path::Path;
 

@@ -6,18 +6,18 @@ use crate::args::caller;
 use crate::show::report::Layout;
 use crate::terminal;
 
-/// Words that start a command for the user to copy, besides the testbed's own name.
+/// Words that start a command the user may want to copy, in addition to the testbed's own name.
 const COMMANDS: [&str; 5] = ["chmod", "cargo", "go", "--bin", "#!/usr/bin/env"];
 
-/// Stands for a space at which a line must not break. Unicode reserves it for internal use.
+/// Marks a space where the line must not break. Unicode reserves this code point for internal use.
 const GLUE: &str = "\u{fdd0}";
 
-/// Prints an error to stderr, after the program's name. Files and pipes get it unwrapped.
+/// Prints an error to stderr, prefixed with the program name. Only terminal output is wrapped.
 pub fn print_error(text: &str) {
     let program = caller::program_name();
     let mut text = terminal::strip_controls(&format!("{program}: {text}\n"));
     if io::stderr().is_terminal() {
-        // Paths come from these, and may contain spaces.
+        // Paths in the message come from these strings and may contain spaces.
         let verbatim: Vec<String> = std::env::args_os()
             .chain(std::env::current_dir().map(Into::into))
             .map(|text| text.to_string_lossy().into_owned())
@@ -27,8 +27,8 @@ pub fn print_error(text: &str) {
     let _ = io::stderr().write_all(text.as_bytes());
 }
 
-/// Wraps the sentences of a message, but never inside a command, a quotation or one of the
-/// `verbatim` strings. Indented lines are quoted output, and stay as they are.
+/// Wraps a message without breaking inside a command, a quotation or a `verbatim` string. Indented
+/// lines are quoted output and are left alone.
 fn wrap(text: &str, width: usize, program: &str, verbatim: &[String]) -> String {
     let layout = Layout {
         width,
@@ -47,8 +47,8 @@ fn wrap(text: &str, width: usize, program: &str, verbatim: &[String]) -> String 
         .collect()
 }
 
-/// Replaces the spaces inside quotations and commands with [`GLUE`]. A command lasts until the end
-/// of its clause.
+/// Replaces spaces inside quotations and commands with [`GLUE`]. A command extends to the end of
+/// its clause.
 fn glue(line: &str, program: &str) -> String {
     let (mut glued, mut quote, mut is_command) = (String::new(), None, false);
     for word in line.split(' ') {
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn quoted_output_stays_as_it_is() {
+    fn quoted_output_is_not_wrapped() {
         let text = "n0 exited:\n  panic: assignment  to entry in nil map\n\n";
         assert_eq!(wrap(text, 12, "hubcast", &[]), text);
     }

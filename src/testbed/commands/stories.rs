@@ -1,4 +1,4 @@
-//! What `trace`, `play` and `torture` share: reading a story and turning it into a run.
+//! Shared by `trace`, `play` and `torture`: reading a story and turning it into a run.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -19,10 +19,10 @@ use crate::{causes, transcript};
 /// How long processes keep running after the last step of a story without an `end`.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
 
-/// How long before a story its warm-up values are sent.
+/// How long before the story starts the warm-up values are sent.
 const WARM_UP: Duration = Duration::from_secs(2);
 
-/// Reads the story in a file, or the default one.
+/// Reads a story from `file`, or returns the default story.
 pub fn read_story(file: Option<&Path>) -> Result<Story, String> {
     let Some(path) = file else {
         return transcript::DEFAULT_STORY
@@ -106,7 +106,7 @@ fn hubcast_args(story: &Story, program: Option<&Program>, dir: &Path) -> Vec<Str
     args
 }
 
-/// The item that shows why a story failed, if one does.
+/// Finds an item that shows why the story failed, if there is one.
 pub fn find_failed_item(result: &RunResult, run: &Recorded<'_>) -> Option<String> {
     let cause = result
         .causes
@@ -124,12 +124,12 @@ pub fn find_failed_item(result: &RunResult, run: &Recorded<'_>) -> Option<String
     Some(cause.or_else(errors)?.item)
 }
 
-/// The most items of a story that are explained unasked. Each explanation searches the whole run.
+/// The maximum number of items explained automatically. Each explanation scans the whole run.
 const MAX_EXPLAINED: usize = 100;
 
-/// The items to [explain](causes::explain), and how many more there are: what the story's clients
-/// sent, in order, then the nodes that returned something wrong. If there are too many, those with
-/// a problem come first.
+/// Returns the items to [explain](causes::explain) and the number left out. The items are what the
+/// clients sent, in order, then any nodes that gave a wrong reply. If there are too many, problem
+/// items come first.
 pub fn items(story: &Story, run: &Recorded<'_>) -> (Vec<String>, usize) {
     let mut items = story.items();
     items.extend(causes::explanations(run).map_or(Vec::new(), |all| all.find_wrong_items()));
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hubcast_process_gets_the_storys_journal() {
+    fn story_settings_are_passed_only_to_hubcast() {
         let story = "journal\n0 send n1 11".parse().expect("a story");
         let options =
             |program| story_options(&story, Some(&Program::resolve(program)), Path::new("runs"));

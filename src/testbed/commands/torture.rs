@@ -1,5 +1,5 @@
-//! The command `torture`: runs the [torture test](crate::torture) and reports the first failure.
-//! With `--bin`, it tortures the user's [node] instead.
+//! `torture`: runs the [torture test](crate::torture) and reports the first failure. With `--bin`,
+//! it tortures the user's [node] instead.
 
 mod node;
 mod plays;
@@ -19,7 +19,7 @@ use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
 use crate::torture::statistics::Statistics;
 
-/// The options of `torture`.
+/// Options for `torture`.
 #[derive(Clone, Debug)]
 pub struct Torture {
     pub runs: u64,
@@ -31,9 +31,9 @@ pub struct Torture {
     pub workload: Option<Name>,
     /// Whether every run wipes or replaces journals.
     has_journal_faults: bool,
-    /// The program to play stories against. Without one, hubcast's own nodes get random runs.
+    /// The program to play stories against. If `None`, hubcast itself is tested with random runs.
     bin: Option<Program>,
-    /// An option that was given, and that only applies to random runs.
+    /// An option the user passed that only applies to random runs.
     random_option: Option<String>,
 }
 
@@ -105,7 +105,7 @@ fn run_random_plans(test: &Torture) -> bool {
     let failures = Mutex::new(BTreeMap::new());
     let work = || {
         let numbers = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        // Start no more runs after a failure.
+        // Stop starting runs after a failure.
         for number in numbers.take_while(|&number| number < runs && locked(&failures).is_empty()) {
             match run_and_catch_panics(&test.draw_plan(number)) {
                 Ok(statistics) => {

@@ -1,6 +1,6 @@
-//! Runs a story with a few nodes, or traces an item of an earlier run.
+//! Runs a story on a few nodes, or traces an item from an earlier run.
 //!
-//! A story's transcript is printed, and also saved as a page.
+//! A story's transcript is printed and also saved as a report.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -31,11 +31,11 @@ use crate::terminal::{Style, paint};
 use crate::transcript::{self, picture};
 use crate::workloads::plural;
 
-/// The built-in story's events for a counter.
+/// The events in the built-in counter story.
 const ADDS: &str = "0 add n1 1\n0 add n2 2\n2000 read n0\n";
 
-/// The workloads that a story can have, each with the events of its built-in story. Broadcast has
-/// the default story instead.
+/// The workloads that support stories, each with its built-in story's events. Broadcast uses the
+/// default story instead.
 const BUILT_IN: [(Name, Option<&str>); 5] = [
     (Name::Broadcast, None),
     (
@@ -47,14 +47,14 @@ const BUILT_IN: [(Name, Option<&str>); 5] = [
     (Name::Txn, Some("0 txn n1 r 1 w 1 6\n2000 txn n2 r 1\n")),
 ];
 
-/// The arguments of `trace`.
+/// Arguments to `trace`.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
-    /// At most two words, which name a story, a run or an item.
+    /// Up to two positional arguments, naming a story, a run or an item.
     pub words: Vec<String>,
-    /// The program that runs the story. `None` means hubcast.
+    /// The program to run the story against. `None` means hubcast.
     pub bin: Option<Program>,
-    /// The workload given with `-w`, and the events of its built-in story.
+    /// The workload selected with `-w`, and its built-in story's events.
     workload: Option<(Name, Option<&'static str>)>,
 }
 
@@ -68,7 +68,7 @@ impl Trace {
         Ok(())
     }
 
-    /// The story to run: that of `-w`, the one in the named file, or the default one.
+    /// The story to run: the built-in story for `-w`, the given file, or the default.
     fn story(&self) -> Result<Story, String> {
         match (self.workload, self.words.first()) {
             (Some((workload, _)), Some(word)) => Err(format!(
@@ -83,7 +83,7 @@ impl Trace {
         }
     }
 
-    /// The command line that runs the story again.
+    /// The command that reruns the story.
     fn command(&self) -> String {
         let mut command = caller::adapt_text("./run.sh trace");
         if let Some((workload, _)) = self.workload {
@@ -101,8 +101,8 @@ impl Trace {
 ///
 /// # Errors
 ///
-/// [`Failure`] if there is no such file and no such item, if the story's run ends early, or if a
-/// file cannot be written.
+/// [`Failure`] if the argument is neither a file nor an item, the run ends early, or a file cannot
+/// be written.
 pub fn main(trace: &Trace) -> Result<bool, Failure> {
     if let (None, None, [first, rest @ ..]) = (&trace.bin, trace.workload, &trace.words[..])
         && let Some(text) = trace_item(first, rest.first()).map_err(Failure::usage)?
@@ -130,8 +130,8 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
     Ok(passed)
 }
 
-/// Runs a story with hubcast's nodes, and writes its page. Returns the transcript, and whether the
-/// story passes.
+/// Runs a story against hubcast and writes its report. Returns the transcript and whether the story
+/// passed.
 fn transcribe(story: &Story, command: &str, dir: &RunDir) -> Result<(String, bool), Failure> {
     let transcript = transcript::run_story(story, &dir.path)?;
     let picture = picture::picture(story, &transcript);
@@ -143,8 +143,8 @@ fn transcribe(story: &Story, command: &str, dir: &RunDir) -> Result<(String, boo
     Ok((transcript.text + &verdict, passed))
 }
 
-/// Runs a story with the nodes of any program, and writes its page. Returns the traces of its
-/// items, and whether the story passes.
+/// Runs a story against any node program and writes its report. Returns the item traces and whether
+/// the story passed.
 fn run_with(
     story: &Story,
     program: Option<&Program>,
@@ -225,13 +225,13 @@ fn write_page(
     Ok(fs::write(dir.path.join("report.html"), page)?)
 }
 
-/// The text of each `say` and the result of each read, in the order of the story.
+/// Lists every `say` caption and read result, in story order.
 fn describe_captions_and_reads(story: &Story, run: &Recorded<'_>) -> String {
     let is_read = |each: &&Operation<'_>| {
         each.node.is_some()
             && ["read", "poll", "list_committed_offsets"].contains(&each.kind.as_str())
     };
-    // The reads for the verdict come after those of the story.
+    // The checker's final reads come after the story's own reads.
     let mut reads = run.operations.iter().filter(is_read);
     let describe = |(at, action): &(Instant, Action)| match action {
         Action::Say(text) => Some(describe_caption(*at, text)),
@@ -252,8 +252,8 @@ fn describe_caption(at: Instant, text: &str) -> String {
     fill(&format!("at {:.3} s: {text}", at.as_secs_f64()))
 }
 
-/// Returns the warnings about a story's run, followed by the verdict if it has `expect all`, and
-/// whether it passes. `checked` is what the workload's checker found.
+/// Returns the run's warnings, plus a verdict if the story has `expect all`, and whether it passed.
+/// `checked` holds the workload checker's findings.
 fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (String, bool) {
     let labeled = |style, label: &str, text: &str| {
         fill(&format!("{label} {text}")).replacen(label, &paint(style, label), 1)
@@ -307,8 +307,8 @@ fn check_expectation(story: &Story, run: &Recorded<'_>, checked: Findings) -> (S
     (warnings + &verdict, true)
 }
 
-/// The trace that the words after `trace` ask for: of a run, with or without an `item`, or of an
-/// item of the newest run. `None` if `first` names a story.
+/// Traces what the arguments name: a run, with an optional `item`, or an item in the newest run.
+/// Returns `None` if `first` names a story.
 fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, String> {
     let path = caller::find_path(Path::new(first));
     if path.is_dir() || item.is_some() {
@@ -334,15 +334,15 @@ fn trace_item(first: &str, item: Option<&String>) -> Result<Option<String>, Stri
     })
 }
 
-/// Traces an item of the run in `dir`. The default is an item with the most frequent cause, or else
-/// the most instructive one.
+/// Traces an item from the run in `dir`. By default, picks an item with the most common cause, or
+/// failing that, the most instructive item.
 fn tell(dir: &Path, item: Option<&str>) -> Result<String, String> {
     let files = Files::read(dir)?;
     let run = files.parse();
     Ok(run.describe_interference() + &causes::explain(&run, item)?.text(&run))
 }
 
-/// Whether the run in this directory failed, or was aborted before it had results.
+/// Whether this run failed or was aborted before producing results.
 fn has_failed(run: &Path) -> bool {
     let Ok(results) = fs::read(run.join("results.json")) else {
         return true;
@@ -351,7 +351,7 @@ fn has_failed(run: &Path) -> bool {
         .is_ok_and(|json| json.get("verdict").and_then(Json::as_str) == Some("FAIL"))
 }
 
-/// The newest run under `dir`, other than those of `trace`, `play` and `torture`.
+/// The newest run under `dir`, ignoring `trace`, `play` and `torture` runs.
 fn find_newest_run(dir: &Path) -> Option<PathBuf> {
     /// Collects the runs in and under `dir`, each with its end time.
     fn add_runs(dir: &Path, depth: usize, runs: &mut Vec<(SystemTime, PathBuf)>) {

@@ -8,9 +8,9 @@
 //! | the length is between the synced and the written length | the OS stores a file's length separately from its pages |
 //! | after a rename, either the old or the new file survives | the directory is a file too, and was not synced |
 //!
-//! [`crash_after`](Disk::crash_after) crashes in the middle of an operation. If that is a sync, the
-//! sync alone may fail instead. The node then exits while the machine keeps running and behaves
-//! like Linux: the data stays readable until the next crash, but never reaches the disk.
+//! [`crash_after`](Disk::crash_after) crashes in the middle of an operation. During a sync, it may
+//! fail just the sync instead. The node then exits but the machine stays up. As on Linux, the data
+//! remains readable until the next crash, but never reaches the disk.
 //!
 //! [`fail_after`](Disk::fail_after) fails a single operation, which the node may survive. The disk
 //! can also have [too little space](Disk::limit_room) for a second file.
@@ -23,7 +23,7 @@ use hubcast::journal;
 
 use crate::world::rng::Rng;
 
-/// Page sizes in bytes. A crash keeps all of a page or none of it.
+/// Page sizes in bytes. Each page survives a crash whole or not at all.
 ///
 /// These are an OS page, a disk sector, and a smaller size for short runs, whose journals often fit
 /// in one sector.
@@ -37,22 +37,22 @@ pub struct Disk(Rc<RefCell<State>>);
 struct State {
     /// The journal.
     file: File,
-    /// The new journal before a rename, and the old one from then until the directory is synced.
+    /// The new journal until the rename, then the old one until the directory is synced.
     other: Option<File>,
-    /// Whether the new journal has been renamed and the directory has not been synced since.
+    /// Whether a rename is still waiting for a directory sync.
     is_renamed: bool,
     /// Whether writes go to the second file.
     is_writing_other: bool,
     /// The maximum length of the second file, in bytes.
     room: Option<usize>,
-    /// Whether the journal was opened or set aside since the last sync. A second file always fits
-    /// then: the node cannot start otherwise, so its operator would free up space.
+    /// Whether the journal was opened or set aside since the last sync. If so, a second file always
+    /// fits: the node could not start without it, so an operator would free up space.
     is_starting: bool,
-    /// How many bytes of the journal were read.
+    /// The read position in the journal, in bytes.
     read_length: usize,
-    /// The number of operations before the crash.
+    /// Operations left before the crash.
     steps_to_crash: Option<u64>,
-    /// The number of operations before the one that fails.
+    /// Operations left before the injected error.
     steps_to_error: Option<u64>,
     /// Whether the node died during a sync.
     has_failed_sync: bool,
@@ -99,8 +99,8 @@ impl Disk {
         self.0.borrow().file.bytes.clone()
     }
 
-    /// Copies the journal as `cp` would. If the node is writing, the copy ends somewhere in its
-    /// last turn, as decided by the random number `draw`.
+    /// Copies the journal as `cp` would. If the node is writing, the copy is cut off somewhere in
+    /// the last turn; the random number `draw` decides where.
     pub fn copy_journal(&self, draw: u64) -> Vec<u8> {
         let mut bytes = self.journal();
         let rng = &mut Rng::new(draw, "what a copy has");
@@ -130,7 +130,7 @@ impl Disk {
         self.0.borrow().file.bytes.len()
     }
 
-    /// A disk with this copy of a journal.
+    /// Creates a disk that holds this journal.
     pub fn with_journal(bytes: Vec<u8>) -> Disk {
         let file = File {
             stored: bytes.clone(),
@@ -341,7 +341,7 @@ mod tests {
         String::from_utf8(text).expect("UTF-8")
     }
 
-    /// The distinct contents that a crash after these steps can leave, over many seeds.
+    /// Runs `steps` and crashes, with many seeds. Returns the distinct resulting contents.
     fn contents_after_crash(steps: impl Fn(&mut Disk) -> io::Result<()>) -> Vec<String> {
         let mut all: Vec<String> = (0..1000)
             .map(|draw| {
@@ -357,7 +357,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_leaves_all_synced_data_and_any_pages_of_the_rest() {
+    fn a_crash_keeps_synced_data_and_arbitrary_unsynced_pages() {
         let small = contents_after_crash(|disk| {
             disk.append(b"ab\n")?;
             disk.sync()?;
@@ -429,7 +429,7 @@ mod tests {
         assert!((0..100).any(is_shown_and_lost));
     }
 
-    /// A node with a journal on a disk, as its process drives it.
+    /// A node and its journal, driven as in the real process.
     struct Process {
         node: Box<dyn AnyNode>,
         journal: Journal,
@@ -460,7 +460,7 @@ mod tests {
             Ok(String::from_utf8(output).expect("UTF-8"))
         }
 
-        /// Sends the node a value in a turn. Returns an error if the node does not acknowledge it.
+        /// Broadcasts a value in one turn. Returns an error if it is not acknowledged.
         fn broadcast(&mut self, value: i64) -> io::Result<()> {
             let body = format!(r#"{{"type":"broadcast","msg_id":2,"message":{value}}}"#);
             self.node.handle_line(Instant::ZERO, &request(&body));

@@ -1,6 +1,6 @@
-//! The limit on a process's address space, `ulimit -v`, which the nodes inherit.
+//! The address space limit (`ulimit -v`), which the nodes inherit.
 //!
-//! It counts reserved memory as well as used memory, and the errors that it causes do not name it.
+//! Reserved memory counts towards it too, and the resulting errors never mention the limit.
 #![allow(unsafe_code)]
 
 use std::ffi::c_int;
@@ -14,7 +14,7 @@ unsafe extern "C" {
 /// RLIMIT_AS.
 const ADDRESS_SPACE: c_int = if cfg!(target_os = "linux") { 9 } else { 5 };
 
-/// The limit in KiB, which is the unit of `ulimit -v`; `None` if there is none, or it is unknown.
+/// The limit in KiB, as in `ulimit -v`; `None` if unlimited or unknown.
 fn limit_kib() -> Option<u64> {
     let mut limits = [u64::MAX; 2];
     // SAFETY: on 64-bit systems, getrlimit(2) stores two 64-bit integers at this address.
@@ -29,13 +29,13 @@ pub fn describe() -> Option<String> {
     limit_kib().map(|kib| format!("memory is limited by ulimit -v {kib}, which may be too low"))
 }
 
-/// [`describe`], to append to a sentence. Empty if there is no limit.
+/// [`describe`] as a sentence suffix. Empty if there is no limit.
 pub fn hint() -> String {
     describe().map_or(String::new(), |clause| format!("; {clause}"))
 }
 
-/// Under a limit, makes all threads share one heap. glibc would reserve 64 MiB for each of up to eight
-/// heaps per CPU. Call this before any thread starts.
+/// If memory is limited, makes all threads share one heap. Otherwise glibc reserves 64 MiB per
+/// heap, for up to eight heaps per CPU. Call this before spawning any threads.
 pub fn economize() {
     #[cfg(all(target_os = "linux", target_env = "gnu"))]
     if limit_kib().is_some() {

@@ -1,12 +1,12 @@
-//! The nodes of a run: processes on the real clock, or in memory on a virtual one.
+//! Hosts a run's nodes: as processes in real time, or in memory in virtual time.
 //!
 //! | module | content |
 //! |---|---|
 //! | [`processes`] | nodes of any program; [`signals`] stops them, [`stalls`] detects CPU starvation |
 //! | [`cluster`] | hubcast's nodes in memory, with a [`disk`] that can crash |
 //! | [`lesson`], [`sans_io`] | the lesson's nodes in memory |
-//! | [`simulation`] | both of these as the [`Host`] of a run |
-//! | [`memory_limit`] | `ulimit -v`, as a cause of errors |
+//! | [`simulation`] | adapts in-memory nodes to [`Host`] |
+//! | [`memory_limit`] | diagnoses `ulimit -v` errors |
 //! | [`queue`] | events and messages, ordered by when they are due |
 
 pub mod cluster;
@@ -34,7 +34,7 @@ use hubcast::time::Instant;
 pub use node_log::{NodeLog, is_echo, log_path, log_warnings, read_log, read_log_since};
 use stalls::Stall;
 
-/// The nodes of a run, and its clock.
+/// A run's nodes and clock.
 pub trait Host {
     /// The time since the run began.
     fn now(&self) -> Instant;
@@ -54,7 +54,7 @@ pub trait Host {
     /// [`Failure`] if a node has exited, or if the run was interrupted.
     fn wait(&mut self, until: Instant) -> Result<Option<(usize, Vec<u8>)>, Failure>;
 
-    /// Called when node `src` sends a line to another node. `id` is its number in the recording.
+    /// Called when node `src` sends a line to another node. `id` identifies it in the recording.
     /// The network may drop it immediately.
     fn handle_sending(&mut self, _id: u64, _src: usize, _line: &[u8], _is_lost: bool) {}
 
@@ -67,12 +67,12 @@ pub trait Host {
     /// Called before each step of a story.
     fn handle_step(&mut self, _step: &Action) {}
 
-    /// The values of a node, or the messages in its log. `None` if only the node itself can tell.
+    /// A node's values, or the messages in its log. `None` if the host cannot inspect the node.
     fn held_values(&self, _node: usize) -> Option<Vec<i64>> {
         None
     }
 
-    /// Whether all nodes are known to do nothing until they get more input.
+    /// Whether all nodes are known to be idle until they get more input.
     fn is_idle(&self) -> bool {
         false
     }
@@ -81,13 +81,13 @@ pub trait Host {
     ///
     /// # Errors
     ///
-    /// [`Failure`] if that is impossible. The same goes for the next three methods.
+    /// [`Failure`] if the operation fails. The same goes for the next three methods.
     fn kill(&mut self, node: usize) -> Result<(), Failure>;
 
     /// Restarts a killed node with the same arguments.
     fn start(&mut self, node: usize) -> Result<(), Failure>;
 
-    /// Pauses a node (SIGSTOP). The nodes of a story are never paused.
+    /// Pauses a node (SIGSTOP). Stories never pause nodes.
     fn pause(&mut self, _node: usize) -> Result<(), Failure> {
         Ok(())
     }
@@ -97,7 +97,7 @@ pub trait Host {
         Ok(())
     }
 
-    /// When the machine starved the run of CPU.
+    /// The periods when the run was starved of CPU.
     fn stalls(&self) -> Vec<Stall> {
         Vec::new()
     }
@@ -108,14 +108,14 @@ pub trait Host {
         String::new()
     }
 
-    /// Closes every node's stdin after a run, and returns the lines that this flushes out, each
-    /// with its node.
+    /// Closes every node's stdin after a run, and returns any output this flushes as (node, line)
+    /// pairs.
     fn end_input(&mut self) -> Vec<(usize, Vec<u8>)> {
         Vec::new()
     }
 
-    /// Describes whether a node is running or how it exited, with its last log lines. If it owes a
-    /// reply, also says whether that was stuck in a buffer.
+    /// Reports whether a node is running or how it exited, with its last log lines. If it owes a
+    /// reply, also says whether the reply was stuck in a buffer.
     fn exit_report(&mut self, _node: usize, _owes_reply: bool) -> String {
         "the node runs in memory".into()
     }
@@ -131,7 +131,7 @@ pub struct Failure {
     pub kind: FailureKind,
 }
 
-/// The failures that callers tell apart.
+/// The kinds of failure that callers distinguish.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailureKind {
     /// The command line is wrong, so nothing was run.
@@ -148,7 +148,7 @@ pub enum FailureKind {
 }
 
 impl Failure {
-    /// A failure that no node caused.
+    /// A failure not caused by a node.
     pub fn new(text: impl Into<String>) -> Failure {
         Failure {
             node: None,
@@ -221,7 +221,7 @@ pub fn time_prefix(now: Instant) -> String {
     format!("t={:.6} ", now.as_micros() as f64 / 1e6)
 }
 
-/// Whether a message replies to another one.
+/// Whether a message is a reply.
 pub fn is_reply(message: &Json<'_>) -> bool {
     message
         .get("body")

@@ -1,7 +1,7 @@
-//! What `--bin` names: one of this project's nodes, or the user's own program.
+//! Identifies the `--bin` program: one of this project's nodes, or the user's own.
 //!
-//! The testbed can run its built-in copy of `flood` or `star` instead of the file. A name alone
-//! never justifies that, because users call their programs `flood` and `star` too.
+//! The testbed can run its built-in copy of `flood` or `star` instead of the file. The name alone
+//! is not enough to go on, because users call their programs `flood` and `star` too.
 
 use std::fs;
 use std::ops::Deref;
@@ -29,7 +29,7 @@ pub struct Program {
     pub kind: Kind,
 }
 
-/// Text that both of the lesson's binaries contain, from the library's JSON parser.
+/// A string from the library's JSON parser that appears in both lesson binaries.
 const LESSON_SIGNATURE: &str = "an escape instead of a control character";
 
 impl Program {
@@ -57,7 +57,7 @@ impl Program {
         Program { path, kind }
     }
 
-    /// The lesson's `star`, whatever files the current directory holds.
+    /// The lesson's `star`, regardless of what is in the current directory.
     pub fn built_in_star() -> Program {
         let (path, kind) = ("star".into(), Kind::Star);
         Program { path, kind }
@@ -77,13 +77,13 @@ impl Deref for Program {
     }
 }
 
-/// Whether a path with no file behind it is one of the documented names for a lesson node.
+/// Whether a nonexistent path is one of the documented names for a lesson node.
 fn is_our_name(path: &Path, source: &str) -> bool {
     let directory = path.parent().and_then(Path::to_str);
     matches!(directory, Some("" | "target/release")) || is_built_from(path, source)
 }
 
-/// Whether an existing file is the lesson node whose source the testbed contains.
+/// Whether an existing file is the same lesson node as the testbed's built-in copy.
 fn is_our_binary(path: &Path, source: &str) -> bool {
     let is_installed_copy = || {
         let testbed = std::env::current_exe().ok()?.canonicalize().ok()?;
@@ -94,7 +94,7 @@ fn is_our_binary(path: &Path, source: &str) -> bool {
         && (is_built_from(path, source) || is_installed_copy() == Some(true))
 }
 
-/// Whether `path` is `PROJECT/target/PROFILE/NAME`, and `PROJECT/src/NAME.rs` is this source.
+/// Whether `path` is `PROJECT/target/PROFILE/NAME` and `PROJECT/src/NAME.rs` matches `source`.
 fn is_built_from(path: &Path, source: &str) -> bool {
     let read_source = || {
         let target = path

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-/// Items ordered by when they are due. Ties are broken by the order of scheduling.
+/// Items ordered by due time. Ties are broken by insertion order.
 #[derive(Debug)]
 pub struct Queue<T> {
     items: BTreeMap<(Instant, u64), T>,
@@ -27,7 +27,7 @@ impl<T> Queue<T> {
         self.items.insert((time, self.scheduled), item);
     }
 
-    /// Makes every item due this much later.
+    /// Postpones every item by `delay`.
     pub fn postpone(&mut self, delay: Duration) {
         self.items = std::mem::take(&mut self.items)
             .into_iter()

@@ -24,14 +24,14 @@ pub trait Node {
     }
 }
 
-/// Nodes of one program, and the clock.
+/// Nodes that run the same program and share a clock.
 pub struct Cluster {
     now: Instant,
     /// Creates a node.
     start: Box<dyn Fn() -> Box<dyn Node>>,
     /// The nodes; `None` for a node that is down.
     nodes: Vec<Option<Box<dyn Node>>>,
-    /// Lines that the nodes have written, each with its node.
+    /// Pending output, as (node, line) pairs.
     output: VecDeque<(usize, Vec<u8>)>,
     /// Input queued for each paused node, as in a pipe.
     paused: BTreeMap<usize, Vec<Vec<u8>>>,
@@ -48,7 +48,7 @@ impl Cluster {
         }
     }
 
-    /// Lets a node handle these lines in one turn.
+    /// Runs one turn in which a node handles these lines.
     fn run_turn(&mut self, node: usize, lines: &[Vec<u8>]) -> Result<(), Failure> {
         let Some(program) = &mut self.nodes[node] else {
             return Ok(());
@@ -69,7 +69,7 @@ impl Cluster {
         }
     }
 
-    /// The earliest deadline among running nodes, and whose it is.
+    /// The earliest deadline among running nodes, and its node.
     fn next_deadline(&self) -> Option<(Instant, usize)> {
         self.nodes
             .iter()

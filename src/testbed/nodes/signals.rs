@@ -50,15 +50,15 @@ extern "C" fn store_signal(number: c_int) {
 /// background jobs, but they must still be able to stop a run.
 const STOP_REQUESTS: [c_int; 3] = [2, 3, 15];
 
-/// The other signals that end a process without being a crash: SIGHUP, SIGALRM, SIGXCPU, SIGXFSZ,
-/// SIGVTALRM, SIGPROF, SIGUSR1 and SIGUSR2.
+/// The other signals that are fatal but not crashes: SIGHUP, SIGALRM, SIGXCPU, SIGXFSZ, SIGVTALRM,
+/// SIGPROF, SIGUSR1 and SIGUSR2.
 const OTHER_FATAL: [c_int; 8] = if IS_LINUX {
     [1, 14, 24, 25, 26, 27, 10, 12]
 } else {
     [1, 14, 24, 25, 26, 27, 30, 31]
 };
 
-/// SIGABRT, which is also how Rust ends a process that is out of memory.
+/// SIGABRT, which Rust also raises when it runs out of memory.
 const ABORT: c_int = 6;
 
 /// SIG_DFL.
@@ -67,12 +67,12 @@ const DEFAULT: usize = 0;
 /// SIG_IGN.
 const IGNORED: usize = 1;
 
-/// From now on, signals that would end the process are stored for [`signal_received`] instead. After
-/// `nohup`, SIGHUP is still ignored.
+/// Catches fatal signals and stores them for [`signal_received`]. Under `nohup`, SIGHUP stays
+/// ignored.
 pub fn store_signals() {
     let handler = store_signal as extern "C" fn(c_int) as usize;
     for number in STOP_REQUESTS.into_iter().chain(OTHER_FATAL) {
-        // SAFETY: the handler only stores to an atomic, which a signal handler may do.
+        // SAFETY: the handler only stores to an atomic, which is async-signal-safe.
         unsafe {
             if signal(number, handler) == IGNORED && OTHER_FATAL.contains(&number) {
                 signal(number, IGNORED);
@@ -91,22 +91,22 @@ pub fn wait_for_signal() -> i32 {
     }
 }
 
-/// Ends the process as this signal would have, had it not been stored.
+/// Terminates the process as if this signal had not been caught.
 pub fn die_of(number: i32) -> ! {
     raise_unhandled(number);
-    // Process 1 of a container is immune to unhandled signals.
+    // PID 1 in a container is immune to unhandled signals.
     std::process::exit(128 + number)
 }
 
 fn raise_unhandled(number: c_int) {
-    // SAFETY: neither call accesses this process's memory, and a signal handler may make both.
+    // SAFETY: neither call accesses this process's memory, and both are async-signal-safe.
     unsafe {
         signal(number, DEFAULT);
         raise(number);
     }
 }
 
-/// From now on, an abort kills every [`Group`] and writes `last_words` to stderr.
+/// Installs an abort handler that kills every [`Group`] and writes `last_words` to stderr.
 pub fn handle_abort(last_words: String) {
     static LAST_WORDS: OnceLock<String> = OnceLock::new();
     // This must neither allocate nor block: the aborting thread may hold any lock.
@@ -118,12 +118,12 @@ pub fn handle_abort(last_words: String) {
                 .ok()
         };
         if let Some(text) = LAST_WORDS.get() {
-            // SAFETY: the pointer and the length are those of a string that is never dropped.
+            // SAFETY: the pointer and length come from a string that is never dropped.
             unsafe { write(2, text.as_ptr().cast(), text.len()) };
         }
         let Some(groups) = (0..100).find_map(try_groups) else {
-            // This thread may be starting a node. abort(3) ends the process anyway, and a signal
-            // from outside is left to the watchdog.
+            // This thread may be starting a node. abort(3) ends the process anyway, and the
+            // watchdog handles external signals.
             return store_signal(number);
         };
         for &id in groups.iter() {
@@ -134,7 +134,7 @@ pub fn handle_abort(last_words: String) {
         raise_unhandled(number);
     }
     let _ = LAST_WORDS.set(last_words);
-    // SAFETY: the handler only uses atomics and system calls that a signal handler may make.
+    // SAFETY: the handler only uses atomics and async-signal-safe system calls.
     unsafe { signal(ABORT, on_abort as extern "C" fn(c_int) as usize) };
 }
 
@@ -182,7 +182,7 @@ pub fn store_signals_with_watchdog(last_words: fn(i32)) {
 fn signal_group(id: u32, number: c_int) {
     if let Ok(id @ 2..) = c_int::try_from(id) {
         // SAFETY: kill(2) does not access this process's memory. The ID is never 0, 1 or negative,
-        // which would mean other processes. The leader is not reaped, so no other group has it.
+        // which would target other processes, and cannot be reused until the leader is reaped.
         unsafe { kill(-id, number) };
     }
 }
@@ -195,8 +195,8 @@ pub fn terminate_self() {
     }
 }
 
-/// How many unread bytes are in this pipe. `None` if the OS cannot tell: on macOS and the BSDs only
-/// the reader can ask.
+/// How many unread bytes are in this pipe. `None` if the OS cannot tell: on macOS and the BSDs this
+/// only works on the read end.
 pub fn pipe_length(pipe: &File) -> Option<usize> {
     let mut length: c_int = 0;
     // SAFETY: FIONREAD stores an integer at this address, and the file is open during the call.
@@ -247,8 +247,8 @@ impl Group {
         )
     }
 
-    /// The leader's exit status, if it has exited by itself. In this case it is reaped, and the
-    /// rest of its group can no longer be killed.
+    /// The leader's exit status, if it has exited on its own. This reaps it, so the rest of its
+    /// group can no longer be killed.
     ///
     /// # Errors
     ///

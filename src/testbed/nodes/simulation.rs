@@ -15,7 +15,7 @@ use super::{Failure, Host, NodeLog};
 use hubcast::config::Config;
 use hubcast::event::Event;
 
-/// A cluster whose event queue lives in the engine.
+/// A cluster driven by the engine's event queue.
 #[derive(Debug)]
 pub struct Simulation {
     pub cluster: Cluster<Infallible>,
@@ -61,7 +61,7 @@ impl Simulation {
         Ok(())
     }
 
-    /// Takes the node's new events, and writes them to its log.
+    /// Drains the node's new events and writes them to its log.
     pub fn take_events(&mut self, node: usize) -> Result<Vec<Event>, Failure> {
         let now = self.now();
         let events: Vec<Event> = std::iter::from_fn(|| self.cluster.poll_event(node)).collect();
@@ -75,7 +75,7 @@ impl Simulation {
         Ok(events)
     }
 
-    /// Delivers a line to a node. Returns the events of the node's turn.
+    /// Delivers a line to a node and returns the resulting events.
     ///
     /// # Errors
     ///
@@ -88,7 +88,7 @@ impl Simulation {
         self.take_events(node)
     }
 
-    /// Moves the clock to the next step of the nodes, or to `until` if that comes first.
+    /// Advances the clock to the next step or to `until`, whichever comes first.
     pub fn next(&mut self, until: Instant) -> Option<Step<Infallible>> {
         let until = until + self.began;
         if self.cluster.due().is_some_and(|due| due <= until) {

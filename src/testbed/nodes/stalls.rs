@@ -4,16 +4,16 @@
 //! ready to run waits for a CPU, and its messages are late although the node is not slow. Such a
 //! wait is a [`Stall`]. A run that exceeds a limit is inconclusive if stalls can explain it.
 //!
-//! **Measurement.** A thread takes a sample every `SAMPLE_INTERVAL`. The testbed's own stalls show
-//! on any OS, because the thread wakes up late. Those of nodes show only on Linux, where
-//! `/proc/PID/task/TID/schedstat` has the nanoseconds spent running and waiting to run.
+//! **Measurement.** A thread takes a sample every `SAMPLE_INTERVAL`. The testbed's own stalls are
+//! visible on any OS, because the thread wakes up late. Node stalls are visible only on Linux,
+//! where `/proc/PID/task/TID/schedstat` reports the nanoseconds spent running and waiting to run.
 //!
 //! **Busy nodes.** A node could hide its slowness by keeping all CPUs busy, which causes stalls. So
 //! a stall counts only if the nodes' process groups used less than a quarter of the total CPU time.
 //! A sleeping node is not waiting for a CPU, so it does not stall.
 //!
-//! **Suspension.** A testbed that is stopped, as by Ctrl-Z, neither runs nor waits for a CPU. Nodes
-//! cannot cause that by being busy, so it is always a stall.
+//! **Suspension.** A stopped testbed (after Ctrl-Z, say) neither runs nor waits for a CPU. Busy
+//! nodes cannot cause this, so it always counts as a stall.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,19 +24,18 @@ use std::time::{Duration, Instant as Clock};
 use super::locked;
 use hubcast::time::Instant;
 
-/// Longer waits for a CPU are stalls. On a real machine, values may miss the latency target by the
-/// same margin.
+/// Waiting longer than this for a CPU counts as a stall. In real time, values may also miss the
+/// latency target by this much.
 pub const MARGIN: Duration = Duration::from_millis(10);
 
-/// A stall of the testbed that is at least this long is a *suspension*: the run's schedule waits for it.
+/// A testbed stall at least this long is a *suspension*, which pauses the run's schedule.
 pub const SUSPENSION: Duration = Duration::from_millis(500);
 
 /// Several times the margin, so that many short waits in one sample do not add up to a stall, yet
 /// short enough to tell when a stall happened.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(40);
 
-/// How often to look for the nodes' new threads and processes. This scans all of `/proc`, so it is
-/// rare.
+/// How often to look for new node threads and processes. Infrequent, as it scans all of `/proc`.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// One second's worth. For longer waits, only the last second decides whether the nodes were busy.
@@ -54,7 +53,7 @@ pub struct Stall {
 }
 
 impl Stall {
-    /// The earliest that the stall can have begun.
+    /// The earliest possible start of the stall.
     pub fn start(&self) -> Instant {
         Instant::ZERO + (self.end - Instant::ZERO).saturating_sub(self.time + SAMPLE_INTERVAL)
     }
@@ -103,7 +102,7 @@ struct Shared {
 }
 
 impl Watch {
-    /// Starts watching a run that began at this time. Finds no stalls if the thread cannot be
+    /// Starts watching a run that started at `began`. Reports no stalls if the thread cannot be
     /// spawned.
     pub fn start(began: Clock) -> Watch {
         let shared = Arc::new(Shared {
@@ -236,7 +235,7 @@ struct Threads {
     threads: BTreeMap<String, (Option<usize>, [u64; 2])>,
 }
 
-/// A directory's entries that have numeric names.
+/// Lists a directory's numeric entries.
 fn list_numbers(dir: &str) -> Vec<u32> {
     std::fs::read_dir(dir)
         .into_iter()
@@ -270,8 +269,8 @@ fn active_time() -> Duration {
 }
 
 impl Threads {
-    /// Finds all threads in these process groups, one group per node. Of the testbed's threads only
-    /// the main one counts, since it delivers the messages.
+    /// Finds all threads in these process groups (one per node). In the testbed, only the main
+    /// thread counts, since it delivers the messages.
     fn search(&mut self, groups: &[u32]) {
         let own = std::process::id();
         let mut found = BTreeMap::new();
@@ -295,8 +294,8 @@ impl Threads {
         self.threads = found;
     }
 
-    /// Returns the longest thread wait of each node and of the testbed since the last call, and the
-    /// nodes' CPU time.
+    /// Returns the longest wait by any thread since the last call, per node and for the testbed,
+    /// and the nodes' CPU time.
     fn measure(&mut self) -> (BTreeMap<Option<usize>, Duration>, Duration) {
         let (mut waits, mut used) = (BTreeMap::new(), Duration::ZERO);
         for (path, (node, before)) in &mut self.threads {
@@ -389,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stalls_start_allows_for_one_sample_interval() {
+    fn stall_start_time_allows_for_the_sample_interval() {
         let stall = |end| Stall {
             node: None,
             end: Instant::from_millis(end),

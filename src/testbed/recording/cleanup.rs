@@ -2,12 +2,11 @@
 //!
 //! Users keep notes and stories next to a run, so a directory is never removed wholesale. The
 //! testbed deletes its own files by name, and the directory only once it is empty. It never follows
-//! a symlink. A finished run in the store is [sealed](seal), so that a file that the user adds later
-//! is safe even if it has one of those names.
+//! symlinks. A finished run in the store is [sealed](seal), so files added later are safe even if
+//! they use one of those names.
 //!
-//! The directory is also the nodes' working directory. When it is reused, the new nodes must not
-//! find the state of the old ones, so the files that appear while nodes are running are listed in
-//! [`NODE_FILES`].
+//! The directory is also the nodes' working directory. New nodes must not find old state when it is
+//! reused, so any files created while nodes are running are listed in [`NODE_FILES`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -33,19 +32,19 @@ const OWN_FILES: [&str; 12] = [
     NODE_FILES,
 ];
 
-/// The list of the files and directories that nodes created: relative paths, separated by NUL.
+/// Lists the files and directories created by nodes, as NUL-separated relative paths.
 const NODE_FILES: &str = ".node-files";
 
-/// The list of everything in a run's directory when the run ended, in the same format.
+/// Lists the directory's contents at the end of the run, in the same format.
 const SEAL: &str = ".run-files";
 
-/// The subdirectory for the runs that `--verbose` compares with.
+/// The subdirectory for `--verbose`'s comparison runs.
 pub const COMPARISON: &str = ".comparison";
 
-/// The files that a hubcast node keeps in its data directory, after its name and a dot.
+/// The extensions of the files in a hubcast node's data directory.
 const JOURNAL_FILES: [&str; 3] = ["journal", "journal.new", "lock"];
 
-/// The directories in which nodes are running, each with the paths that it held before they started.
+/// Directories with running nodes, each with its contents from before they started.
 static WATCHED: Mutex<BTreeMap<PathBuf, BTreeSet<PathBuf>>> = Mutex::new(BTreeMap::new());
 
 /// Records what a finished run has left in its directory. [`delete`] spares everything else.
@@ -53,11 +52,10 @@ pub fn seal(directory: &Path) {
     write_list(&directory.join(SEAL), list_paths(directory).iter());
 }
 
-/// Deletes the testbed's files from a run's directory and from its `parts`, which are
-/// subdirectories with runs of their own. Directories go too, once they are empty. Whatever cannot be
-/// deleted stays.
+/// Deletes the testbed's files from a run's directory and its `parts` (subdirectories holding
+/// sub-runs), then any directories left empty. Failures are ignored.
 pub fn delete(directory: &Path, parts: &[PathBuf]) {
-    // Interrupted runs and those of older versions have no seal.
+    // Interrupted runs and runs from older versions have no seal.
     let sealed = read_list(&directory.join(SEAL));
     let is_from_run = |path: &PathBuf| {
         let name = path.strip_prefix(directory).unwrap_or(path);
@@ -74,8 +72,8 @@ pub fn delete(directory: &Path, parts: &[PathBuf]) {
     let _ = fs::remove_dir(directory);
 }
 
-/// Prepares a directory for another run: deletes the files of the testbed and of the previous nodes.
-/// A symlink through which the run would overwrite something is renamed, as in `data.1`.
+/// Prepares a directory for reuse by deleting the testbed's and the previous nodes' files. Any
+/// symlink the run would write through is renamed, for example to `data.1`.
 ///
 /// # Errors
 ///
@@ -87,7 +85,7 @@ pub fn clear(directory: &Path) -> io::Result<()> {
         // In reverse order, a directory comes after its contents.
         for name in list_paths(directory).iter().rev() {
             let path = directory.join(name);
-            // A file that has changed since is no longer the node's.
+            // A file modified since then no longer belongs to the node.
             if names.contains(name.as_path())
                 && fs::remove_dir(&path).is_err()
                 && modified(&path).is_ok_and(|time| time <= listed_at)
@@ -112,7 +110,7 @@ pub fn clear(directory: &Path) -> io::Result<()> {
         .try_for_each(|link| move_aside(&link).map(drop))
 }
 
-/// Renames a file to the first free name of `NAME.1`, `NAME.2` and so on. Returns its new path.
+/// Renames a file to `NAME.1`, `NAME.2` or the next free name, and returns the new path.
 ///
 /// # Errors
 ///
@@ -130,8 +128,7 @@ pub fn move_aside(path: &Path) -> io::Result<PathBuf> {
     fs::rename(path, &free).map(|()| free)
 }
 
-/// The paths that a run may have created in its directory, each directory after its contents. None
-/// of them leads through a symlink.
+/// The paths a run may have created, children before parents. Never traverses a symlink.
 fn own_paths(directory: &Path) -> Vec<PathBuf> {
     let (logs, data) = (directory.join("node-logs"), directory.join("data"));
     let mut paths = Vec::new();
@@ -148,7 +145,7 @@ fn own_paths(directory: &Path) -> Vec<PathBuf> {
     paths
 }
 
-/// The files of a hubcast node, followed by its data directory. Empty if that is a symlink.
+/// A hubcast node's files, then its data directory. Empty if the directory is a symlink.
 fn journal_paths(data_dir: &Path, node: &str) -> Vec<PathBuf> {
     if data_dir.is_symlink() {
         return Vec::new();
@@ -157,14 +154,14 @@ fn journal_paths(data_dir: &Path, node: &str) -> Vec<PathBuf> {
     files.into_iter().chain([data_dir.to_owned()]).collect()
 }
 
-/// Deletes the journal of a hubcast node, and its data directory if nothing else is in it.
+/// Deletes a hubcast node's journal, and its data directory if that is left empty.
 pub fn delete_journal(data_dir: &Path, node: &str) {
     for path in journal_paths(data_dir, node) {
         let _ = delete_path(&path);
     }
 }
 
-/// Deletes a file or an empty directory. A symlink stays, because a run creates none.
+/// Deletes a file or empty directory. Skips symlinks, since runs never create them.
 fn delete_path(path: &Path) -> io::Result<()> {
     match path.symlink_metadata() {
         Ok(found) if found.is_dir() => drop(fs::remove_dir(path)),
@@ -180,7 +177,7 @@ fn read_list(file: &Path) -> Option<BTreeSet<PathBuf>> {
     Some(names.map(|name| OsStr::from_bytes(name).into()).collect())
 }
 
-/// Writes a list of paths, unless it is empty. Cleaning up also works without one.
+/// Writes a list of paths, unless it is empty. Cleanup still works if the list is missing.
 fn write_list<'a>(file: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
     let names: Vec<&[u8]> = paths.map(|path| path.as_os_str().as_bytes()).collect();
     if !names.is_empty() {
@@ -188,12 +185,12 @@ fn write_list<'a>(file: &Path, paths: impl Iterator<Item = &'a PathBuf>) {
     }
 }
 
-/// The entries of a directory that can be read.
+/// A directory's readable entries.
 fn entries(directory: &Path) -> impl Iterator<Item = fs::DirEntry> + use<> {
     fs::read_dir(directory).into_iter().flatten().flatten()
 }
 
-/// The directories directly inside `parent`, without symlinks.
+/// The immediate subdirectories of `parent`, excluding symlinks.
 pub fn subdirectories(parent: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     entries(parent)
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
@@ -215,7 +212,7 @@ fn list_paths(directory: &Path) -> BTreeSet<PathBuf> {
     paths
 }
 
-/// Attributes new files in a directory to the nodes, until it is dropped.
+/// A guard that attributes a directory's new files to the nodes until dropped.
 #[derive(Debug)]
 pub struct NodeFiles(PathBuf);
 
@@ -308,7 +305,7 @@ mod tests {
     }
 
     #[test]
-    fn files_added_to_a_sealed_run_stay_whatever_their_names() {
+    fn files_added_after_sealing_are_never_deleted() {
         in_scratch_folder(|run| {
             write(run, &["report.html", "node-logs/n0.times", "1/results.edn"]);
             seal(run);
@@ -349,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reused_directory_loses_the_nodes_files_and_keeps_the_users() {
+    fn reusing_a_directory_deletes_node_files_but_not_user_files() {
         in_scratch_folder(|run| {
             write(run, &["before.txt"]);
             let watch = NodeFiles::watch(run);

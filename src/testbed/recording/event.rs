@@ -1,14 +1,14 @@
-//! The events of a recording, and their format on disk.
+//! Recorded events and their on-disk format.
 //!
-//! Each line is one event, with its time in microseconds since the run began. `history.jsonl` has
-//! the clients' operations, with [a short form](super::shown) for the reads of a set:
+//! Each line is one event, timestamped in microseconds since the run began. `history.jsonl` holds
+//! client operations, with [a compact form](super::shown) for set reads:
 //!
 //! ```text
 //! {"t":105000,"client":"c3","event":"invoke","op":"read"}
 //! {"t":105210,"client":"c3","event":"ok","op":"read","ranges":[[0,4],[7,7]]}
 //! ```
 //!
-//! `messages.jsonl` has everything else:
+//! `messages.jsonl` holds everything else:
 //!
 //! ```text
 //! {"t":105210,"event":"send","id":81,"message":{"src":"n3","dest":"n0","body":{...}}}
@@ -22,7 +22,7 @@
 //! {"t":999000,"event":"stall","node":3,"end":420000,"length":60000}
 //! ```
 //!
-//! Readers must skip events that they do not know.
+//! Readers must skip unknown events.
 
 use std::time::Duration;
 
@@ -38,8 +38,8 @@ use crate::world::network::DropReason;
 /// message keeps its exact bytes, and the parsed value when reading.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Event<'a, Payload> {
-    /// A message was sent. Client messages take no time, and have no other event. A long reply,
-    /// such as broadcast's `read_ok`, has the number of values in place of the values.
+    /// A message was sent. Client messages arrive instantly, so this is their only event. In long
+    /// replies, such as broadcast's `read_ok`, the values are replaced by their count.
     Send { id: u64, message: Payload },
     /// A message was delivered. This happens twice if the network duplicated it.
     Receive { id: u64 },
@@ -64,18 +64,18 @@ pub enum Event<'a, Payload> {
     StopReading { node: usize, trigger: Trigger },
     /// The machine starved a node or the testbed. Stalls are recorded at the end of the run.
     Stall(Stall),
-    /// The testbed closed the input of all nodes.
+    /// The testbed closed every node's stdin.
     InputEnd,
     /// All nodes are ready, and the story begins.
     Begin,
-    /// The values that a node holds have changed. Only in stories.
+    /// A node's values changed. Only recorded in stories.
     Values { node: usize, values: Vec<i64> },
     /// From now on, [`Event::Values`] comes only from the story's own reads and the final reads.
     Unpolled,
-    /// The story has ended. Later requests are for its verdict.
+    /// The story ended. Later requests come from the checker.
     End,
-    /// A client's operation began or ended. `details` has its type in `op`, and the fields of the
-    /// request or the reply.
+    /// A client operation began or ended. `details` holds its type (in `op`) and the request or
+    /// reply fields.
     Operation {
         client: usize,
         step: Step,
@@ -97,13 +97,13 @@ pub enum NodeChange {
 /// The output that made the testbed stop reading a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trigger {
-    /// The message with this `id` was a reply to a client that had already given up.
+    /// Message `id` was a reply to a client that had already given up.
     LateReply { id: u64 },
-    /// A line was not a valid message. `line` is its beginning, and `problem` is for display.
+    /// A line was not a valid message. `line` is an excerpt, and `problem` is human-readable.
     Malformed { line: String, problem: String },
 }
 
-/// The beginning of an operation, or the way it ended.
+/// An operation's invocation or outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
     Invoke,
@@ -114,8 +114,8 @@ pub enum Step {
     Info,
     /// No reply came in time.
     Timeout,
-    /// The testbed replaced the client with a new one, as Maelstrom does in `kafka`. No request was
-    /// sent. On disk this is an `info` of the operation `crash`.
+    /// The testbed replaced the client, as Maelstrom does in `kafka`. No request was sent. Stored
+    /// as an `info` event for the `crash` operation.
     Replaced,
 }
 
@@ -182,7 +182,7 @@ impl Event<'_, &[u8]> {
             && let [b'{', members @ ..] = details
             && members != b"}"
         {
-            // The details become members of the line itself.
+            // Flatten the details into the line's object.
             out.pop();
             out.push(b',');
             out.extend_from_slice(members);
@@ -252,8 +252,8 @@ impl Event<'_, &[u8]> {
 }
 
 impl<'a> Event<'a, &'a Json<'a>> {
-    /// Reads the event in a line. Returns `None` if it is unknown or incomplete. The details of an
-    /// operation are the whole line.
+    /// Decodes the event on a line, or returns `None` if it is unknown or incomplete. For an
+    /// operation, the whole line serves as its details.
     pub fn decode(line: &'a Json<'a>) -> Option<Self> {
         let text = |name| line.get(name)?.as_str();
         let count = |name| line.get(name)?.as_count();
@@ -336,7 +336,7 @@ impl<'a> Event<'a, &'a Json<'a>> {
     }
 }
 
-/// The integers in a list of two, such as the ends of a range.
+/// Reads a two-integer array, such as a range's bounds.
 pub fn read_pair(json: &Json<'_>) -> Option<(i64, i64)> {
     match json.as_array()? {
         [first, second] => Some((first.as_int()?, second.as_int()?)),
@@ -344,7 +344,7 @@ pub fn read_pair(json: &Json<'_>) -> Option<(i64, i64)> {
     }
 }
 
-/// The number of a client, such as 12 for `c12`.
+/// A client's number, such as 12 for `c12`.
 pub fn client_number(name: &str) -> Option<usize> {
     name.strip_prefix('c')?.parse().ok()
 }

@@ -1,4 +1,4 @@
-//! The files that record a run. Everything said about a run afterwards comes from them.
+//! The files that record a run. All later analysis is based on them.
 //!
 //! | file | content |
 //! |---|---|
@@ -7,8 +7,8 @@
 //! | `history.jsonl` | the start and the end of every operation |
 //! | `node-logs/n0.log` ... | the stderr of each node; `n0.times` has when each line was read |
 //!
-//! [`event`] defines the lines of both `.jsonl` files. [`writer`] writes them, [`stream`] reads them
-//! back one at a time, and [`reader`] indexes a whole run.
+//! [`event`] defines the format of both `.jsonl` files. [`writer`] writes the events, [`stream`]
+//! reads them back one at a time, and [`reader`] indexes a whole run.
 
 pub mod cleanup;
 mod encoded;
@@ -21,8 +21,8 @@ pub mod stream;
 mod tests;
 pub mod writer;
 
-/// The file with a run's messages and faults.
+/// The log of a run's messages and faults.
 pub const MESSAGES: &str = "messages.jsonl";
 
-/// The file with the clients' operations.
+/// The log of client operations.
 pub const HISTORY: &str = "history.jsonl";

@@ -9,10 +9,10 @@ use std::sync::{Mutex, MutexGuard};
 
 use crate::nodes::locked;
 
-/// The directories that exist now.
+/// All live scratch directories.
 static LIVE: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
-/// A temporary directory, which is removed with this value.
+/// A temporary directory, removed on drop.
 #[derive(Debug)]
 pub struct Scratch(PathBuf);
 
@@ -37,8 +37,8 @@ impl Scratch {
         &self.0
     }
 
-    /// Removes all directories, for a process that is about to exit without running destructors. From
-    /// now on, a thread that starts a recording blocks.
+    /// Removes all scratch directories before the process exits without running destructors. Any
+    /// thread that starts a recording afterwards will block.
     pub fn remove_all() {
         let live = locked(&LIVE);
         for path in live.iter() {

@@ -1,16 +1,16 @@
-//! The values that a read of a set returned, in `history.jsonl` and in memory.
+//! How the results of set reads are stored, in `history.jsonl` and in memory.
 //!
-//! A read is recorded as ranges that include both ends. Order means nothing in a set, so the ranges
-//! ascend, and values that came twice follow as ranges of their own:
+//! A read is recorded as inclusive ranges. Sets are unordered, so the ranges are sorted, and
+//! duplicate values follow in separate ranges:
 //!
 //! ```text
 //! {"t":105210,"client":"c3","event":"ok","op":"read","ranges":[[0,4],[7,7]]}
 //! {"t":905210,"client":"c3","event":"ok","op":"read","added":[[8,9]]}
 //! ```
 //!
-//! A node that loses values has ever more gaps, and repeating them in every read would make the
-//! history quadratic. So a read with many ranges lists only what it `added` to the same client's
-//! previous read, unless it lacks one of that read's values.
+//! A node that loses values accumulates gaps, and repeating them in every read would make the
+//! history quadratic. So a read with many ranges lists only the values `added` since the client's
+//! previous read, provided none have disappeared.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,13 +20,13 @@ use hubcast::json::{self, Json, Object};
 
 use super::event::read_pair;
 
-/// A read with at most this many ranges is always recorded whole.
+/// Reads with up to this many ranges are always recorded in full.
 const MAX_WHOLE: usize = 64;
 
-/// How many times a value already occurred in the same read, and the value.
+/// A value, preceded by its number of earlier occurrences in the same read.
 type Occurrence = (usize, i64);
 
-/// Writes the reads of a run.
+/// Encodes a run's reads.
 #[derive(Debug, Default)]
 pub struct ReadEncoder {
     /// Each client's previous read, sorted, if it had many ranges.
@@ -34,7 +34,7 @@ pub struct ReadEncoder {
 }
 
 impl ReadEncoder {
-    /// Adds the values that a client has read to its line of the history.
+    /// Adds the values a client read to its history line.
     pub fn encode(&mut self, client: usize, mut values: Vec<i64>, line: &mut Object<'_>) {
         values.sort_unstable();
         let mut read: Vec<Occurrence> = values
@@ -56,7 +56,7 @@ impl ReadEncoder {
     }
 }
 
-/// What `new` has beyond `old`; `None` if it lacks any of `old`. Both are sorted.
+/// The entries added between `old` and `new`, both sorted; `None` if any were removed.
 fn find_added(old: &[Occurrence], new: &[Occurrence]) -> Option<Vec<Occurrence>> {
     let mut old = old.iter().peekable();
     let added = new
@@ -74,24 +74,24 @@ fn ranges(sorted: &[Occurrence]) -> Vec<[i64; 2]> {
         .collect()
 }
 
-/// The values that a read returned. It shares its memory with the reads that were added to it.
+/// The values a read returned. Shares storage with later reads that extend it.
 #[derive(Clone, Debug, Default)]
 pub struct Shown {
     series: Rc<RefCell<Series>>,
-    /// How many of the series' ranges belong to this read.
+    /// How many ranges in the series belong to this read.
     length: usize,
 }
 
-/// A whole read, and those that were added to it.
+/// A full read and the incremental reads that extend it.
 #[derive(Debug, Default)]
 struct Series {
     ranges: Vec<(i64, i64)>,
-    /// The position of each range by its first value, except for those that repeat values.
+    /// Maps each range's first value to its position. Ranges of duplicates are excluded.
     positions: BTreeMap<i64, usize>,
 }
 
 impl Series {
-    /// The position of the first range with this value.
+    /// The position of the first range containing `value`.
     fn find(&self, value: i64) -> Option<usize> {
         let (_, &position) = self.positions.range(..=value).next_back()?;
         (value <= self.ranges[position].1).then_some(position)
@@ -105,7 +105,7 @@ impl Shown {
         position.is_some_and(|position| position < self.length)
     }
 
-    /// The values, ascending, each as often as the read returned it.
+    /// The values in ascending order, including duplicates.
     pub fn values(&self) -> Vec<i64> {
         let ranges = &self.series.borrow().ranges[..self.length];
         let mut values: Vec<i64> = ranges
@@ -117,14 +117,14 @@ impl Shown {
     }
 }
 
-/// Decodes the reads of a history, in order.
+/// Decodes a history's reads, in order.
 #[derive(Debug, Default)]
 pub struct ReadDecoder {
     previous: BTreeMap<usize, Shown>,
 }
 
 impl ReadDecoder {
-    /// The values in a client's line of the history; `None` if it is not a read of a set.
+    /// Decodes the values on a client's history line; `None` if it is not a set read.
     pub fn decode(&mut self, client: usize, line: &Json<'_>) -> Option<Shown> {
         let (series, listed) = match line.get("added") {
             Some(added) => (Rc::clone(&self.previous.get(&client)?.series), added),
@@ -132,7 +132,7 @@ impl ReadDecoder {
         };
         let mut all = series.borrow_mut();
         for (first, last) in listed.as_array()?.iter().filter_map(read_pair) {
-            // Older recordings have ranges in the node's order, which may overlap in part.
+            // Older recordings keep the node's order, so their ranges may partly overlap.
             let mut from = Some(first);
             while let Some(first) = from.filter(|first| *first <= last) {
                 let position = all.ranges.len();
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unordered_read_takes_few_ranges_and_keeps_its_duplicates() {
+    fn unordered_reads_encode_compactly_and_keep_duplicates() {
         let line = |values: &[i64]| encode(&mut ReadEncoder::default(), 0, values);
         assert_eq!(line(&[3, 0, 7, 2, 1]), r#"{"ranges":[[0,3],[7,7]]}"#);
         assert_eq!(
@@ -197,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_in_any_order_may_overlap() {
+    fn decodes_unsorted_and_overlapping_ranges() {
         let line = r#"{"ranges":[[4,5],[0,9],[5,5],[9223372036854775807,9223372036854775807]]}"#;
         let shown = decode(&mut ReadDecoder::default(), 0, line);
         assert_eq!(

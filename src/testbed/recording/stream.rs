@@ -1,7 +1,6 @@
-//! Reads a file of a recording one line at a time, so memory does not depend on its length.
+//! Reads a recording file line by line, so memory use is independent of its size.
 //!
-//! The file may still be growing, or end in the middle of a line. Lines that cannot be read are
-//! skipped.
+//! The file may still be growing, or end mid-line. Unreadable lines are skipped.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
@@ -13,14 +12,14 @@ use hubcast::time::Instant;
 
 use super::event::Event;
 
-/// The deepest nesting in a line: Maelstrom's limit for a message, and the event around it.
+/// The maximum nesting depth: Maelstrom's limit for a message, plus one for the event.
 const MAX_DEPTH: usize = 1001;
 
-/// The prefix of an event's line, up to its time.
+/// The text before an event's timestamp.
 const TIME: &str = "{\"t\":";
 
-/// `messages.jsonl` or `history.jsonl`, as long as it was when it was opened. It stays readable
-/// after its directory is deleted.
+/// `messages.jsonl` or `history.jsonl`, up to its length when opened. It stays readable after its
+/// directory is deleted.
 #[derive(Debug)]
 pub struct Stream {
     file: File,
@@ -34,7 +33,7 @@ pub struct Span {
     length: usize,
 }
 
-/// A line of a file, with its newline if it has one.
+/// A line from a file, including any newline.
 #[derive(Debug)]
 pub struct Line {
     pub span: Span,
@@ -44,7 +43,7 @@ pub struct Line {
 /// An event, and where it was found.
 #[derive(Debug)]
 pub struct Entry<'a> {
-    /// The number of its line, from 0.
+    /// The zero-based line number.
     pub index: u64,
     pub span: Span,
     /// The time since the run began.
@@ -72,7 +71,7 @@ impl Read for Cursor<'_> {
 }
 
 impl Stream {
-    /// Opens a file of a recording.
+    /// Opens a recording file.
     ///
     /// # Errors
     ///
@@ -88,7 +87,7 @@ impl Stream {
         self.length
     }
 
-    /// The lines from this byte on, unparsed. Reports embed them as they are.
+    /// The raw lines from `offset` onwards. Reports embed them verbatim.
     pub fn lines(&self, mut offset: u64) -> impl Iterator<Item = io::Result<Line>> {
         let mut reader = BufReader::new(Cursor {
             stream: self,
@@ -129,7 +128,7 @@ impl Stream {
         Ok(())
     }
 
-    /// Reads one line again.
+    /// Rereads a single line.
     ///
     /// # Errors
     ///
@@ -147,12 +146,12 @@ impl Line {
         Json::parse_nested(&self.text, MAX_DEPTH).ok()
     }
 
-    /// The time of the line's event, without parsing the rest.
+    /// The event's timestamp, read without parsing the rest of the line.
     pub fn time(&self) -> Option<Instant> {
         Some(self.split_time()?.0)
     }
 
-    /// The line's text, with its time counted from `begin`.
+    /// The line's text, with its timestamp made relative to `begin`.
     pub fn text_since(&self, begin: Instant) -> String {
         match self.split_time() {
             Some((time, rest)) => {

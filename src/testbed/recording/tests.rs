@@ -103,7 +103,7 @@ const LINES: &str = r#"{"t":5,"event":"send","id":7,"message":{"src": "n0"}}
 "#;
 
 #[test]
-fn every_event_round_trips_in_its_format() {
+fn every_event_round_trips() {
     let message = br#"{"src": "n0"}"#;
     let mut written = Vec::new();
     for event in events::<&[u8]>(message, br#"{"op":"crash"}"#) {
@@ -126,7 +126,7 @@ fn every_event_round_trips_in_its_format() {
 }
 
 #[test]
-fn times_count_from_the_beginning_of_the_story() {
+fn times_are_relative_to_the_story_start() {
     let lines = "{\"t\":1,\"event\":\"heal\"}\n{\"t\":5,\"event\":\"begin\"}\n\
                  {\"t\":8,\"event\":\"input-end\"}\n{\"t\":9,\"eve";
     let files = Files::from_text(lines, "");
@@ -138,7 +138,7 @@ fn times_count_from_the_beginning_of_the_story() {
 }
 
 #[test]
-fn a_kill_ends_an_open_pause_and_a_resume_does_not_end_the_kill() {
+fn kill_ends_a_pause_but_resume_does_not_undo_a_kill() {
     let changes: String = (1..)
         .zip([
             "pause", "kill", "resume", "start", "pause", "kill", "start", "resume",
@@ -166,7 +166,7 @@ fn a_kill_ends_an_open_pause_and_a_resume_does_not_end_the_kill() {
 }
 
 #[test]
-fn a_node_is_unread_until_it_restarts() {
+fn node_output_is_ignored_until_restart() {
     let lines = r#"{"t":1,"event":"stop-reading","node":1,"why":"late-reply","id":1}
 {"t":2,"event":"kill","nodes":[1]}
 {"t":3,"event":"start","nodes":[1]}
@@ -182,7 +182,7 @@ fn a_node_is_unread_until_it_restarts() {
 }
 
 #[test]
-fn a_body_loads_on_demand_after_its_directory_is_gone() {
+fn bodies_still_load_after_the_directory_is_deleted() {
     let write = r#"{"t":1,"event":"send","id":2,"message":{"src":"n0","dest":"lin-kv","body":{"type":"write","msg_id":4,"value":"WzEsMl0="}}}"#;
     let files = Files::from_text(INIT.to_owned() + write, "");
     let run = files.parse();

@@ -1,4 +1,4 @@
-//! Writes the [events](super::event) of a run to its directory.
+//! Writes a run's [events](super::event) to its directory.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -19,7 +19,7 @@ use hubcast::time::Instant;
 /// The standard 20 s run takes about 2 MB. Lines past the limit are replaced by a marker.
 pub const MAX_FILE: u64 = 1 << 30;
 
-/// A file of lines that stops growing at [`MAX_FILE`].
+/// A line-based file capped at [`MAX_FILE`].
 #[derive(Debug)]
 struct LineFile {
     out: BufWriter<File>,
@@ -66,7 +66,7 @@ pub struct Recording {
 }
 
 impl Recording {
-    /// Creates the directory and its files, deleting those of an earlier run.
+    /// Creates the directory and its files, deleting any left by an earlier run.
     ///
     /// # Errors
     ///
@@ -126,7 +126,7 @@ impl Recording {
         self.record(now, Event::Values { node, values })
     }
 
-    /// Records that the story begins: all nodes are ready.
+    /// Records the start of the story, once all nodes are ready.
     pub fn record_begin(&mut self, now: Instant) -> io::Result<()> {
         self.has_begun.store(true, Ordering::Relaxed);
         if self.has_values {
@@ -135,7 +135,7 @@ impl Recording {
         Ok(())
     }
 
-    /// Records that the story has ended. The requests after that are for its verdict.
+    /// Records the end of the story. Later requests come from the checker.
     pub fn record_end(&mut self, now: Instant) -> io::Result<()> {
         if self.has_values {
             self.record(now, Event::End)?;
@@ -143,7 +143,7 @@ impl Recording {
         Ok(())
     }
 
-    /// Records the start of a client's operation, or its end. `fields` writes the details.
+    /// Records the start or end of a client operation. `fields` writes the details.
     pub fn record_operation(
         &mut self,
         now: Instant,
@@ -161,7 +161,7 @@ impl Recording {
         self.record(now, event)
     }
 
-    /// Records the success of an operation. `shown` has the values if it was a read of a set.
+    /// Records a successful operation. For a set read, `shown` holds the values.
     pub fn record_success(
         &mut self,
         now: Instant,

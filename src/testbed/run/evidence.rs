@@ -1,8 +1,8 @@
-//! Whether a valid run has shown anything.
+//! Checks that a valid run actually proves something.
 //!
 //! A checker only finds contradictions, so it accepts a node that hardly ever replies. `test` and
-//! `workload` keep that verdict, as Maelstrom does, and warn. Challenges, `efficient`, `partition`,
-//! `crash` and any run with `--strict` fail.
+//! `workload` keep that verdict, as Maelstrom does, but warn. Challenges, `efficient`, `partition`,
+//! `crash` and any run with `--strict` fail instead.
 
 use hubcast::workload::Name;
 
@@ -11,7 +11,7 @@ use super::result::{RunResult, Validity, deciding, silence};
 use crate::workloads::Role;
 use crate::world::nemesis::Tool;
 
-/// The share of broadcasts that may vanish before messages per operation look too good.
+/// The fraction of broadcasts that may vanish before the message count becomes misleading.
 const MAX_DROPPED: f64 = 0.01;
 
 /// Fails a valid run that proves too little, or adds warnings where Maelstrom's verdict stands.
@@ -55,10 +55,10 @@ fn missing_final_reads(result: &RunResult) -> Option<String> {
     ))
 }
 
-/// The share of each kind of request that must succeed for the checks to mean something.
+/// The minimum success rate per request kind for the checks to be meaningful.
 fn required_share(options: &Options) -> f64 {
     match options.job {
-        // A failed cas, or a read of a missing key, is a result that the checker uses.
+        // A failed cas or a read of a missing key is still useful to the checker.
         _ if options.workload == Name::LinKv => 0.0,
         // Only successful reads can show that a value is late.
         _ if !deciding(options).is_empty() => 0.9,
@@ -69,7 +69,7 @@ fn required_share(options: &Options) -> f64 {
     }
 }
 
-/// The kinds of requests that were never sent, or that hardly ever succeeded.
+/// Reports request kinds that were never sent or rarely succeeded.
 fn too_few_successes(result: &RunResult) -> Vec<String> {
     let counts = &result.counts;
     if let Some(first) = counts.kinds.first().filter(|kind| kind.begun == 0) {
@@ -106,7 +106,7 @@ fn dropped_broadcasts(result: &RunResult) -> Option<String> {
     })
 }
 
-/// A run that was meant to kill nodes, but ended first.
+/// Reports a run that ended before it could kill a node.
 fn missing_kills(result: &RunResult) -> Option<String> {
     let has_killed = result
         .counts

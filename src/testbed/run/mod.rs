@@ -29,10 +29,10 @@ use engine::interactive_steps::InteractiveSteps;
 use options::{Job, Options};
 use result::{Check, Metric, Outcome, RunResult, Validity};
 
-/// The largest recording that is analysed for causes, in bytes. That much takes a few seconds.
+/// The largest recording to analyse for causes, in bytes. This size takes a few seconds.
 const MAX_EXPLAINED: u64 = 100_000_000;
 
-/// How many lines a challenge's timeline gets, so that the whole failure fits on 24.
+/// The height of a challenge's timeline, chosen so that the whole failure fits in 24 lines.
 const CHALLENGE_ROWS: usize = 12;
 
 /// Runs a test on this host's nodes.

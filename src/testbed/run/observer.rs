@@ -18,7 +18,7 @@ use hubcast::time::Instant;
 /// and a hundred reads per second are little work for a node.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 
-/// The most values per second that all replies together may carry.
+/// The maximum number of values per second, across all replies.
 ///
 /// Parsing a value takes about 30 ns. The standard run (25 nodes, a thousand values) polls at
 /// [`MIN_PAUSE`]. Larger runs poll less often, so that the reads do not slow down what they
@@ -68,7 +68,7 @@ impl Observer {
         self.nodes.iter().any(|state| *state != ReadState::Complete)
     }
 
-    /// The `wanted` nodes that get a read now, each with the read's `msg_id`.
+    /// Returns the `wanted` nodes that are due for a read, each with a `msg_id`.
     pub fn next_reads(&mut self, wanted: impl Fn(usize) -> bool) -> Vec<(usize, i64)> {
         let mut reads = Vec::new();
         for (node, state) in self.nodes.iter_mut().enumerate() {
@@ -94,7 +94,7 @@ impl Observer {
         now + Duration::from_secs_f64(values / MAX_VALUE_RATE).max(MIN_PAUSE)
     }
 
-    /// Handles the reply to a read. `has_all` says whether it has every value, and is `None` for an
+    /// Handles the reply to a read. `has_all` is whether it contains every value, or `None` for an
     /// unusable reply such as an error. Returns whether this completes the recovery.
     pub fn handle_reply(&mut self, node: usize, in_reply_to: i64, has_all: Option<bool>) -> bool {
         if self.nodes[node] != ReadState::Waiting(in_reply_to) {
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn only_wanted_nodes_get_a_read() {
+    fn polls_only_the_wanted_nodes() {
         let mut observer = Observer::new(3);
         observer.begin(1);
         assert_eq!(observer.next_reads(|node| node != 1), [(0, 1), (2, 2)]);

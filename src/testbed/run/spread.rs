@@ -1,6 +1,6 @@
 //! Measures how values spread during a fault.
 //!
-//! **Components.** Two nodes are connected if both run, neither is paused, and neither direction
+//! **Components.** Two nodes are connected if both are up, neither is paused, and neither direction
 //! between them is cut. A component is a set of nodes connected directly or indirectly. A one-way
 //! cut separates two nodes completely, because no ack can arrive.
 //!
@@ -8,13 +8,13 @@
 //!
 //! | metric | meaning |
 //! |---|---|
-//! | accepted | How many values were accepted by a node of a component with two or more nodes. Their `ok` was at least [`DETECTION_TIME`] after the fault's start and [`MAX_SPREAD`] before its end. The reports call this number `given`. |
+//! | accepted | How many values were accepted in a component of two or more nodes, with an `ok` at least [`DETECTION_TIME`] after the fault began and [`MAX_SPREAD`] before it ended. Reports call this `given`. |
 //! | reached | How many of these values every node in the component returned before the fault ended. |
 //! | median, maximum | The time from the `ok` until then, for the values that reached all nodes. |
 //!
-//! **The end.** If another fault starts or ends, the components change, so the measurement ends
-//! there too. Values accepted just before the end had no time to spread, and are all excluded.
-//! Excluding only those that did not arrive would flatter short faults.
+//! **Cutoff.** If another fault starts or ends, the components change, so the measurement stops.
+//! Values accepted just before the cutoff had no time to spread, and are all excluded. Excluding
+//! only those that did not arrive would flatter short faults.
 //!
 //! The [observer](crate::run::observer) reads the values from the nodes.
 
@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-/// How long after a fault starts values begin to count. The nodes should have noticed it by then.
+/// How far into a fault values start to count. The nodes should have noticed it by then.
 pub const DETECTION_TIME: Duration = Duration::from_secs(2);
 
 /// The longest a value may take to reach its component, under the worst kind of fault. Values
@@ -36,7 +36,7 @@ pub const MAX_SPREAD: Duration = Duration::from_millis(2500);
 /// interval after a fault, because faults last longer than recoveries.
 pub const MIN_PAUSE: Duration = Duration::from_millis(20);
 
-/// The spread of the values during one fault.
+/// Tracks how values spread during one fault.
 #[derive(Debug)]
 pub struct Spread {
     /// The fault's index in the run.
@@ -115,8 +115,8 @@ impl Spread {
     }
 }
 
-/// Finds the components with two or more nodes among these running nodes. `is_open` returns whether
-/// a direction is not cut.
+/// Groups these running nodes into components of two or more. `is_open` returns whether messages
+/// can pass in a given direction.
 pub fn components(
     mut left: BTreeSet<usize>,
     is_open: impl Fn(usize, usize) -> bool,
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_component_has_two_or_more_connected_nodes() {
+    fn components_exclude_isolated_nodes() {
         assert_eq!(sizes(&[], None), [25]);
         assert_eq!(sizes(&[0, 3], None), [23]);
         assert_eq!(sizes(&[], Some(Kind::Hub)), [24]);
@@ -182,7 +182,7 @@ mod tests {
         assert_eq!(sizes(&[], Some(Kind::OneWay)), [12, 13]);
     }
 
-    /// The measurement during a fault in which only nodes 0 and 1 are connected.
+    /// A measurement in which only nodes 0 and 1 are connected.
     fn spread() -> Spread {
         let mut spread = Spread::new(0);
         spread.components = vec![BTreeSet::from([0, 1])];

@@ -12,11 +12,11 @@ fn seconds(time: Duration) -> String {
 }
 
 fn percent(chance: f64) -> String {
-    // The product has a rounding error that a double would print, as in 7.000000000000001.
+    // As an `f64`, the product would print with a rounding error, as in 7.000000000000001.
     format!("{}%", (chance * 100.0) as f32)
 }
 
-/// The name and value of each setting, for the report page. Faults, losses and stalls are omitted
+/// The name and value of each setting, for the HTML report. Faults, losses and stalls are omitted
 /// if there are none.
 pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     let network = &options.network;

@@ -1,4 +1,4 @@
-//! Which runs leave the store.
+//! Evicts old runs from the store.
 //!
 //! Test runs, stories and `play` sessions each have their own quota of [`MAX_RUNS`]. The newest run
 //! of each workload and the target of `store/latest` are kept on top of that. Only runs listed in
@@ -24,7 +24,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The kind of the runs in `store/<name>/`.
+    /// The kind of run stored in `store/<name>/`.
     pub fn of(name: &str) -> Kind {
         match name {
             "trace" => Kind::Story,
@@ -34,7 +34,7 @@ impl Kind {
     }
 }
 
-/// The runs in the text of `runs.js` that still exist, oldest first, each as `<name>/<time>`.
+/// The runs listed in `runs.js` that still exist, oldest first, as `<name>/<time>`.
 pub fn listed_runs<'a>(store: &Path, list: &'a str) -> Vec<&'a str> {
     list.lines()
         .filter_map(|line| line.strip_prefix(RUN)?.strip_suffix("\");"))
@@ -52,8 +52,8 @@ pub fn name_of(run: &str) -> &str {
     run.split('/').next().unwrap_or_default()
 }
 
-/// Makes room for one more run of this kind. Returns whether to warn the user, which happens once:
-/// in the last run that evicts nothing.
+/// Makes room for one more run of this kind. Returns whether to warn the user, which happens once,
+/// on the last run before eviction starts.
 pub fn make_room(store: &Path, list: &mut File, kind: Kind) -> io::Result<bool> {
     let mut text = String::new();
     list.read_to_string(&mut text)?;
@@ -92,7 +92,7 @@ fn delete(store: &Path, run: &str) {
     let directory = store.join(run);
     let is_part = |part: &PathBuf| {
         let name = part.file_name().unwrap_or_default().to_string_lossy();
-        // A challenge is named like `1`, `3b` or `3d-partition`.
+        // Challenge names look like `1`, `3b` or `3d-partition`.
         let is_challenge = name_of(run) == "challenges"
             && name.trim_end_matches("-partition").len() <= 2
             && name.starts_with(|c: char| c.is_ascii_digit());
@@ -102,7 +102,7 @@ fn delete(store: &Path, run: &str) {
         .filter(is_part)
         .collect();
     cleanup::delete(&directory, &parts);
-    // After the user has deleted a newer run by hand, its link may be left over.
+    // The link may be dangling if the user deleted a newer run by hand.
     let link = directory.with_file_name("latest");
     if super::is_run_link(&link) && !link.exists() {
         let _ = fs::remove_file(link);

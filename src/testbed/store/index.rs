@@ -1,7 +1,7 @@
 //! The list of runs. It is both `store/index.html` and the front page of `serve`.
 //!
 //! All links are relative, so they work from disk and under a proxy's path prefix. File names are
-//! the user's text, and are escaped.
+//! user input, so they are escaped.
 
 use std::cmp::Reverse;
 use std::fs::{self, File};
@@ -17,7 +17,7 @@ use crate::workloads::plural;
 /// The maximum number of runs in the list.
 const MAX_RUNS: usize = 1000;
 
-/// The files of a run that the list links to, if they exist.
+/// Files to link to for each run, if they exist.
 const FILES: [(&str, &str); 5] = [
     ("timeline.html", "timeline"),
     ("messages.svg", "messages"),
@@ -26,7 +26,7 @@ const FILES: [(&str, &str); 5] = [
     ("node-logs", "logs"),
 ];
 
-/// The columns with figures: heading, path in `results.json`, decimals and unit.
+/// The numeric columns: heading, path in `results.json`, decimals and unit.
 const FIGURES: [(&str, &[&str], usize, &str); 4] = [
     ("Operations", &["ops"], 0, ""),
     ("Msgs/op", &["msgs_per_op"], 2, ""),
@@ -34,7 +34,7 @@ const FIGURES: [(&str, &[&str], usize, &str); 4] = [
     ("Max latency", &["stable_latency_ms", "p100"], 0, " ms"),
 ];
 
-/// Rewrites `store/index.html`, so that it lists the runs that exist now.
+/// Rewrites `store/index.html` to list the current runs.
 ///
 /// # Errors
 ///
@@ -148,7 +148,7 @@ fn add_runs(store: &Path, path: &str, depth: usize, runs: &mut Vec<String>) {
     }
 }
 
-/// The table row of a run. Only hubcast's own runs are `listed`, and have figures.
+/// Renders a run's table row. Only hubcast's own runs are `listed` and have metrics.
 fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     let dir = store.join(run);
     let results = fs::read(dir.join("results.json")).unwrap_or_default();
@@ -186,7 +186,7 @@ fn row(store: &Path, base: &str, run: &str, listed: Option<&Listed>) -> String {
     )
 }
 
-/// The command that made a run. Without results, its directory's `name` and `part` have to do.
+/// The command behind a run. Without results, falls back to the directory's `name` and `part`.
 fn command(results: &Json<'_>, name: &str, part: &str) -> String {
     let text = |key| results.get(key).and_then(Json::as_str);
     match (text("command"), text("workload").unwrap_or(name)) {
@@ -198,7 +198,7 @@ fn command(results: &Json<'_>, name: &str, part: &str) -> String {
     }
 }
 
-/// The program, cluster size, seed and clock of a run, as far as they are known.
+/// A run's program, cluster size, seed and clock, where known.
 fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
     let nodes = results
         .get("nodes")
@@ -214,7 +214,7 @@ fn describe_setup(results: &Json<'_>, listed: Option<&Listed>) -> String {
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
-/// The verdict of a run, as HTML.
+/// Renders a run's verdict as HTML.
 fn verdict(dir: &Path, name: &str, listed: Option<&Listed>) -> String {
     let listed = listed.map(|listed| listed.verdict.as_str());
     let (class, text) = match (listed, last_valid(dir).as_deref()) {

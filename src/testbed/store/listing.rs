@@ -1,6 +1,6 @@
-//! The reports in `store/runs.js`, one per line. It is valid JavaScript, because the reports of
-//! older versions load it as a script. If `runs.js` is somebody else's file, the list is
-//! `hubcast-runs.js`.
+//! The list of reports in `store/runs.js`, one per line. It is valid JavaScript, because reports
+//! from older versions load it as a script. If `runs.js` is somebody else's file, `hubcast-runs.js`
+//! is used instead.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -9,13 +9,13 @@ use std::path::{Path, PathBuf};
 
 use hubcast::json::Json;
 
-/// The start of a line that lists a run.
+/// The prefix of a run entry.
 pub(super) const RUN: &str = "hubcastRun(\"";
 
-/// The start of a line that lists a page.
+/// The prefix of a report entry.
 pub(super) const PAGE: &str = "hubcastPage(";
 
-/// The line that records that the user was warned about eviction.
+/// Marks that the user has been warned about eviction.
 pub(super) const WARNED: &str = "// Older runs are deleted.";
 
 /// The first line of a new list.
@@ -24,12 +24,12 @@ const HEADER: &str = "// The runs that hubcast keeps here.";
 /// How many bytes of a script's shebang line are read.
 const MAX_FIRST_LINE: u64 = 256;
 
-/// What the list says of a run, or of one part of a run such as a challenge.
+/// The list entry for a run, or for part of one, such as a challenge.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Listed {
     /// `PASS`, `INCONCLUSIVE` or `FAIL`; empty for a story, which has no verdict.
     pub verdict: String,
-    /// The node's program; empty for a story, and in lines of older versions.
+    /// The node program; empty for stories and entries from older versions.
     pub program: String,
 }
 
@@ -40,7 +40,7 @@ pub(super) fn path(store: &Path) -> PathBuf {
         1 => store.join("hubcast-runs.js"),
         _ => store.join(format!("hubcast-runs-{number}.js")),
     };
-    // The list stays where it is, even if the user's `runs.js` has gone since.
+    // Keep using an existing list, even if the user has since removed their `runs.js`.
     let existing = (0..2).map(numbered).find(|path| is_list(path));
     let is_usable = |path: &PathBuf| path.symlink_metadata().is_err() || is_list(path);
     existing
@@ -48,7 +48,7 @@ pub(super) fn path(store: &Path) -> PathBuf {
         .unwrap_or_default()
 }
 
-/// Whether hubcast wrote this file. Lists of older versions have no header.
+/// Whether hubcast wrote this file. Older versions wrote no header.
 fn is_list(path: &Path) -> bool {
     let mut start = Vec::new();
     path.symlink_metadata().is_ok_and(|file| file.is_file())
@@ -60,7 +60,7 @@ fn is_list(path: &Path) -> bool {
             .any(|line| start.starts_with(line.as_bytes()))
 }
 
-/// Opens the list for reading and appending, and creates it if there is none.
+/// Opens the list for reading and appending, creating it if needed.
 pub(super) fn open(path: &Path) -> io::Result<File> {
     let mut list = File::options()
         .read(true)
@@ -74,7 +74,7 @@ pub(super) fn open(path: &Path) -> io::Result<File> {
     Ok(list)
 }
 
-/// The line that lists `page`, a path under `store`.
+/// Formats the entry for `page`, a path under `store`.
 pub fn line(page: &str, listed: &Listed) -> String {
     let text = |text: &str| Json::String(text.to_owned().into()).to_string();
     let [page, verdict, program] = [page, &listed.verdict, &listed.program].map(text);
@@ -105,8 +105,8 @@ fn parse(line: &str) -> Option<(String, Listed)> {
     Some((dir.to_owned(), Listed { verdict, program }))
 }
 
-/// The name under which a program is listed. A script without an extension gets its interpreter
-/// too: `echo (python3)`. `None` is hubcast.
+/// A program's display name. A script without an extension also shows its interpreter: `echo
+/// (python3)`. `None` means hubcast.
 pub fn describe_program(path: Option<&Path>) -> String {
     let Some(path) = path else {
         return "hubcast".into();
@@ -121,7 +121,7 @@ pub fn describe_program(path: Option<&Path>) -> String {
     }
 }
 
-/// The interpreter in the first line of a script: `#!/usr/bin/env python3` names `python3`.
+/// A script's shebang interpreter, such as `python3` for `#!/usr/bin/env python3`.
 fn find_interpreter(path: &Path) -> Option<String> {
     let mut line = Vec::new();
     let file = File::open(path).ok()?.take(MAX_FIRST_LINE);
@@ -143,7 +143,7 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     #[test]
-    fn parses_current_and_older_lines() {
+    fn parses_current_and_legacy_entries() {
         let listed = Listed {
             verdict: "FAIL".into(),
             program: "my \"node\".py".into(),

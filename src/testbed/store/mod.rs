@@ -1,4 +1,4 @@
-//! The directories in which runs are kept.
+//! Manages run directories.
 //!
 //! `./run.sh` uses `target/runs/<command>/`, where each run replaces the previous one. `hubcast`
 //! uses `store/<workload>/<time>/`, as Maelstrom does, and [evicts](eviction) old runs. The links
@@ -37,7 +37,7 @@ pub struct RunDir {
     pub path: PathBuf,
     /// The store's list of runs; `None` if the directory is not in `store`.
     list: Option<File>,
-    /// What the user should know about eviction and about the links in `store`.
+    /// Warnings about eviction and the links in `store`.
     pub warnings: Vec<String>,
     /// An OS file lock. It is released when the process ends, and nodes do not inherit it.
     _lock: Option<File>,
@@ -55,7 +55,7 @@ impl RunDir {
             return RunDir::new_in_store(&runs, name).map_err(|error| {
                 let owner = fs::metadata(&runs).map(|dir| dir.uid());
                 let hint = match owner {
-                    // A container has often written to it as root.
+                    // A common cause is a container writing to it as root.
                     Ok(user) if error.kind() == io::ErrorKind::PermissionDenied => {
                         format!("; it is owned by uid {user}")
                     }
@@ -75,7 +75,8 @@ impl RunDir {
 
     fn new_in_store(store: &Path, name: &str) -> io::Result<RunDir> {
         fs::create_dir_all(store)?;
-        // Runs start one at a time, or one could find the list empty and take it for the user's.
+        // Start runs one at a time, or one could see an empty list and mistake it for a user's
+        // file.
         let _turn = File::open(store).inspect(|directory| drop(directory.lock()));
         let list_path = listing::path(store);
         let mut list = listing::open(&list_path)?;
@@ -92,7 +93,7 @@ impl RunDir {
             }
             list.unlock()?;
         }
-        // Some file systems have no locks. There the user must not start two runs at the same time.
+        // Some file systems have no locks; on those, the user must avoid concurrent runs.
         let _ = list.lock_shared();
         fs::create_dir_all(store.join(name))?;
         let (run, time) = loop {
@@ -107,8 +108,7 @@ impl RunDir {
         writeln!(list, "{RUN}{run}\");")?;
         index::write(store)?;
         let mut links = vec![(store.join(name).join("latest"), time.as_str())];
-        // After a story or a session, `store/latest` is still the run that the user is
-        // investigating.
+        // Stories and sessions leave `store/latest` pointing at the run under investigation.
         let text = fs::read_to_string(list_path)?;
         let is_test = Kind::of(name) == Kind::Test;
         let newest_test = if is_test {
@@ -140,7 +140,7 @@ impl RunDir {
         })
     }
 
-    /// Adds a link to the list of runs to a page in the subdirectory `part`.
+    /// Adds an "all runs" link to a report in the subdirectory `part`.
     pub fn add_links(&self, part: &str, page: String) -> String {
         let index = self.list.as_ref().and_then(|_| index_path(self.store()));
         let name = index.as_deref().and_then(Path::file_name);
@@ -175,7 +175,7 @@ impl RunDir {
         self.list_page(part, listed)
     }
 
-    /// Adds a report that already has its links to the list of runs.
+    /// Lists a report that already has its links.
     ///
     /// # Errors
     ///
@@ -231,10 +231,9 @@ pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
     }
 }
 
-/// Whether this process gets the exclusive lock, so that no other run has the list open.
+/// Tries to take the exclusive lock, which succeeds only if no other run has the list open.
 ///
-/// A child process shares the file between `fork` and `exec`, so a lock that is only held briefly
-/// does not count.
+/// A child process shares the file between `fork` and `exec`, so this retries briefly.
 fn is_alone(list: &File) -> bool {
     (0..10).any(|attempt| {
         std::thread::sleep(Duration::from_millis(attempt));
@@ -277,8 +276,7 @@ fn set_link(link: &Path, run: &str) -> Option<String> {
     }
 }
 
-/// Whether this is a symlink to a run of hubcast or Maelstrom. Both name runs after their start
-/// time.
+/// Whether this is a symlink to a hubcast or Maelstrom run. Both name runs after their start time.
 fn is_run_link(link: &Path) -> bool {
     fs::read_link(link)
         .unwrap_or_default()

@@ -2,7 +2,7 @@ use super::*;
 use crate::tests::in_scratch_folder;
 
 #[test]
-fn directories_are_named_after_the_time_in_utc() {
+fn directory_names_are_utc_timestamps() {
     let name = |seconds| time_name(Duration::from_secs(seconds));
     assert_eq!(name(0), "19700101T000000.000Z");
     assert_eq!(name(951_782_400), "20000229T000000.000Z");
@@ -10,7 +10,7 @@ fn directories_are_named_after_the_time_in_utc() {
 }
 
 #[test]
-fn the_error_names_an_unwritable_directory() {
+fn lock_error_names_the_unwritable_directory() {
     in_scratch_folder(|dir| {
         fs::create_dir_all(dir).expect("a directory");
         let runs = dir.join("runs");
@@ -96,7 +96,7 @@ fn no_run_is_deleted_while_another_process_uses_the_store() {
         assert!(first.path.exists() && others.iter().all(|path| path.exists()));
         drop(first);
         let last = start();
-        // With the link `latest`.
+        // The count includes the `latest` link.
         let entries = fs::read_dir(dir.join("echo")).expect("runs").count();
         assert_eq!(entries, MAX_RUNS + 1);
         assert!(last.path.exists());
@@ -165,7 +165,7 @@ fn a_foreign_runs_js_is_left_alone_and_eviction_still_works() {
 }
 
 #[test]
-fn the_users_files_survive() {
+fn eviction_preserves_user_files() {
     in_scratch_folder(|store| {
         let start = || {
             RunDir::new_in_store(store, "echo")

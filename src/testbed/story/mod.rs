@@ -25,7 +25,7 @@ use hubcast::workload::Name;
 use crate::terminal::strip_controls;
 use crate::workloads::{Load, Operation, join_with_or};
 
-/// The workloads that stories support. A story uses the first one that has all its requests.
+/// The workloads that stories support. A story uses the first one that supports all its requests.
 const WORKLOADS: [Name; 5] = [
     Name::Broadcast,
     Name::Kafka,
@@ -34,7 +34,7 @@ const WORKLOADS: [Name; 5] = [
     Name::Txn,
 ];
 
-/// The key of the log that stories use.
+/// The log key that stories use.
 pub const KEY: &str = "0";
 
 /// The error for a malformed transaction.
@@ -47,7 +47,7 @@ const TXN_SYNTAX: &str = "a transaction is a list of reads ('r KEY') and writes 
 /// minutes would be useless.
 const MAX_TIME: u64 = 600_000;
 
-/// The largest cluster in a story, which is that of challenges 3d and 3e.
+/// The maximum cluster size in a story, matching challenges 3d and 3e.
 pub const MAX_NODES: usize = 25;
 
 /// A step of a story.
@@ -68,7 +68,8 @@ pub enum Action {
     /// A client sends this transaction to this node. Each part has a key and the value to write, or
     /// `None` for a read.
     Txn(usize, Vec<(i64, Option<i64>)>),
-    /// The network drops the nth message from the first node to the second. The next message is 1.
+    /// The network drops the nth message from the first node to the second. n = 1 is the next
+    /// message.
     Lose(usize, usize, u64),
     /// The network drops the next message between these two nodes, whichever way it goes.
     LoseEither(usize, usize),
@@ -90,12 +91,12 @@ pub enum Action {
     Start(usize),
     /// Adds this sentence to the transcript.
     Say(String),
-    /// The run ends.
+    /// Ends the run.
     End,
 }
 
 impl Action {
-    /// The node that gets a client's request; `None` for other steps.
+    /// The node that a request is sent to; `None` for other steps.
     pub fn asked_node(&self) -> Option<usize> {
         match self {
             Action::Broadcast(node, _)
@@ -167,7 +168,7 @@ impl Action {
         })
     }
 
-    /// This request as an operation of `client`. `None` for other steps.
+    /// Converts this request to an operation by `client`. `None` for other steps.
     pub fn operation(
         &self,
         workload: Name,
@@ -179,8 +180,7 @@ impl Action {
         load.replay(client, kind, &fields)
     }
 
-    /// The directions between `nodes` nodes that this step cuts or heals, each as (source,
-    /// destination).
+    /// The (source, destination) pairs that this step cuts or heals in a cluster of `nodes` nodes.
     pub fn directions(&self, nodes: usize) -> Vec<(usize, usize)> {
         let all = (0..nodes).flat_map(|src| (0..nodes).map(move |dest| (src, dest)));
         let is_affected = |&(src, dest): &(usize, usize)| match *self {
@@ -290,8 +290,8 @@ impl FromStr for Story {
     }
 }
 
-/// Returns a line without its comment. In the text of `say`, a `#` only starts a comment if no
-/// other character follows it directly, so that `#3b` stays.
+/// Strips a line's comment. In a `say` step, `#` only starts a comment if followed by whitespace or
+/// the end of the line, so `#3b` is kept.
 fn strip_comment(line: &str) -> &str {
     let event = line.split_whitespace().nth(1);
     let is_say = event.is_some_and(|word| word.eq_ignore_ascii_case("say"))
@@ -303,7 +303,7 @@ fn strip_comment(line: &str) -> &str {
     start.map_or(line, |(at, _)| &line[..at])
 }
 
-/// The cluster's state after the lines so far, which decides what steps may come next.
+/// The cluster's state after the lines so far, used to validate the next step.
 #[derive(Debug, Default)]
 struct State {
     down: Vec<usize>,
@@ -476,7 +476,7 @@ fn names(workloads: &[Name]) -> String {
     join_with_or(&names.collect::<Vec<_>>())
 }
 
-/// The unread words of a line.
+/// The remaining words on a line.
 struct Words<'a> {
     rest: Peekable<SplitWhitespace<'a>>,
     /// The number of nodes in the story.
@@ -550,7 +550,7 @@ impl<'a> Words<'a> {
         })
     }
 
-    /// Reads the node and the value of the request called `name`.
+    /// Reads the node and value for a `name` request.
     fn request(&mut self, name: &str, action: fn(usize, i64) -> Action) -> Result<Action, String> {
         let (node, word) = (self.node()?, self.word());
         word.parse().map(|value| action(node, value)).map_err(|_| {
@@ -610,7 +610,7 @@ impl<'a> Words<'a> {
     }
 }
 
-/// Reads a number from `min` to `max`. The error calls it `name`.
+/// Reads a number from `min` to `max`. `name` identifies it in errors.
 fn number(name: &str, word: &str, min: u64, max: u64) -> Result<u64, String> {
     match word.parse() {
         Ok(number) if (min..=max).contains(&number) => Ok(number),

@@ -1,4 +1,4 @@
-//! The look that the report, `play` and the list of runs share: one stylesheet and one header.
+//! The stylesheet and header shared by the report, `play` and the list of runs.
 //!
 //! Pages embed both, so that a saved page is a single file and fetches nothing.
 
@@ -8,10 +8,10 @@ use crate::terminal::strip_controls;
 /// the header. Put it in a `<style>` element, before the page's own rules.
 pub const STYLESHEET: &str = include_str!("style.css");
 
-/// Applies the stored theme, and makes the header's button switch it.
+/// Applies the stored theme, and wires up the header's theme button.
 const THEME_SCRIPT: &str = include_str!("theme.js");
 
-/// Returns the header of a page as HTML, including the theme switch and its script.
+/// Returns the page header as HTML, including the theme switch and its script.
 ///
 /// `title` and `subtitle` are plain text. `extra` is HTML, such as a badge or buttons, and goes
 /// before the switch. The window gets a `themechange` event whenever the colours change, so that a
@@ -28,7 +28,7 @@ pub fn header(title: &str, subtitle: &str, extra: &str) -> String {
     )
 }
 
-/// Returns text that is safe in HTML and SVG, including attributes.
+/// Escapes text for use in HTML and SVG, including attributes.
 pub fn in_html(text: &str) -> String {
     strip_controls(text)
         .replace('&', "&amp;")

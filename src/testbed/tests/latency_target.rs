@@ -10,7 +10,7 @@ use crate::tests::in_scratch_folder;
 use crate::world::network::Distribution;
 use crate::world::rng::Rng;
 
-/// The fewest operations in a run. Half of them are broadcasts.
+/// The minimum number of operations per run. Half of them are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;
 
 /// Returns each run's messages per operation, median latency and maximum latency.
@@ -28,8 +28,8 @@ fn check_no_wrong_rows(wrong: &[String]) {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// A short run on a healthy network whose round trip takes up to the whole target, and at most a
-/// second. Most draws leave little time for batching, because those are the hard ones.
+/// A short run on a healthy network whose round trip is at most the target or a second, whichever
+/// is less. Most draws leave little time for batching, since that is the hard case.
 fn draw_healthy_run(seed: u64) -> Options {
     let mut rng = Rng::new(seed, "healthy run");
     let mut pick = |choices: &[u64]| choices[rng.below(choices.len() as u64) as usize];
@@ -50,7 +50,7 @@ fn draw_healthy_run(seed: u64) -> Options {
     options
 }
 
-/// Fails unless each of these runs is valid and meets the target, as `efficient` checks it.
+/// Asserts that every run is valid and meets the target by `efficient`'s criteria.
 fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
     for options in runs {
         let result = in_scratch_folder(|dir| measure(&options, dir).expect("a run"));
@@ -64,7 +64,7 @@ fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
 }
 
 #[test]
-fn first_values_meet_a_target_that_the_network_nearly_uses_up() {
+fn first_values_meet_a_target_barely_above_the_network_latency() {
     let runs = [(400, 170), (400, 200), (1700, 600)].map(|(within, latency)| {
         let mut options = Options {
             nodes: 5,
@@ -97,12 +97,12 @@ const FIXED_WAITS: [(Distribution, f64, f64, u64, u64); 6] = [
     (Distribution::Exponential, 0.05, 2.70, 454, 3166),
 ];
 
-/// How many times more messages per operation than the better alternative are allowed.
+/// The maximum ratio of messages per operation to the better alternative's.
 const MAX_RATIO: f64 = 1.05;
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn the_target_costs_about_as_much_as_the_better_batch_mode() {
+fn default_pacing_costs_about_as_much_as_the_better_batch_mode() {
     let mut wrong = Vec::new();
     println!("rate   target   max  messages    lazy  slots  of the better");
     let rates = [5.0, 30.0, 100.0, 300.0, 1000.0];
@@ -192,7 +192,7 @@ fn slow_inboxes_cost_at_most_a_tenth_more_messages() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn with_random_latencies_the_target_costs_no_more_than_fixed_waits() {
+fn the_target_costs_no_more_than_fixed_waits_under_jitter() {
     let mut wrong = Vec::new();
     println!(
         "distribution  loss    two waits: messages  median   max   now: messages  median   max"

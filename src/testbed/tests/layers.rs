@@ -1,5 +1,5 @@
-//! Checks the direction of imports in the node and in the testbed: top-level modules follow the table
-//! in the root module, and siblings at any depth form no cycle. Tests may import anything.
+//! Checks import direction in the node and the testbed: top-level modules must follow the table in
+//! the root module, and siblings at any depth must not form a cycle. Tests may import anything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -34,8 +34,7 @@ fn read_sources(path: &Path, mut module: Module, sources: &mut BTreeMap<Module, 
     }
 }
 
-/// The absolute form of each path in `code` that starts with `crate` or `super`, including those
-/// in braces.
+/// Resolves every `crate` or `super` path in `code`, including paths inside braces.
 fn find_paths(module: &[String], code: &str) -> Vec<Module> {
     let mut paths = Vec::new();
     for (at, _) in code
@@ -88,7 +87,7 @@ fn find_imports(sources: &BTreeMap<Module, String>) -> Imports {
     imports
 }
 
-/// The modules that import themselves by way of their siblings.
+/// Finds modules that import themselves indirectly, through their siblings.
 fn find_cycles(imports: &Imports) -> Vec<String> {
     let is_in_cycle = |start: &&Module| {
         let (mut reached, mut pending) = (BTreeSet::new(), vec![*start]);
@@ -140,7 +139,7 @@ fn testbed_imports_point_downwards() {
 }
 
 #[test]
-fn a_cycle_is_found_through_submodules_braces_and_inline_paths() {
+fn cycles_are_found_through_submodules_braces_and_inline_paths() {
     let sources = [
         ("top::a", ""),
         ("top::a::inner", "use super::super::b::Thing;"),

@@ -1,5 +1,5 @@
-//! Tests of the testbed as a whole: [`misbehaving`] checks its verdicts on buggy nodes, and
-//! [`scenarios`] runs whole clusters of hubcast.
+//! End-to-end tests: [`misbehaving`] checks the testbed's verdicts on buggy nodes, and
+//! [`scenarios`] runs whole hubcast clusters.
 
 mod latency_target;
 mod layers;

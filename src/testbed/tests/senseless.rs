@@ -35,7 +35,7 @@ const SCALARS: &str = r#"null true 0 1 2 3 -1 20 22 1.5 1e400 922337203685477580
 /// Replies to clients with random values, and sends random messages to anyone under any name.
 struct Senseless {
     rng: Rng,
-    /// The chance that a given part of a message is random rather than plausible.
+    /// The probability that any one part of a message is random rather than plausible.
     noise: f64,
 }
 
@@ -73,7 +73,7 @@ impl Senseless {
         self.several(|node| format!("\"{}\":{}", node.pick(FIELDS), node.value(depth)))
     }
 
-    /// The field that a checker expects in the reply to this request, so that it looks at the value.
+    /// The field a checker needs to find in the reply before it will look at the value.
     fn result(&mut self, kind: &str, request: &Json<'_>) -> Option<String> {
         Some(match kind {
             "echo" => format!("\"echo\":{}", self.value(1)),
@@ -157,7 +157,7 @@ impl Node for Senseless {
             }
             send(&self.name_or(&own), &self.name_or(&src), &fields);
         }
-        // Each message causes less than one more on average, so the traffic dies down.
+        // Each message triggers fewer than one more on average, so the traffic dies down.
         if self.rng.chance(0.7) {
             let mut fields = self.fields(2);
             fields.extend(

@@ -12,13 +12,12 @@
 //!   nodes must have all values, and all clients their replies. Then all links must be quiet, with
 //!   no timer set and no message in flight.
 //!
-//! The [`invariants`] cover the nodes' internal state. Whether the *replies* are right is decided
-//! at the end, by the workload's checker. It checks the [clients'](run) operations as in any other
-//! testbed run.
+//! The [`invariants`] cover the nodes' internal state. The *replies* are left to the workload's
+//! checker, which checks the [clients'](run) operations at the end, as in any other testbed run.
 //!
-//! Connected components must stay live even during the faults. If no fault starts or ends for
-//! [long enough](plan::Plan::component_sync_limit), connected nodes must have the same state. The
-//! hub may be in another component.
+//! Connected components must stay live even during faults. If no fault starts or ends for [long
+//! enough](plan::Plan::component_sync_limit), connected nodes must converge, even if the hub is in
+//! another component.
 //!
 //! | fault | what happens |
 //! |---|---|
@@ -35,17 +34,17 @@
 //! | old copies | voters of a replicated log restart with older copies of their journals: one, several or all. Or all nodes stop, and one comes back without its journal |
 //! | rolling restarts | when all is quiet, nodes restart one after another without their memory. Nothing may be lost |
 //!
-//! **Load:** single requests and bursts. Half of the runs test `broadcast`, with values that are
-//! dense, sparse, negative, huge or repeated. The others test the other workloads. In some of them
-//! the state of the replicated log is so large that it is sent and stored in several parts. Then
-//! voters are killed while such parts are in flight.
+//! **Load:** single requests and bursts. Half of the runs test `broadcast`, with dense, sparse,
+//! negative, huge or repeated values. The rest cover the other workloads. Some of those make the
+//! replicated log's state large enough to be sent and stored in parts, and kill voters while the
+//! parts are in flight.
 //!
 //! **Limits:** about half of the runs shrink a random subset of the node's
 //! [limits](hubcast::limits), so that short runs reach them. The time limits grow accordingly.
 //!
 //! **Steady runs:** a quarter of the runs have continuous load, at most one fault, and no random
-//! drops. The load has overlapping requests, large values, many keys, large reads and extreme
-//! integers. These runs check the invariants only now and then, and two more things:
+//! drops. The load includes overlapping requests, large values, many keys, large reads and extreme
+//! integers. These runs check the invariants only occasionally, but add two other checks:
 //!
 //! - *Progress.* If the load is within the limits, a healthy cluster rejects nothing, replies
 //!   within a [response time](plan::Plan::response_time) and keeps its leader.
@@ -56,7 +55,7 @@
 //!   keep serving. Queues, logs, journals and a turn's output stay within a multiple of the state
 //!   and the limits.
 //!
-//! The report counts the events, and how often each limit was reached ([`statistics`]).
+//! The report counts events and how many times each limit was hit ([`statistics`]).
 //!
 //! A [`Plan`](plan::Plan) is plain data, so the test can [shrink](plan::shrink) a failing plan to a
 //! smaller one.
@@ -86,9 +85,9 @@ mod tests {
         }
     }
 
-    /// In the first, commands for a leader without a log kept an election from starting. In the
-    /// second, the digests on backup links made the hub look dead again and again. In the third, a
-    /// transfer kept to a route that dropped all its parts.
+    /// Regression seeds. In the first, commands sent to a leader with no log blocked an election.
+    /// In the second, digests on backup links repeatedly made the hub look dead. In the third, a
+    /// transfer stuck to a route that dropped all its parts.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn large_messages_cause_no_livelock() {
@@ -97,8 +96,8 @@ mod tests {
         }
     }
 
-    /// The first of two voters is a majority on its own, unless it has lost its memory. Here it
-    /// has, and a round trip takes longer than its timeouts.
+    /// With two voters, the first is a majority on its own unless it has lost its memory. In this
+    /// run it has, and a round trip takes longer than its timeouts.
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn hopeless_candidate_causes_no_livelock() {
@@ -109,7 +108,7 @@ mod tests {
     #[ignore = "slow: ./run.sh test-long"]
     fn runs_with_wipes_and_stale_journals_pass() {
         let mut total = Statistics::default();
-        // In run 291, a journal without an ID names the incarnations of its old cluster.
+        // In run 291, a journal with no ID refers to incarnations from its old cluster.
         for seed in 200..300 {
             let plan = Plan::draw_with_journal_faults(None, seed);
             let statistics = run(&plan).unwrap_or_else(|text| {
@@ -177,7 +176,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn a_large_state_travels_in_parts_when_voters_restart() {
+    fn large_states_are_sent_in_parts_when_voters_restart() {
         for workload in [Name::Kafka, Name::LinKv, Name::TxnListAppend] {
             let mut plans = (0..).map(|seed| Plan::draw_for(Some(workload), seed));
             let plan = plans
@@ -204,13 +203,13 @@ mod tests {
     }
 
     #[test]
-    fn the_same_seed_leads_to_the_same_run() {
+    fn the_same_seed_produces_the_same_run() {
         assert_eq!(Plan::draw(5), Plan::draw(5));
         assert_eq!(run(&Plan::draw(5)), run(&Plan::draw(5)));
     }
 
     #[test]
-    fn a_failing_plan_shrinks_to_the_cause_of_its_failure() {
+    fn shrinking_isolates_the_cause_of_a_failure() {
         let plan = (0..)
             .map(Plan::draw)
             .find(|plan| plan.faults.len() > 2 && plan.nodes > 9)

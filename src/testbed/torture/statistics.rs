@@ -1,4 +1,4 @@
-//! Statistics about the runs, for the report.
+//! Run statistics for the report.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,10 +6,10 @@ use std::ops::{Index, IndexMut};
 
 use hubcast::limits::Limit;
 
-/// Defines the counters. Each line has a counter's name in the code and its text in the report.
+/// Defines the counters. Each line gives a variant name and its label in the report.
 macro_rules! counters {
     ($($name:ident $text:literal)*) => {
-        /// The events that are counted, in the order of the report.
+        /// The counted events, in report order.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum Counter {
             $(#[doc = $text] $name,)*
@@ -64,13 +64,13 @@ counters! {
     Steps "steps, each followed by a check"
 }
 
-/// The events of a run without a failure, or of several such runs.
+/// Event counts for one or more passing runs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Statistics {
     counts: [u64; TEXTS.len()],
-    /// How often each of the node's limits was reached.
+    /// How many times each node limit was hit.
     pub limits: BTreeMap<Limit, u64>,
-    /// The longest time from the heal until all nodes had everything, as a share of its limit.
+    /// The slowest recovery after the network healed, as a fraction of its time limit.
     pub recovery: f64,
 }
 
@@ -99,7 +99,7 @@ impl IndexMut<Counter> for Statistics {
 }
 
 impl Statistics {
-    /// Adds the events of another run.
+    /// Adds another run's counts.
     pub fn add(&mut self, other: &Statistics) {
         for (count, more) in self.counts.iter_mut().zip(other.counts) {
             *count += more;

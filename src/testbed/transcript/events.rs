@@ -7,7 +7,7 @@ use super::{Tone, Tracer, cluster};
 use crate::workloads::plural;
 
 impl Tracer<'_> {
-    /// Adds a sentence for each log event of a node's turn that needs one.
+    /// Adds a sentence for each noteworthy log event in a node's turn.
     pub(super) fn describe_events(&mut self, node: usize, events: Vec<Event>) {
         if self.story.is_log() {
             return self.describe_log_events(node, &events);
@@ -23,8 +23,8 @@ impl Tracer<'_> {
         self.describe_earlier_probes(node, &events);
     }
 
-    /// Describes a log event; `turn` holds all events of the same turn. Returns `None` for events
-    /// that cannot happen here or that the node's messages already show.
+    /// Describes a log event; `turn` holds every event from the same turn. Returns `None` for
+    /// events that cannot happen here or that the node's messages already show.
     pub(super) fn describe_event(
         &self,
         node: usize,
@@ -88,7 +88,7 @@ impl Tracer<'_> {
         })
     }
 
-    /// Describes a retransmission: its items, its reason, and when the next probe is due.
+    /// Describes a retransmission: its contents, its cause, and when the next probe is due.
     fn describe_resend(
         &self,
         node: usize,
@@ -107,7 +107,7 @@ impl Tracer<'_> {
             let healthy = |event: &Event| matches!(event, Event::Healthy(p) if p == peer);
             let cause = match cause {
                 _ if turn.iter().any(healthy) => format!("probably lost while {peer} was suspect"),
-                // A probe to a healthy neighbour is a ping. It has no cause of its own.
+                // A probe to a healthy neighbour is just a ping, so there is no cause to report.
                 ResendCause::Backoff => format!("to ping {peer}"),
                 cause => describe_cause(cause, peer),
             };
@@ -125,7 +125,7 @@ impl Tracer<'_> {
         format!("{name} probes {peer} from offset {offset} ({cause}){next}")
     }
 
-    /// Adds a sentence for each suspect whose next probe has moved up.
+    /// Adds a sentence for each suspect whose next probe has been brought forward.
     fn describe_earlier_probes(&mut self, node: usize, events: &[Event]) {
         for peer in (0..self.story.nodes).filter(|peer| *peer != node) {
             if !self.is_suspect(node, peer) {
@@ -164,7 +164,6 @@ fn describe_backup_hub(node: usize, peer: &str) -> String {
     }
 }
 
-/// The reason for a retransmission to `peer`.
 fn describe_cause(cause: ResendCause, peer: &str) -> String {
     match cause {
         ResendCause::Missing => format!("{peer} reported a gap"),
@@ -177,7 +176,6 @@ fn describe_cause(cause: ResendCause, peer: &str) -> String {
     }
 }
 
-/// The reason for sending `peer` a digest.
 fn describe_sync_cause(cause: SyncCause, peer: &str) -> String {
     match cause {
         SyncCause::Requested => format!("{peer} requested it"),

@@ -1,4 +1,4 @@
-//! Forecasts: a copy of a node or link runs ahead, as if it received nothing more.
+//! Predicts what a node or link will do by running a copy of it forward with no further input.
 
 use hubcast::event::{Direction, Event};
 use hubcast::link::{self, BACKOFF_CAP};
@@ -7,7 +7,7 @@ use hubcast::time::Instant;
 use super::Tracer;
 
 impl Tracer<'_> {
-    /// How far a forecast looks: beyond any of a node's timers.
+    /// The forecast horizon, which lies beyond all of a node's timers.
     fn forecast_end(&self) -> Instant {
         self.simulation.cluster.now()
             + BACKOFF_CAP
@@ -15,7 +15,7 @@ impl Tracer<'_> {
             + self.story.latency * 10
     }
 
-    /// When a node will log an event that satisfies `is_wanted`, if it receives nothing first.
+    /// Predicts when a node will log an event matching `is_wanted`, assuming it receives nothing.
     pub(super) fn forecast_event(
         &self,
         node: usize,
@@ -37,7 +37,7 @@ impl Tracer<'_> {
         None
     }
 
-    /// When a node will flush its batch, if it has one.
+    /// Predicts when a node will flush its pending batch, if any.
     pub(super) fn forecast_flush(&self, node: usize, direction: Direction) -> Option<Instant> {
         self.forecast_event(
             node,
@@ -45,7 +45,7 @@ impl Tracer<'_> {
         )
     }
 
-    /// When the link from `node` to a suspect will next probe on its own timer.
+    /// Predicts when the timer on the link from `node` to a suspect will trigger the next probe.
     pub(super) fn forecast_probe(&self, node: usize, peer: usize) -> Option<Instant> {
         let mut copy = self.link(node, peer)?.clone();
         let end = self.forecast_end();

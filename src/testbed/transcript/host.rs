@@ -1,4 +1,4 @@
-//! Hosts the nodes in the tracer, which runs and describes each turn.
+//! Hosts the nodes inside the tracer, running and describing each turn.
 
 use hubcast::json::Json;
 use hubcast::message::Message;
@@ -54,7 +54,7 @@ impl Host for Tracer<'_> {
 
     fn handle_drop(&mut self, id: u64, why: DropReason) {
         self.last_event = self.now();
-        // A message that was dropped on sending is already gone.
+        // A message dropped at send time has already been removed.
         if let Some(packet) = self.packets.remove(&id) {
             let reason = match why {
                 DropReason::Partition => "the link is cut",
@@ -135,14 +135,14 @@ impl Tracer<'_> {
             return self.take_turn(node, line, None);
         }
         let events = self.simulation.deliver(node, line)?;
-        // An `init`'s id is the incarnation number. The first incarnation is not described.
+        // The id of an `init` is the incarnation number. The first startup is not described.
         if message.kind() == Ok("init") && id > 1 {
             self.describe_events(node, events);
         }
         Ok(())
     }
 
-    /// Handles a node's reply to a client. For the log, it holds an offset or an error.
+    /// Handles a node's reply to a client. In a log story, it contains an offset or an error.
     fn describe_reply(&mut self, node: usize, line: &[u8]) {
         let json = Json::parse(line).unwrap_or(Json::Null);
         let Ok(Message { dest, body, .. }) = Message::read(&json) else {
@@ -169,7 +169,7 @@ impl Tracer<'_> {
         }
     }
 
-    /// What clients send: values, or log messages.
+    /// The noun for what clients send: values or log messages.
     pub(super) fn item(&self) -> &'static str {
         if self.story.is_log() {
             "message"

@@ -1,5 +1,4 @@
-//! Transcribes a story that uses the log: the voters' messages, the leader, and the offsets that
-//! clients get.
+//! Narrates log stories: the voters' messages, the leader, and the offsets returned to clients.
 //!
 //! Link-level messages, which hold only acks or digests, are sent but not described.
 
@@ -11,7 +10,7 @@ use super::{Tone, Tracer, spaced};
 use crate::story::KEY;
 
 impl Tracer<'_> {
-    /// Describes a node's log events about other nodes and its journal.
+    /// Describes the events that a node logged about its peers and its journal.
     pub(super) fn describe_log_events(&mut self, node: usize, events: &[Event]) {
         for event in events {
             let words = match event {
@@ -35,7 +34,7 @@ impl Tracer<'_> {
         log.entries(KEY, 0).map(|(_, message)| message.text())
     }
 
-    /// Describes every node's log, for the last sentence.
+    /// Describes every node's log for the closing summary.
     pub(super) fn logs(&self) -> String {
         let logs: Vec<(usize, String)> = (0..self.story.nodes)
             .filter(|node| !self.is_down(*node))
@@ -104,13 +103,13 @@ fn describe_item(item: &Json<'_>) -> String {
         };
     }
     match item.get("term") {
-        // The term's leader is asking for a vote, or another voter for the log.
+        // Either a vote request from the term's leader or a log request from another voter.
         Some(_) => format!("question, term {term}"),
         None => "committed offset".into(),
     }
 }
 
-/// A log fragment's first index and messages.
+/// Returns a log fragment's first index and its messages.
 fn entries(part: &Json<'_>) -> (i64, String) {
     let start = part.get("start").and_then(Json::as_int);
     let entries = part.get("entries").and_then(Json::as_array);
@@ -118,7 +117,7 @@ fn entries(part: &Json<'_>) -> (i64, String) {
     (start.unwrap_or_default(), entries)
 }
 
-/// The messages in these commands. An admission has none.
+/// Formats the messages in these commands. Admissions carry none.
 fn values(commands: &[Json<'_>]) -> String {
     let value = |command: &Json<'_>| match command.get("msg").and_then(Json::as_int) {
         Some(value) => value.to_string(),

@@ -1,4 +1,4 @@
-//! Describes the messages between nodes, and what they cause.
+//! Describes inter-node messages and their effects.
 
 use std::time::Duration;
 
@@ -53,7 +53,7 @@ impl Tracer<'_> {
         }
     }
 
-    /// Adds a sentence about a message at its destination, unless the message has no description.
+    /// Adds a sentence about a message's arrival. Messages with no description are skipped.
     fn describe_arrival(&mut self, packet: &Packet, tone: Tone, mark: char, words: &str) {
         if !packet.description.is_empty() {
             let marks = [(packet.src, '|'), (packet.dest, mark)];
@@ -67,7 +67,6 @@ impl Tracer<'_> {
         links.find(|(name, _)| *name == peer).map(|(_, link)| link)
     }
 
-    /// Whether `node` has measured the round trip to `peer`.
     fn is_measured(&self, node: usize, peer: usize) -> bool {
         let link = self.link(node, peer);
         link.is_some_and(|link| link.round_trip().is_measured())
@@ -77,7 +76,7 @@ impl Tracer<'_> {
         self.link(node, peer).is_some_and(Link::is_suspect)
     }
 
-    /// Says whether the receiver already has a message's items; empty if all are new.
+    /// Notes which of a message's items the receiver already has. Empty if they are all new.
     fn describe_known_items(&self, packet: &Packet) -> &'static str {
         let items = packet.items.iter();
         let known = items.filter(|&&value| self.values(packet.dest).contains(value));
@@ -115,7 +114,7 @@ impl Tracer<'_> {
             );
             self.line(Tone::Bold, &[(node, '!')], &words);
         }
-        // Changes below a millisecond are not visible in the printed times.
+        // Sub-millisecond changes would not show up in the printed times.
         let has_moved = |at: &Instant| {
             previous_flush
                 .is_none_or(|before| before.max(*at) - before.min(*at) >= Duration::from_millis(1))
@@ -200,14 +199,13 @@ impl Tracer<'_> {
         self.transcript.messages[packet.index].end = Some((self.last_event, has_arrived));
     }
 
-    /// Whether the message has items that were not sent before.
     fn has_new_items(&self, packet: &Packet) -> bool {
         let stream_end = self.stream_ends.get(&(packet.src, packet.dest));
         packet.end > stream_end.copied()
     }
 
-    /// Says why a node sends a message without items; empty if it has any. `watched` is whether the
-    /// receiver was watching the sender.
+    /// Explains why a node sent a message with no items, or returns an empty string if it has some.
+    /// `watched` is true if the receiver was watching the sender.
     fn describe_reason(&self, packet: &Packet, watched: bool) -> String {
         let (src, dest) = (packet.src, packet.dest);
         let is_sample =

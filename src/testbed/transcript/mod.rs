@@ -3,8 +3,8 @@
 //! **The story.** A [story](crate::story) scripts the clients' requests and the faults. The nodes
 //! are the same as in any other run, and run in virtual time.
 //!
-//! **The transcript.** Each line has the time, a space-time diagram (one lane per node, with time
-//! running down), and a sentence that says which node did what, and why. The sentences come from
+//! **The transcript.** Each line shows the time, a space-time diagram (one lane per node, with time
+//! running down), and a sentence explaining which node did what, and why. The sentences come from
 //! the nodes' messages and log events.
 //!
 //! **Forecasts.** Some sentences predict when a node will flush its batch or probe again. Nodes do
@@ -48,16 +48,16 @@ use crate::workloads::Operation;
 use crate::world::network::NetworkConfig;
 use packet::Packet;
 
-/// The story that runs if the user names none.
+/// The story to run if the user doesn't specify one.
 pub const DEFAULT_STORY: &str = include_str!("../story/default.story");
 
-/// How long in-memory nodes may stay active after the last event of a story without an `end`.
-/// Otherwise a node that stays cut off would be probed forever.
+/// How long in-memory nodes may keep running after the last event if the story has no `end`.
+/// Without this limit, a node that stays cut off would be probed forever.
 ///
-/// This is longer than three probes from a leaf, and longer than recovery from a restart.
+/// It leaves enough time for a leaf to probe three times, or for a node to recover from a restart.
 pub const MAX_REST: Duration = Duration::from_secs(10);
 
-/// The most nodes whose lanes leave room for text in 80 columns. Larger stories are text only.
+/// How many lanes fit next to the text in 80 columns. Larger stories get only the text.
 const MAX_LANES: usize = 9;
 
 const LEGEND: &str = "\
@@ -86,7 +86,7 @@ pub struct Transcript {
     pub sentences: Vec<Sentence>,
     /// The messages between nodes, in send order.
     pub messages: Vec<Transfer>,
-    /// When each node stopped holding values: it sent them, or flushed a batch that no one needed.
+    /// When each node released its held values, by sending them or flushing a batch no one needed.
     pub flushes: BTreeSet<(usize, Instant)>,
     /// What the workload's checker found.
     pub findings: Findings,
@@ -100,8 +100,8 @@ pub struct Transfer {
     pub kind: Kind,
     pub values: Vec<i64>,
     pub sent: Instant,
-    /// When the message ended, and whether it arrived. A queued message has not arrived. `None` if
-    /// it is still in flight at the end.
+    /// When the transfer ended and whether the message arrived, or `None` if it was still in flight
+    /// at the end. Being queued does not count as arriving.
     pub end: Option<(Instant, bool)>,
 }
 
@@ -132,12 +132,12 @@ pub enum Kind {
 struct Tracer<'a> {
     story: &'a Story,
     simulation: Simulation,
-    /// The lines to deliver next, each with its node.
+    /// The lines awaiting delivery, each with its destination node.
     arrivals: VecDeque<(usize, Vec<u8>)>,
-    /// The directions that are cut.
+    /// The directed links that are currently cut.
     cut: BTreeSet<(usize, usize)>,
     cause: Cause,
-    /// Each node, paired with each neighbour that it asked to watch it.
+    /// The (node, neighbour) pairs where the node has asked the neighbour to watch it.
     watching: BTreeSet<(usize, usize)>,
     /// For each suspect, when its neighbour will probe it next.
     next_probes: BTreeMap<(usize, usize), Option<Instant>>,
@@ -145,7 +145,7 @@ struct Tracer<'a> {
     stream_ends: BTreeMap<(usize, usize), u64>,
     /// Undelivered messages, by their `id` in the recording.
     packets: BTreeMap<u64, Packet>,
-    /// The down nodes whose queues are full.
+    /// The nodes that are down and have a full queue.
     full: BTreeSet<usize>,
     /// The values that clients sent to a node while it was down.
     late_values: BTreeSet<i64>,
@@ -157,16 +157,16 @@ struct Tracer<'a> {
     transcript: Transcript,
 }
 
-/// Whether a story can have a transcript, which supports neither reads nor counters. Other stories
-/// run in the [engine](crate::run::engine) alone.
+/// Whether a story can be transcribed. Transcripts don't support reads or counters, so stories that
+/// use them run directly in the [engine](crate::run::engine).
 pub fn can_describe(story: &Story) -> bool {
     let is_read =
         |(_, action): &(Instant, Action)| action.asked_node().is_some() && !action.is_write();
     matches!(story.workload, Name::Broadcast | Name::Kafka) && !story.actions.iter().any(is_read)
 }
 
-/// Runs a story and returns its transcript. The recording, which includes each node's values, goes
-/// to `dir`.
+/// Runs a story and returns its transcript. The recording, which includes each node's values, is
+/// written to `dir`.
 ///
 /// # Errors
 ///
@@ -247,7 +247,7 @@ fn run(
     engine.run().map(|(result, _)| result)
 }
 
-/// What the checker found in a story's run.
+/// Extracts the checker's findings from a story's run.
 pub fn findings(result: &RunResult) -> Findings {
     Findings {
         problems: result.problems.clone(),
@@ -255,8 +255,8 @@ pub fn findings(result: &RunResult) -> Findings {
     }
 }
 
-/// The requests that precede a `warm` story, one per node; none for other stories. They avoid the
-/// story's own values, which would otherwise be everywhere before it starts.
+/// The warm-up requests for a `warm` story, one per node. Empty for other stories. They avoid the
+/// values used in the story, which would otherwise reach every node before it starts.
 pub fn warm_up(story: &Story) -> Vec<(Duration, Action)> {
     let request = |(node, value)| {
         if story.is_log() {
@@ -270,7 +270,7 @@ pub fn warm_up(story: &Story) -> Vec<(Duration, Action)> {
     (0..nodes).zip(unused).map(request).collect()
 }
 
-/// The options for a run that consists of these steps and ends with the last one.
+/// Builds the options for a run that executes these steps and then stops.
 pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     let requests = |node: usize| {
         let is_own = |(_, action): &&(Duration, Action)| action.asked_node() == Some(node);
@@ -297,14 +297,12 @@ pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     }
 }
 
-/// The items, separated by spaces.
 fn spaced(items: impl IntoIterator<Item = impl ToString>) -> String {
     let items: Vec<String> = items.into_iter().map(|item| item.to_string()).collect();
     items.join(" ")
 }
 
 impl Tracer<'_> {
-    /// Adds the legend and the diagram's heading.
     fn describe_start(&mut self) {
         let names: Vec<String> = (0..self.story.nodes).map(cluster::name).collect();
         let leaves = match self.story.nodes {
@@ -328,7 +326,7 @@ impl Tracer<'_> {
             LEGEND.lines().map(diagram::fill).collect::<String>() + &diagram::head(names, &words);
     }
 
-    /// Adds the last sentence: why the run ended, and which values each node has.
+    /// Adds the closing summary: why the run ended and which values each node has.
     fn describe_end(&mut self, options: &Options) {
         let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_waiting);
         let reason = match options.steps.last() {
@@ -346,7 +344,7 @@ impl Tracer<'_> {
         self.line(Tone::Bold, &[], &words);
     }
 
-    /// Describes which of the accepted values the nodes have, for the last sentence.
+    /// Describes which accepted values each node has, for the closing summary.
     fn describe_values(&self) -> String {
         let (mut incomplete, mut down, mut lost) =
             (Vec::new(), String::new(), self.accepted.clone());
@@ -383,17 +381,16 @@ impl Tracer<'_> {
             .values()
     }
 
-    /// The seconds since the story started.
+    /// Converts `at` to seconds since the start of the story.
     fn clock(&self, at: Instant) -> f64 {
         (at - self.simulation.began).as_micros() as f64 / 1e6
     }
 
-    /// Adds a sentence to the transcript.
     fn line(&mut self, tone: Tone, marks: &[(usize, char)], words: &str) {
         self.line_about(None, tone, marks, words);
     }
 
-    /// Adds a sentence, which may be about the message with this index in [`Transcript::messages`].
+    /// Adds a sentence, optionally linked to a message by its index in [`Transcript::messages`].
     fn line_about(
         &mut self,
         message: Option<usize>,
@@ -454,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn the_recording_of_a_long_story_grows_linearly() {
+    fn recording_size_grows_linearly_with_story_length() {
         let size = |values: u64| {
             let steps: String = (1..=values)
                 .map(|value| format!("{} broadcast n{} {value}\n", value * 100, value % 5))

@@ -1,4 +1,4 @@
-//! Reads and describes a message between two nodes.
+//! Parses and describes inter-node messages.
 
 use std::fmt::Write;
 
@@ -25,7 +25,7 @@ pub struct Packet {
     pub items: Vec<i64>,
     /// One past the last item's offset; `None` if it carries no stream items.
     pub end: Option<u64>,
-    /// Whether it has no items, digest or gap report.
+    /// Whether this is a bare ack, with no items, digest or gap report.
     pub only_acks: bool,
     pub is_probe: bool,
     /// Whether the sender needs this link, because one end is the other's backup hub.
@@ -34,8 +34,8 @@ pub struct Packet {
     pub asks_to_watch: bool,
 }
 
-/// Parses a line from `src` to another node, which must be a segment or a digest. In a log story,
-/// the packet has only a description.
+/// Parses a line that `src` sent to another node. It must be a segment or a digest. In a log story,
+/// only the packet's description is filled in.
 pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, String> {
     let json = Json::parse(line).map_err(|error| error.to_string())?;
     let message = Message::read(&json)?;
@@ -98,7 +98,7 @@ pub fn read_packet(src: usize, line: &[u8], is_log: bool) -> Result<Packet, Stri
     if packet.needs_link {
         packet.description.push_str(", need");
     }
-    // Under load, every delta to some nodes has this flag, which is not worth mentioning.
+    // Under load, some nodes get this flag on every delta, so only mention it on bare acks.
     if packet.asks_to_watch && packet.only_acks {
         packet.description.push_str(", watch");
     }

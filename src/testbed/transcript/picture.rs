@@ -1,8 +1,8 @@
-//! The space-time diagram of a trace, as an SVG file.
+//! Renders a trace as a space-time diagram in SVG.
 //!
 //! As in the printed text, each node has a lane, time runs down, and the sentences are on the
-//! right. Each instant with an event gets a row with room for its sentences; idle time is skipped.
-//! The picture has its own background, and supports dark mode.
+//! right. Whenever something happens, it gets a row tall enough for its sentences; idle time is
+//! skipped. The picture has its own background, and supports dark mode.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -14,7 +14,7 @@ use crate::style::in_html;
 use crate::transcript::{Transcript, Transfer, spaced};
 use hubcast::time::Instant;
 
-/// A README shows this width without scaling. All sizes here are in pixels.
+/// The widest image that a README displays without scaling. All sizes here are in pixels.
 const WIDTH: usize = 900;
 
 /// The first lane's x position. The times and the hub's value labels go to its left.
@@ -23,16 +23,16 @@ const FIRST_LANE: usize = 150;
 /// The maximum distance between two lanes.
 const PITCH: usize = 56;
 
-/// The maximum width of all lanes together.
+/// The maximum combined width of the lanes.
 const LANES: usize = 300;
 
 /// The line height for a 14-pixel font, and the minimum row height.
 const LINE: u64 = 20;
 
-/// The height of one network latency. Only text makes a row taller.
+/// The vertical distance for one network latency. Rows grow beyond this only to fit text.
 const FLIGHT: u64 = 56;
 
-/// The maximum average width of a letter, in a wide font.
+/// An upper bound on the average character width, even in a wide font.
 const CHAR_WIDTH: usize = 8;
 
 /// The name, colour and dash pattern of each [kind](crate::transcript::Kind) of message, in order.
@@ -44,21 +44,20 @@ const KINDS: [(&str, &str, &str); 5] = [
     ("digest (sync)", "#6b4fc8", "9 3 2 3"),
 ];
 
-/// The colour of faults and losses.
+/// The colour used for faults and dropped messages.
 const FAULT_COLOUR: &str = "#bb3a06";
 
 /// The CSS filter for dark mode. The rotation restores each colour's hue.
 const DARK: &str = "invert(.93) hue-rotate(180deg)";
 
 struct Picture {
-    /// The SVG elements so far.
     out: String,
-    /// The y position of each time, in microseconds.
+    /// Maps each timestamp, in microseconds, to its y position.
     rows: BTreeMap<u64, u64>,
     pitch: usize,
 }
 
-/// Draws the picture of a trace.
+/// Renders a trace as SVG.
 pub fn picture(story: &Story, transcript: &Transcript) -> String {
     let messages = &transcript.messages;
     let pitch = PITCH.min(LANES / (story.nodes - 1));
@@ -200,7 +199,7 @@ impl Picture {
             };
             match action {
                 action if !action.directions(story.nodes).is_empty() && !cut.is_empty() => {
-                    // The next change continues this bar.
+                    // The next change draws the rest of this bar.
                     let end = end(&|action| !action.directions(story.nodes).is_empty());
                     (0..story.nodes)
                         .for_each(|node| self.bar(node, start..end, self.pitch, "#f8e9e3"));
@@ -262,8 +261,8 @@ impl Picture {
                 values.extend(&message.values);
                 continue;
             }
-            // Random loss happens on sending. A partition or a down node drops the message on
-            // delivery.
+            // Random drops happen at send time. Drops caused by a partition or a down node happen
+            // on delivery.
             let (part, y2) = if at - sent < latency {
                 (3, y1 + FLIGHT / 3)
             } else {
@@ -283,7 +282,6 @@ impl Picture {
         self.line((x - 5, y + 5), (x + 5, y - 5), &style);
     }
 
-    /// Draws the marks for requests, log events and story steps.
     fn draw_marks(&mut self, sentences: &[Sentence]) {
         for sentence in sentences.iter().filter(|each| each.message.is_none()) {
             let Some(node) = sentence.node() else {
@@ -319,7 +317,7 @@ impl Picture {
             self.text(x + 22, y + 5, "", "dropped");
         }
         y += LINE + 4;
-        // The trace has the same legend.
+        // Same legend as in the printed trace.
         let words = "@ client request   [ batch that waits for more values   \
                      ! event or decision of a node   # step of the story";
         self.text(20, y + 5, "xml:space=\"preserve\"", words);
@@ -334,7 +332,7 @@ mod tests {
     use crate::transcript::run_story;
 
     #[test]
-    fn escapes_the_storys_text() {
+    fn escapes_story_text() {
         let text = "# A < B\n0 say <b> & </svg>";
         let story: Story = text.parse().expect("a story");
         let transcript = in_scratch_folder(|dir| run_story(&story, dir)).expect("a run");

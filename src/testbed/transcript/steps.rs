@@ -11,7 +11,7 @@ impl Tracer<'_> {
                 return self.describe_request(*node, *value);
             }
             Action::Say(text) => return self.line(Tone::Bold, &[], text),
-            // Stories with other requests have no transcript.
+            // Stories with these requests are never transcribed.
             Action::Add(..) | Action::Read(_) | Action::Txn(..) => return,
             Action::Commit(..) | Action::Committed(_) => return,
             Action::Lose(..) | Action::LoseEither(..) | Action::End => return,

@@ -35,36 +35,36 @@ pub enum AnomalyKind {
     /// A read of a register returns something other than an integer.
     NotAnInteger,
     NotLinearizable,
-    /// A poll returns a message that no client had sent to that key. The operation is the poll.
+    /// A poll returns a message that no client had sent to that key. Cites the poll.
     UnknownMessage,
-    /// Two messages have the same offset. The operations are those that reported it.
+    /// Two messages share an offset. Cites the operations that reported it.
     SharedOffset,
-    /// A poll returns a message whose send failed with a definite error. The operations are both.
+    /// A poll returns a message whose send failed with a definite error. Cites both operations.
     RejectedMessage,
-    /// A message has two offsets. The operations are its send and those that reported the offsets.
+    /// A message has two offsets. Cites its send and the operations that reported the offsets.
     TwoOffsets,
-    /// A poll skips a message. The operations are the message's send and the poll.
+    /// A poll skips a message. Cites the message's send and the poll.
     SkippedOffset(Pair),
-    /// No poll returns an acknowledged message, although polls reached a higher offset. The
-    /// operations are its send, and the last poll that asked for it if there is one.
+    /// An acknowledged message is never returned, even though polls reached a higher offset. Cites
+    /// its send and the last poll that asked for it, if any.
     LostMessage,
     /// Like [`LostMessage`](Self::LostMessage), but no poll got that far.
     UnseenMessage,
     /// Like [`UnseenMessage`](Self::UnseenMessage), but the last poll for its key did not succeed.
-    /// The operations are its send and that poll.
+    /// Cites its send and that poll.
     UnpolledMessage,
-    /// A node lists a lower committed offset than it has acknowledged or listed before.
+    /// A node lists a committed offset lower than one it previously acknowledged or listed.
     ForgottenCommit,
-    /// Two messages are out of order. The operations are the sends or the polls that show it.
+    /// Two messages are out of order. Cites the sends or polls that prove it.
     WrongOrder(Pair),
 }
 
-/// Why two messages of a log are expected to be in order.
+/// Why two log messages are expected to be in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Pair {
     /// They are adjacent in one reply.
     WithinPoll,
-    /// One ends a reply, and the other begins the next.
+    /// One is last in a reply, and the other is first in the next reply.
     BetweenPolls,
     /// One client sent both.
     Sends,
@@ -94,7 +94,7 @@ impl AnomalyKind {
         }
     }
 
-    /// Whether this only means that too little happened to check anything.
+    /// Whether this just means that there was too little data to check.
     pub fn is_lack_of_data(self) -> bool {
         matches!(self, Self::EmptyGraph | Self::NothingStable)
     }

@@ -1,5 +1,5 @@
-//! Contradictions: operations that cannot all be right. Checkers find them, and the run's recording
-//! can then be searched for the cause.
+//! Contradictions are sets of operations that cannot all be correct. Once a checker finds one, the
+//! recording can be searched for its cause.
 
 use super::{AnomalyKind, Mark, Operation};
 
@@ -24,7 +24,7 @@ impl Operation {
 /// Operations that contradict each other.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Contradiction {
-    /// The item involved, as the user types it after `trace RUN`, if the checker can tell.
+    /// The item involved, if known, in the form that `trace RUN` accepts.
     pub item: Option<String>,
     pub kind: AnomalyKind,
     /// In start order, except that the impossible operation always comes last.

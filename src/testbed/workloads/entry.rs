@@ -15,7 +15,7 @@ pub struct Entry {
     pub item: &'static str,
     /// Whether these items are the integers that clients add.
     pub has_integer_items: bool,
-    /// Whether clients expect each node to know what the others were sent.
+    /// Whether clients expect each node to learn what was sent to the others.
     pub needs_messages: bool,
 }
 
@@ -24,7 +24,7 @@ pub struct Entry {
 pub struct Group {
     /// Clients per node.
     pub clients: usize,
-    /// Why they form a group, as a sentence.
+    /// A sentence explaining why they form a group.
     pub reason: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! Maelstrom's error codes (its `resources/errors.edn`).
+//! Maelstrom's error codes, from its `resources/errors.edn`.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ErrorCode {

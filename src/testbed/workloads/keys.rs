@@ -6,12 +6,12 @@
 
 use crate::world::rng::Rng;
 
-/// Parameters for the random keys of `kafka`, and for random transactions.
+/// Parameters for drawing random `kafka` keys and random transactions.
 #[derive(Clone, Copy, Debug)]
 pub struct KeyDistribution {
     /// How many keys are active at a time, from 1 to [`MAX_KEYS`](Self::MAX_KEYS).
     pub keys: usize,
-    /// How many writes a key gets before it is retired, at least 1.
+    /// How many times a key is written before it is retired. At least 1.
     pub max_writes: u64,
     /// The maximum number of steps in a transaction, at least 1.
     pub max_steps: u64,

@@ -1,4 +1,4 @@
-//! A workload's load: which operations clients send, and what the replies mean.
+//! Defines which operations a workload's clients send and what the replies mean.
 //!
 //! A [`Load`] chooses operations and passes the replies to its checker. The engine handles the
 //! rest: nodes, network, timeouts and phases. Clients first send random operations. After a quiet
@@ -34,9 +34,9 @@ pub struct Operation {
     pub is_idempotent: bool,
     /// For the load's own use: identifies the operation, its value or its key.
     pub id: i64,
-    /// The request's fields without `type` and `msg_id`.
+    /// The request's fields, excluding `type` and `msg_id`.
     pub fields: Fields,
-    /// The operation's fields in the history, if they differ from the request's.
+    /// The fields to record in the history, if they differ from the request's.
     pub recorded: Option<Fields>,
     /// Set if the operation sends no request and ends immediately.
     pub local_end: Option<LocalEnd>,
@@ -54,13 +54,13 @@ pub struct Operation {
 }
 
 impl Operation {
-    /// The operation's fields in the history, without its kind.
+    /// The fields to record in the history, excluding the operation's kind.
     pub fn recorded_fields(&self) -> &[(&'static str, Json<'static>)] {
         self.recorded.as_ref().unwrap_or(&self.fields)
     }
 }
 
-/// How an operation that sends no request ends.
+/// The outcome of an operation that sends no request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LocalEnd {
     Done,
@@ -94,11 +94,11 @@ pub struct Crashes {
 pub struct Repetition {
     /// The mean time between starts. An operation also waits for the previous one to end.
     pub pause: Duration,
-    /// How long new operations may start, measured from any client's first final operation.
+    /// How long clients may keep starting operations, counted from the run's first final operation.
     pub limit: Duration,
 }
 
-/// The clients and the checker of one workload.
+/// A workload's clients and checker.
 pub trait Load: Debug {
     /// The operation kinds, in report order. Each is named after its request's `type`.
     fn kinds(&self) -> &'static [&'static str];
@@ -130,8 +130,8 @@ pub trait Load: Debug {
     /// fields](Operation::recorded_fields). Returns `None` if any are missing.
     fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation>;
 
-    /// Returns a client's next final operation, given that it has already started `count`, or
-    /// `None` if it is done. A client stops after an unsuccessful one, unless there is a
+    /// Returns a client's next final operation, or `None` if it is done. `count` is how many it has
+    /// started so far. A client stops at the first one that doesn't succeed, unless the load has a
     /// [`repetition`](Load::repetition).
     fn final_operation(&mut self, _client: usize, _count: usize) -> Option<Operation> {
         None
@@ -143,8 +143,8 @@ pub trait Load: Debug {
         None
     }
 
-    /// A request that each node's first client sends at the very end, for the testbed's own rules.
-    /// Neither it nor the messages it causes are counted.
+    /// A request that each node's first client sends at the very end, to check the testbed's own
+    /// rules. Neither it nor the messages it causes are counted.
     fn extra_request(&self) -> Option<Operation> {
         None
     }
@@ -198,8 +198,8 @@ pub trait Load: Debug {
     /// such replies.
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String>;
 
-    /// Handles a definite error: the operation did not happen, and never will. After any other
-    /// unsuccessful end, it may have happened or may still happen.
+    /// Handles a definite error: the operation did not happen, and never will. If it ends in any
+    /// other error or a timeout, it may have happened or may still happen.
     fn handle_rejection(&mut self, _operation: &Operation, _code: i64) {}
 
     /// Writes a reply's fields to its history line, except for its type and a set's
@@ -216,7 +216,7 @@ pub trait Load: Debug {
     // defaults and recovery is not measured.
 
     /// Marks everything accepted so far as *required*, and returns how many items that is. The more
-    /// there are, the less often the observer reads. `None` if no reply can return them.
+    /// there are, the less often the observer reads. Returns `None` if they cannot be read back.
     fn require_accepted(&mut self) -> Option<usize> {
         None
     }
@@ -232,8 +232,8 @@ pub trait Load: Debug {
         None
     }
 
-    // Individual values. A load that has none keeps these defaults, and propagation during faults
-    // is not measured.
+    // Individual values. Loads without them keep these defaults, in which case propagation during
+    // faults is not measured.
 
     /// Returns an operation that adds `value`, to be sent instead of a client's next one.
     fn add_value(&mut self, _value: i64) -> Option<Operation> {
@@ -263,7 +263,7 @@ pub fn elements<'a>(json: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
     }
 }
 
-/// An abbreviated body, with just a type and an element count.
+/// Builds an abbreviated body containing just a type and an element count.
 pub fn count(kind: &'static str, count: usize) -> Json<'static> {
     Json::Object(vec![
         ("type".into(), Json::String(kind.into())),

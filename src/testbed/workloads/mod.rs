@@ -1,4 +1,4 @@
-//! The workloads: what their clients send, and what must hold.
+//! The workloads: what their clients send and which properties must hold.
 //!
 //! | directory | workloads | property |
 //! |---|---|---|
@@ -13,8 +13,8 @@
 //!
 //! Each workload has two parts. The *load* ([`Load`]) chooses operations and passes the replies to
 //! the *checker*, which produces a [`Verdict`]. The directory's `mod.rs` describes the workload in
-//! an [`Entry`]. A new workload needs a directory and a line in [`fn@entry`]. To trace its items,
-//! it also needs a file in `causes/`.
+//! an [`Entry`]. A new workload needs a directory and a line in [`fn@entry`]. To make its items
+//! traceable, it also needs a file in `causes/`.
 //!
 //! The other modules are shared: the [keys] that clients draw, the checkers' [`Problems`] and
 //! [`Contradiction`]s, and the searches that order [transactions] and [register

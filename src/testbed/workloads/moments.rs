@@ -1,11 +1,11 @@
-//! Moments in a history, and a check for values that must never decrease.
+//! Points in a history, and a check that values never decrease.
 
 use hubcast::time::Instant;
 
 /// The moment at which an operation began or ended.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
-    /// The position among all of the run's starts and ends. Used for ordering, since timestamps can
+    /// The index in the run's sequence of starts and ends. Used for ordering, since timestamps can
     /// tie.
     pub index: u64,
     /// Used to measure latencies.

@@ -1,7 +1,8 @@
 //! A run's problems, one sentence each, grouped by the check that found them.
 //!
-//! A check enforces one of Maelstrom's rules or a stricter one of the testbed. The report decides
-//! which make a run invalid: all of them for hubcast, and only Maelstrom's for any other node.
+//! Each check enforces either a Maelstrom rule or one of the testbed's stricter rules. The report
+//! decides which of them can fail a run: all of them for hubcast, but only Maelstrom's for other
+//! nodes.
 
 use std::collections::BTreeSet;
 use std::panic::Location;
@@ -11,13 +12,13 @@ use super::{AnomalyKind, Contradiction, Verdict};
 /// How many problems are stored for each check. Any more are only counted.
 const MAX_PROBLEMS: usize = 20;
 
-/// The maximum length of a problem, in characters. Problems quote nodes, whose lines can be long.
+/// The maximum length of a problem in characters, since it may quote a long line from a node.
 const MAX_LENGTH: usize = 1000;
 
 /// The rule that a problem breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rule {
-    /// One of Maelstrom's rules: it would call the run invalid.
+    /// A Maelstrom rule. Maelstrom would consider the run invalid.
     Maelstrom,
     /// One of the testbed's own rules: Maelstrom would accept the run.
     Stricter,
@@ -26,7 +27,7 @@ pub enum Rule {
 }
 
 impl Rule {
-    /// The rules that decide a strict run.
+    /// The rules enforced in a strict run.
     pub const STRICT: &[Rule] = &[Rule::Maelstrom, Rule::Stricter];
 
     /// The rules that decide whether a run is valid.
@@ -45,7 +46,7 @@ impl Rule {
 pub struct CheckId {
     rule: Rule,
     anomaly: Option<AnomalyKind>,
-    /// The call that added the problem, as in a logger's rate limit.
+    /// The call site that added the problem. Loggers key their rate limits the same way.
     site: &'static Location<'static>,
 }
 
@@ -72,11 +73,11 @@ struct Problem {
 #[derive(Clone, Debug, PartialEq)]
 struct Group {
     check: CheckId,
-    /// Whether they are about items, whose explanations may replace them.
+    /// Whether the problems concern items, in which case the items' explanations may replace them.
     is_about_items: bool,
-    /// The first problems.
+    /// The first few problems.
     stored: Vec<Problem>,
-    /// How many more there were.
+    /// How many more were found but not stored.
     more: u64,
 }
 
@@ -93,7 +94,7 @@ impl Problems {
         self.insert(CheckId::here(Rule::Maelstrom, None), text, None, false);
     }
 
-    /// Adds a problem that Maelstrom accepts.
+    /// Adds a problem that only breaks the testbed's stricter rules.
     #[track_caller]
     pub fn add_stricter(&mut self, text: String) {
         self.insert(CheckId::here(Rule::Stricter, None), text, None, false);
@@ -105,7 +106,7 @@ impl Problems {
         self.insert(CheckId::here(Rule::UselessReply, None), text, None, false);
     }
 
-    /// Adds an anomaly that names no operations.
+    /// Adds an anomaly that is not tied to specific operations.
     #[track_caller]
     pub fn add_anomaly(&mut self, rule: Rule, kind: AnomalyKind, text: String) {
         self.insert(CheckId::here(rule, Some(kind)), text, None, false);
@@ -117,7 +118,7 @@ impl Problems {
         self.add_with_details(found, "");
     }
 
-    /// Like [`add_about`](Self::add_about), with more text after the contradiction's sentence.
+    /// Like [`add_about`](Self::add_about), but appends `details` to the contradiction's text.
     #[track_caller]
     pub fn add_with_details(&mut self, found: Contradiction, details: &str) {
         let check = CheckId::here(Rule::Maelstrom, Some(found.kind));
@@ -136,7 +137,6 @@ impl Problems {
         self.contradictions.extend(found);
     }
 
-    /// Stores or counts a problem, and returns its group.
     fn insert(
         &mut self,
         check: CheckId,
@@ -169,7 +169,7 @@ impl Problems {
         group
     }
 
-    /// Adds another list's problems after these.
+    /// Appends the problems in `other`.
     pub fn append(&mut self, other: &Problems) {
         for group in &other.groups {
             let mut more = group.more;
@@ -181,7 +181,7 @@ impl Problems {
         self.contradictions.extend_from_slice(&other.contradictions);
     }
 
-    /// Whether one of these clients got a wrong reply.
+    /// Whether any client matching `is_client` got a wrong reply.
     pub fn concerns(&self, is_client: impl Fn(usize) -> bool) -> bool {
         self.groups
             .iter()
@@ -189,7 +189,7 @@ impl Problems {
             .any(|problem| problem.client.is_some_and(&is_client))
     }
 
-    /// Makes the stricter rules against these anomalies decide the verdict.
+    /// Promotes these anomalies to Maelstrom rules, so that they always fail the run.
     pub fn enforce(&mut self, kinds: &[AnomalyKind]) {
         for Group { check, .. } in &mut self.groups {
             if check.anomaly.is_some_and(|kind| kinds.contains(&kind)) {
@@ -198,7 +198,7 @@ impl Problems {
         }
     }
 
-    /// Whether every problem that breaks these rules is one of these anomalies.
+    /// Whether these anomalies account for every violation of these rules.
     pub fn has_only(&self, rules: &[Rule], kinds: &[AnomalyKind]) -> bool {
         self.groups_of(rules).all(|group| {
             group
@@ -208,7 +208,7 @@ impl Problems {
         })
     }
 
-    /// Removes problems that only mean too little happened to check anything.
+    /// Removes problems that just mean there was too little data to check.
     pub fn ignore_lack_of_data(&mut self) {
         self.groups.retain(|group| {
             !group
@@ -223,7 +223,7 @@ impl Problems {
         &self.contradictions
     }
 
-    /// The distinct items that have a problem.
+    /// The distinct items involved in problems.
     pub fn items(&self) -> Vec<String> {
         let mut seen = BTreeSet::new();
         self.contradictions
@@ -246,7 +246,7 @@ impl Problems {
         self.select_except(rules, &[])
     }
 
-    /// Like [`select`](Self::select), without the checks whose first problem is among `quoted`.
+    /// Like [`select`](Self::select), but skips checks whose first problem is in `quoted`.
     pub fn select_except(&self, rules: &[Rule], quoted: &[String]) -> Vec<String> {
         self.groups_of(rules)
             .filter(|group| !quoted.contains(&group.stored[0].text))
@@ -285,7 +285,7 @@ impl Problems {
             .filter(|group| rules.contains(&group.check.rule))
     }
 
-    /// A verdict that consists of these problems.
+    /// Builds a verdict from these problems.
     pub fn verdict(&self) -> Verdict {
         Verdict {
             problems: self.clone(),

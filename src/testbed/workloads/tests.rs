@@ -10,7 +10,7 @@ use crate::world::rng::Rng;
 const OPERATIONS: usize = 1000;
 
 impl Mark {
-    /// A mark for histories whose timestamps are all distinct.
+    /// Creates a mark at `millis`. Only suitable for histories with distinct timestamps.
     pub fn at(millis: u64) -> Mark {
         Mark {
             index: millis,
@@ -19,7 +19,7 @@ impl Mark {
     }
 }
 
-/// A JSON object with this type and these fields.
+/// Encodes a JSON body with the given type and fields.
 pub fn encode_body(kind: &'static str, fields: impl FnOnce(&mut Object<'_>)) -> Vec<u8> {
     let mut out = Vec::new();
     hubcast::json::object(&mut out, |body| {

@@ -15,7 +15,7 @@ pub struct StableItem {
     pub value: i64,
     /// When the item became known.
     pub known: Instant,
-    /// How long after that it was still missing from reads.
+    /// How long reads kept missing it after that.
     pub latency: Duration,
 }
 
@@ -40,29 +40,29 @@ pub struct PossibleSums {
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Verdict {
-    /// What the next three fields count, such as "value". If the workload has no such items, all
-    /// four are empty.
+    /// The noun for the items in the next three fields, such as "value". All four fields are empty
+    /// if the workload has no such items.
     pub item: &'static str,
     /// Items that were known but are missing from later reads or from a node's final read, sorted.
     pub lost: Vec<i64>,
-    /// How many items no read returned.
+    /// The number of items that were never read.
     pub never_read: usize,
     /// The stable items, sorted.
     pub stable: Vec<StableItem>,
     /// The history of each value in a set, for Maelstrom-style statistics.
     pub elements: BTreeMap<i64, Element>,
-    /// Whether items were lost but some node's final read has them all. Maelstrom accepts the run
-    /// if that read happens to be last.
+    /// Whether some node's final read contains all the lost items. Maelstrom accepts the run if
+    /// that read happens to come last.
     pub may_pass_maelstrom: bool,
-    /// How often each duplicate id was returned, keyed by its JSON.
+    /// How many times each duplicate id was returned, keyed by its JSON.
     pub duplicated: BTreeMap<String, u64>,
-    /// Stale `seq-kv` reads that may have caused problems, as the requesting node and its `msg_id`.
+    /// Stale `seq-kv` reads that may have caused problems, as (requesting node, `msg_id`).
     pub stale_reads: Vec<(String, i64)>,
-    /// The nodes that replied to a final read, or `None` if the workload has none.
+    /// The nodes that replied to a final read, or `None` if the workload has no final reads.
     pub final_readers: Option<Vec<String>>,
-    /// Everything else that is wrong.
+    /// All other problems.
     pub problems: Problems,
-    /// Checks that gave up at a limit, one sentence each. Any entry makes the run invalid.
+    /// Checks that hit a limit and gave up, one sentence each. Any entry makes the run invalid.
     pub undecided: Vec<String>,
     /// Only set for counters.
     pub sums: Option<PossibleSums>,
@@ -75,7 +75,7 @@ pub struct Verdict {
 }
 
 impl Verdict {
-    /// Adds a stable item. `last_absent` is when the last read without it began.
+    /// Adds a stable item. `last_absent` is when the last read that missed it began.
     pub fn add_stable(&mut self, value: i64, known: Mark, last_absent: Option<Mark>) {
         let latency = last_absent.map_or(Duration::ZERO, |absent| absent.time - known.time);
         self.stable.push(StableItem {
@@ -92,7 +92,7 @@ impl Verdict {
         latencies
     }
 
-    /// The number of items that were known before they were stable.
+    /// The number of stale items: those with a non-zero stable latency.
     pub fn stale(&self) -> usize {
         self.stable
             .iter()

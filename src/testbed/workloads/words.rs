@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use hubcast::time::Instant;
 
-/// How many values a problem lists. The rest are only counted.
+/// The maximum number of values listed in a problem. The rest are only counted.
 pub const MAX_NAMED: usize = 5;
 
 /// Lists up to [`MAX_NAMED`] values and counts the rest: "1, 2, 3, 4, 5 and 7 more".
@@ -29,7 +29,7 @@ pub fn join_with_or(texts: &[String]) -> String {
     }
 }
 
-/// A number with its noun: "1 value", "2 values".
+/// Formats a count with its noun: "1 value", "2 values".
 pub fn plural(count: usize, noun: &str) -> String {
     let s = if count == 1 { "" } else { "s" };
     format!("{count} {noun}{s}")
@@ -39,12 +39,12 @@ pub fn was_or_were(count: usize) -> &'static str {
     if count == 1 { "was" } else { "were" }
 }
 
-/// A point in time: "0.635 s".
+/// Formats a point in time: "0.635 s".
 pub fn seconds(at: Instant) -> String {
     format!("{:.3} s", at.as_secs_f64())
 }
 
-/// A duration: "0.4 ms", "100 ms" or "2.5 s".
+/// Formats a duration: "0.4 ms", "100 ms" or "2.5 s".
 pub fn duration(time: Duration) -> String {
     let ms = time.as_secs_f64() * 1e3;
     match ms {
@@ -54,7 +54,7 @@ pub fn duration(time: Duration) -> String {
     }
 }
 
-/// How often: "once", "twice", "3 times".
+/// Formats a repeat count: "once", "twice", "3 times".
 pub fn times(count: usize) -> String {
     match count {
         1 => "once".into(),
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_list_counts_the_omitted_names() {
+    fn long_lists_are_truncated_with_a_count_of_the_rest() {
         assert_eq!(list(["n0"]), "n0");
         assert_eq!(list(1..=6), "1, 2, 3, 4, 5 and 6");
         assert_eq!(list(1..=7), "1, 2, 3, 4, 5 and 2 more");

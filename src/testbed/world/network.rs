@@ -37,7 +37,7 @@ impl DropReason {
     }
 }
 
-/// How latencies spread around their mean.
+/// How latencies are distributed around the mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Distribution {
     /// Always the mean.
@@ -52,7 +52,7 @@ pub enum Distribution {
     Jvm,
 }
 
-/// The fraction of messages that the [JVM](Distribution::Jvm) gives a long delay.
+/// The fraction of messages that get a long [JVM](Distribution::Jvm) delay.
 ///
 /// With the mean below, the 99th percentile is about 13 ms, and the maximum over thousands of
 /// messages is 40 to 90 ms. The real Maelstrom measured 3 to 57 ms and 11 to 87 ms.
@@ -75,7 +75,7 @@ impl Distribution {
         Distribution::Jvm,
     ];
 
-    /// The name on the command line. Maelstrom has the same names, except the last.
+    /// The command-line name. All but the last match Maelstrom's.
     pub fn name(self) -> &'static str {
         match self {
             Distribution::Constant => "constant",
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inbox_without_a_service_time_delivers_at_once() {
+    fn zero_service_time_delivers_immediately() {
         let turn = network(|_| ()).take_inbox_turn(Instant::from_millis(7), 0);
         assert_eq!(turn, None);
     }

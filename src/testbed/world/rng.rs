@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn bounded_numbers_fill_their_range_evenly() {
+    fn bounded_numbers_are_uniformly_distributed() {
         let mut rng = Rng::new(1, "range");
         let mut counts = [0; 10];
         for _ in 0..10_000 {

@@ -1,4 +1,4 @@
-//! The neighbours that Maelstrom's `topology` message recommends to each node.
+//! The neighbours suggested to each node in Maelstrom's `topology` message.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Topology {
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbours_are_mutual_and_a_grid_has_at_most_four() {
+    fn neighbours_are_symmetric_and_grid_degree_is_at_most_four() {
         for nodes in 1..30 {
             for (_, topology) in Topology::ALL {
                 for index in 0..nodes {

@@ -19,9 +19,9 @@ pub const DIR: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/runs/test-pag
 /// The maximum page size, in megabytes. Larger pages load slowly.
 const MAX_PAGE: f64 = 5.0;
 
-/// The maximum CPU time until a page is drawn, in seconds.
+/// The maximum CPU time to draw a page, in seconds.
 ///
-/// The limits are on CPU time, because other work on the machine affects it less than wall time.
+/// The limits use CPU time because it is less sensitive to machine load than wall time.
 const MAX_LOADING: f64 = 2.5;
 
 /// The maximum CPU time per frame during playback, in milliseconds. This allows 30 frames per
@@ -71,7 +71,7 @@ impl Page {
         self.check_equal(what, expression, &Json::Bool(true));
     }
 
-    /// Checks that an expression, which lists faults, finds none. Wrap what it searches in
+    /// Checks that an expression listing faults comes back empty. Wrap what it searches in
     /// `nonEmpty`, or a stale selector would pass.
     pub fn check_none(&mut self, what: &str, expression: &str) {
         self.check_equal(what, expression, &Json::Array(Vec::new()));
@@ -305,7 +305,7 @@ fn make_page(name: &str, command: &str, status: i32) -> PathBuf {
     dir.join(run_dir(command)).join("report.html")
 }
 
-/// The directory in which a command leaves its files.
+/// The directory a command writes its files to.
 fn run_dir(command: &str) -> PathBuf {
     let words: Vec<&str> = command.split_whitespace().collect();
     // Each workload and each challenge has its own directory.

@@ -1,6 +1,6 @@
 //! Talks to the browser over two pipes (`--remote-debugging-pipe`), in NUL-terminated JSON
 //! messages. This needs no port or handshake, and if the pipe closes for any reason, the browser
-//! exits with all its processes.
+//! and all its processes exit.
 //!
 //! ```text
 //! test                                             chromium

@@ -1,4 +1,4 @@
-//! Patches that plant a bug in a copy of the source. None of this is in the product.
+//! Patches that plant a bug in a copy of the source. None of this ships in the product.
 
 mod mechanisms;
 
@@ -17,7 +17,7 @@ pub struct Patch {
     /// The patch's name, which describes the bug.
     pub mistake: &'static str,
     pub file: &'static str,
-    /// The original text, which the file contains once.
+    /// The original text, which must occur exactly once in the file.
     pub right: &'static str,
     /// The text that replaces it in the copy.
     pub wrong: &'static str,

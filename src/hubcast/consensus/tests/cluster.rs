@@ -1,4 +1,4 @@
-//! A set of voters with their callers, and the invariants that hold after every step.
+//! A simulated cluster, and the invariants checked after every step.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,7 +29,7 @@ pub struct Node {
     pub state: State,
 }
 
-/// What happens to a voter.
+/// An input to a voter.
 #[derive(Clone, Debug)]
 pub enum Input {
     Client(Command),
@@ -41,16 +41,16 @@ pub enum Input {
     Forget,
     /// The process restarts without its disk, and with its clock set back.
     Rewind,
-    /// The process restarts with these stale records, and nobody who would notice replies.
+    /// The process restarts from these stale records, and nobody who could detect it replies.
     Restore(Vec<Record<Command, State>>),
-    /// The process restarts with the disk of an earlier cluster, which had elected it in a late term
-    /// but had no ID yet.
+    /// The process restarts with a disk from an earlier cluster, which had no ID yet and had
+    /// elected it in a high term.
     Stale,
     /// The caller supplies a snapshot.
     Compact,
     /// The caller compacts the records on its disk.
     RewriteDisk,
-    /// The caller starts or finishes slowly delivering a message to this voter.
+    /// A slow delivery to this voter starts or finishes.
     Delivering(usize, bool),
     EndOfTurn,
 }
@@ -58,15 +58,15 @@ pub enum Input {
 /// A description of a broken invariant.
 pub type Violation = String;
 
-/// All voters, and what they have shown to their clients.
+/// All voters, and the results that their clients have seen.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Cluster {
     pub nodes: Vec<Node>,
     /// The nodes that have been removed from the list. They keep their disks.
     removed: Vec<Node>,
-    /// The committed commands, each with the term in which it was first shown.
+    /// The committed commands, each with the term in which a client first saw it.
     shown: BTreeMap<u64, (Command, u64)>,
-    /// For each command, the voters that lost it with their memory and have not regained it.
+    /// For each command, the voters that have forgotten it and not yet recovered it.
     lost_by: BTreeMap<Command, BTreeSet<usize>>,
     /// The commands that a majority has lost. They may disappear.
     excused: BTreeSet<Command>,
@@ -253,7 +253,7 @@ impl Cluster {
             Input::EndOfTurn => {}
             Input::RewriteDisk => node.disk = node.replica.snapshot_records(),
         }
-        // The others can know an incarnation only once a turn has ended with it.
+        // An incarnation becomes visible to others only at the end of a turn.
         let incarnation = node.replica.incarnation();
         if incarnation != before && self.incarnations.contains(&(voter, incarnation)) && !is_restart
         {
@@ -303,8 +303,8 @@ impl Cluster {
             let lost_by = self.lost_by.entry(command).or_default();
             lost_by.insert(voter);
             let mut others = (0..voters).filter(|voter| !lost_by.contains(voter));
-            // With two voters, either must keep what both have stored. A copy at an index other
-            // than the one shown to clients is a different entry.
+            // With two voters, anything both have stored must survive on either. A copy at a
+            // different index than clients saw does not count.
             let shown_at = self
                 .shown
                 .iter()

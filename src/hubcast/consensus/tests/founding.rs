@@ -1,4 +1,4 @@
-//! A dead log, whose founding entry has lost, changes nothing in a cluster that has its ID.
+//! Once a cluster has its ID, a dead log (one whose founding entry lost) has no effect.
 
 use super::super::{Body, Entry, Founding, LogPart, Message, Record};
 use super::TestReplica;
@@ -44,7 +44,7 @@ fn voter_drops_dead_log_and_foreign_incarnations_but_keeps_its_term() {
 }
 
 #[test]
-fn journal_from_before_the_founding_names_no_incarnations() {
+fn incarnations_stored_before_founding_are_forgotten() {
     let (voter, incarnation) = (0, 5);
     let records = [
         Record::Incarnation { voter, incarnation },

@@ -32,7 +32,7 @@ fn end_turn(replica: &mut TestReplica) -> Vec<(usize, Message<u32, Vec<u32>>)> {
     std::iter::from_fn(|| replica.poll_transmit()).collect()
 }
 
-/// Delivers messages until there are none left, and returns how many there were.
+/// Delivers messages until none are left, and returns the count.
 fn deliver_all(replicas: &mut [TestReplica]) -> usize {
     let mut count = 0;
     loop {
@@ -82,7 +82,7 @@ fn idle_voters_send_nothing_and_need_no_timer() {
 }
 
 #[test]
-fn ten_commands_in_one_turn_take_one_message_per_quorum_member() {
+fn batches_commands_into_one_message_per_quorum_member() {
     let mut replicas = replicas(5);
     for command in 0..10 {
         assert!(replicas[0].propose(command));
@@ -112,7 +112,7 @@ fn follower_command_commits_with_few_messages() {
     }
 }
 
-/// No timer expires, as on a busy voter, where each message restarts it.
+/// No timer fires here, just as on a busy voter, where every message resets it.
 #[test]
 fn dropped_command_is_retransmitted_with_the_next_ack() {
     let mut replicas = replicas(3);
@@ -141,8 +141,8 @@ fn follower_acknowledges_a_duplicate_append() {
     assert_eq!(end_turn(&mut replicas[1]).len(), 1);
 }
 
-/// Voter 2 has sent an ack, but its entries are dropped. It gets them after a few timeouts, rather
-/// than a message every turn.
+/// Voter 2 has sent an ack, but messages to it are dropped. The leader retries on timeouts, not on
+/// every turn.
 #[test]
 fn lagging_voter_gets_its_entries_once() {
     let mut replicas = replicas(3);
@@ -262,7 +262,7 @@ fn new_entries_wait_for_the_ack_when_many_are_in_flight() {
 
 /// The timeouts send voter 1 only the commit index, which it does not acknowledge.
 #[test]
-fn new_entries_are_sent_at_once_while_another_voter_is_away() {
+fn unreachable_voter_does_not_delay_new_entries() {
     let mut replicas = replicas(3);
     replicas.pop();
     let exchange = |replicas: &mut Vec<TestReplica>| {
@@ -296,7 +296,7 @@ fn voter_rejects_commands_beyond_its_limit() {
 }
 
 #[test]
-fn voters_that_start_with_a_state_commit_after_it() {
+fn commits_continue_from_the_initial_state() {
     let mut replicas: Vec<_> = (0..3)
         .map(|own| TestReplica::with_state(3, own, 4, vec![0, 1, 2, 3]))
         .collect();
@@ -348,7 +348,7 @@ fn old_snapshot_does_not_replace_committed_commands() {
     assert_eq!(replicas[2].durable().commit, 3);
 }
 
-/// A majority had lost the command, and elected the leader of term 3.
+/// A majority lost the command and then elected the leader of term 3.
 #[test]
 fn voter_discards_a_committed_command_that_a_new_leader_lacks() {
     for (entries, is_same) in [(vec![], false), (vec![9], false), (vec![0, 9], true)] {
@@ -475,7 +475,7 @@ fn invalid_messages_change_nothing() {
 
 #[test]
 fn follower_retransmits_small_commands_but_not_large_ones() {
-    // Each command stands for that many bytes.
+    // A command's value is its size in bytes.
     for (first, second_message) in [(100, vec![100, 7]), (100_000, vec![7])] {
         let limits = crate::limits::Limits::default();
         let mut follower = TestReplica::new(3, 1, 0).with_limits(limits, |bytes| *bytes as usize);

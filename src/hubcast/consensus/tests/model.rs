@@ -1,8 +1,8 @@
 //! Explores every order of events, within bounds.
 //!
-//! The [model checker](crate::hubcast::model_checker) visits all states that can be reached from a
-//! [`Situation`]. Messages arrive in any order, more than once or never. Timers expire at any time,
-//! and voters lose their memory at any time.
+//! The [model checker](crate::hubcast::model_checker) visits every state reachable from a
+//! [`Situation`]. Messages may be reordered, duplicated or dropped, and timeouts and memory loss
+//! can happen at any time.
 //!
 //! The invariants of [`Cluster`] must hold after each step. From each state, a fault-free network
 //! must also converge, with everything committed everywhere and no voter waiting. That check drops
@@ -16,12 +16,12 @@ use super::world::World;
 use crate::hubcast::model_checker::{Model, check_all_states, fingerprint};
 use crate::test_size::full_or_reduced;
 
-/// How often something may happen.
+/// How many times each kind of event may occur.
 #[derive(Clone, Copy, Debug, Hash)]
 struct Bounds {
     /// The number of commands that clients send to each voter.
     commands: [u8; 3],
-    /// The number of timeouts of each voter.
+    /// The number of timeouts per voter.
     timeouts: [u8; 3],
     /// The number of restarts with a disk, across all voters.
     restarts: u8,
@@ -33,7 +33,7 @@ struct Bounds {
     snapshots: u8,
     /// The number of duplicated messages.
     duplicates: u8,
-    /// The number of messages that are delivered slowly, so that their senders hold back others.
+    /// The number of slow deliveries, which hold back the sender's other messages.
     transfers: u8,
     /// Steps that would put more messages in flight are skipped.
     in_transit: usize,
@@ -52,7 +52,7 @@ const NOTHING: Bounds = Bounds {
     in_transit: 3,
 };
 
-/// The most messages that a fault-free network may deliver between timeouts.
+/// The maximum number of messages a fault-free network may deliver between timeouts.
 const MAX_STEPS: usize = 1000;
 
 #[derive(Clone, Debug)]
@@ -115,7 +115,7 @@ impl State {
         steps
     }
 
-    /// The steps that end the running transfers.
+    /// The steps that finish a transfer in progress.
     fn transfer_ends(&self) -> Vec<Step> {
         let nodes = &self.cluster.nodes;
         (0..nodes.len())
@@ -179,7 +179,7 @@ impl State {
         self.cluster.nodes[voter].disk.clear();
         for envelope in sent {
             let print = fingerprint(&envelope);
-            // The same message twice is a duplicate, which has its own step.
+            // Skip identical messages; duplication is a separate step.
             if self.in_transit.iter().all(|(other, _)| *other != print) {
                 self.in_transit.push((print, Arc::new(envelope)));
             }
@@ -211,7 +211,7 @@ impl fmt::Display for State {
 /// The starting point of a search.
 #[derive(Debug)]
 struct Situation {
-    /// [Steps](super::world) that lead to it.
+    /// The [steps](super::world) that set it up.
     steps: &'static str,
     bounds: Bounds,
 }
@@ -304,8 +304,8 @@ const FIRST_START: Situation = Situation {
     },
 };
 
-/// Voter 0 has led term 0, and has two commands that no other voter has. Voters 1 and 2 have
-/// committed another one in term 1. Voter 2 begins term 2.
+/// Voter 0 led term 0 and holds two commands that nobody else has. Voters 1 and 2 committed a
+/// different one in term 1. Voter 2 starts term 2.
 const OLD_LEADER: Situation = Situation {
     steps: "client 0 a, client 0 b, client 1 c, timeout 1 2, 1>2 NewTerm, 2>1 Vote, 1>2 Append,
         2>1 Ack, lose 0, lose 1",
@@ -347,8 +347,8 @@ const CLOCK_SET_BACK: Situation = Situation {
     },
 };
 
-/// A leader has sent a command to one voter, and then restarted with an older disk: an empty one,
-/// or a copy from its election. It gets another command.
+/// A leader sent a command to one voter, then restarted with a stale disk: either empty or copied
+/// at its election. It now gets another command.
 const OLD_COPIES: [Situation; 2] = [
     Situation {
         steps: "client 0 a, 0>1 Append, lose 0, restore 0",
@@ -378,8 +378,8 @@ const FOUNDING: Situation = Situation {
     },
 };
 
-/// Voters 0 and 1 have founded a cluster and committed a command. Voter 2 has missed that, and holds a
-/// log of a later term from an earlier cluster.
+/// Voters 0 and 1 founded a cluster and committed a command. Voter 2 missed both, and holds an
+/// earlier cluster's log with a higher term.
 const STALE_DISK: Situation = Situation {
     steps: "journals, client 0 a, 0>1 Append, 1>0 Ack, 0>1 Append, 1>0 Ack, lose 0, stale 2",
     bounds: Bounds {
@@ -425,13 +425,13 @@ fn every_state_after_a_forgotten_vote_is_safe_and_converges() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_state_of_a_founding_has_one_id_and_converges() {
+fn founding_always_picks_one_id_and_converges() {
     check_all(FOUNDING);
 }
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn every_state_with_an_old_cluster_disk_is_safe_and_converges() {
+fn disk_from_an_earlier_cluster_is_safe_and_converges() {
     check_all(STALE_DISK);
 }
 

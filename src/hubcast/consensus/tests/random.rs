@@ -1,20 +1,20 @@
-//! Random runs: faults of all kinds, then a network without faults.
+//! Random runs: all kinds of faults, followed by a fault-free period.
 
 use super::super::{MAX_REPEATED, min_voters};
 use super::cluster::{Violation, is_majority};
 use super::world::{Random, World};
 use crate::test_size::full_or_reduced;
 
-/// The number of steps with faults.
+/// The length of the faulty phase, in steps.
 const STEPS: usize = 250;
 
-/// Runs a cluster through random steps. Unless `may_lose_all`, a majority always has its memory.
+/// Runs a cluster through random steps. A majority keeps its memory unless `may_lose_all` is set.
 fn run(world: &mut World, random: &mut Random, may_lose_all: bool) -> Result<usize, Violation> {
     let voters = world.cluster.nodes.len();
     let fault_rate = [2, 10, 20][random.below(3)];
     let timeout_rate = [5, 20][random.below(2)];
     let loss_rate = [0, 0, 30][random.below(3)];
-    // Some clients send a bigger burst than a message will retransmit.
+    // Occasionally send a burst too large to retransmit in one message.
     let burst = if random.chance(3) {
         MAX_REPEATED as usize
     } else {
@@ -104,7 +104,7 @@ fn run_all(seeds: std::ops::Range<u64>) {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn random_faults_violate_no_invariant() {
+fn invariants_hold_under_random_faults() {
     run_all(0..150);
 }
 
@@ -162,7 +162,7 @@ fn change_lists(world: &mut World, random: &mut Random) -> Result<usize, Violati
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn node_list_changes_violate_no_invariant() {
+fn invariants_hold_across_node_list_changes() {
     for seed in 0..2000 {
         let mut world = World::new(1 + seed as usize % 5);
         if let Err(violation) = change_lists(&mut world, &mut Random::new(seed)) {
@@ -174,7 +174,7 @@ fn node_list_changes_violate_no_invariant() {
 /// `SEEDS=1000-20000 cargo test consensus::tests::random -- --ignored --nocapture`
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn many_random_faults_violate_no_invariant() {
+fn invariants_hold_under_many_random_faults() {
     let default = full_or_reduced("1000-20000", "1000-1500");
     let seeds = std::env::var("SEEDS").unwrap_or(default.to_owned());
     let (first, last) = seeds.split_once('-').expect("FIRST-LAST");

@@ -1,7 +1,7 @@
 //! Situations in which a small bug loses or duplicates a command.
 //!
-//! Each test is a list of [steps](super::world), with all invariants checked after each. The
-//! network then runs without faults, and everything must commit everywhere.
+//! Each test is a list of [steps](super::world), and all invariants are checked after every step.
+//! The network then runs without faults, and everything must commit everywhere.
 
 use super::super::log::{Entry, LogPart};
 use super::super::{Body, Message, Replica};
@@ -98,7 +98,7 @@ fn admission_voids_a_vote_from_before_memory_loss() {
     );
 }
 
-/// Voter 1 leads term 1, and loses its memory. The vote and the ack arrive again.
+/// Voter 1 leads term 1 and loses its memory. The old vote and ack are then redelivered.
 #[test]
 fn votes_for_an_earlier_incarnation_do_not_count() {
     play(
@@ -119,13 +119,13 @@ fn memory_loss_is_not_a_first_start() {
 }
 
 #[test]
-fn all_voters_together_recover_after_a_majority_is_wiped() {
+fn recovers_from_a_wiped_majority_if_all_voters_join() {
     play(3, "client 0 a, forget 1, forget 2");
 }
 
-/// Voter 1 votes for voter 2 in term 2, and loses its memory. It acknowledges `a` to voter 0, and
-/// then joins term 2. Voter 2 loses its memory, too, and also acknowledges `a`. All voters have
-/// done so now, but voter 1 has a newer log without it.
+/// Voter 1 votes for voter 2 in term 2 and loses its memory. It acks `a` to voter 0, then joins
+/// term 2. Voter 2 also loses its memory and acks `a`. Everyone has now acked `a`, yet voter 1
+/// holds a newer log without it.
 #[test]
 fn unanimous_acks_need_a_unanimous_election() {
     play(
@@ -136,9 +136,8 @@ fn unanimous_acks_need_a_unanimous_election() {
     );
 }
 
-/// All voters have entered term 5, and voters 2, 3 and 4 term 7 as well. Those three then lose
-/// their memory, and acknowledge `e` in term 5. A message from term 7 is still in flight to voter
-/// 1.
+/// All voters have entered term 5, and voters 2, 3 and 4 have moved on to term 7. Those three then
+/// lose their memory and ack `e` in term 5. A message from term 7 is still in flight to voter 1.
 #[test]
 fn unanimous_acks_are_not_enough_after_another_memory_loss() {
     play(
@@ -171,8 +170,8 @@ fn leader_retransmits_dropped_entries() {
     play(3, "client 0 a, lose 0");
 }
 
-/// Voter 1 leads term 1, and voter 0 stores its command. Then voter 1 loses its memory, and the
-/// others have no entry of term 1.
+/// Voter 1 leads term 1, and voter 0 stores its command. Voter 1 then loses its memory, so nobody
+/// else has an entry from term 1.
 #[test]
 fn wiped_leader_does_not_lead_the_same_term_again() {
     play(
@@ -237,7 +236,7 @@ fn snapshot_voids_a_vote_from_before_memory_loss() {
 
 /// Voter 2 loses its memory twice. The others know the later incarnation, and are idle.
 #[test]
-fn voter_with_its_clock_set_back_gets_the_log_from_idle_voters() {
+fn idle_voters_resend_the_log_after_a_clock_rollback() {
     play(
         3,
         "client 0 a, 0>1 Append, 1>0 Ack, timeout 0, 0>2 Append, 2>0 Ack, forget 2, timeout 2,
@@ -245,9 +244,9 @@ fn voter_with_its_clock_set_back_gets_the_log_from_idle_voters() {
     );
 }
 
-/// Voter 1's clock is set back twice, and both times the same old message tells it so. If it took
-/// the same incarnation both times, voter 0 would go on believing that it has committed entries,
-/// and would never send it the start of the log.
+/// Voter 1's clock is set back twice, and it finds out from the same old message each time. If it
+/// picked the same incarnation twice, voter 0 would still credit it with committed entries and
+/// never send it the start of the log.
 #[test]
 fn setting_the_clock_back_twice_does_not_reuse_an_incarnation() {
     play(
@@ -258,9 +257,9 @@ fn setting_the_clock_back_twice_does_not_reuse_an_incarnation() {
     );
 }
 
-/// Voter 0 has heard that voter 1 committed three entries. Then the last copy of them is lost.
+/// Voter 0 knows that voter 1 committed three entries. Then their last copy is lost.
 #[test]
-fn leader_follows_a_commit_index_that_an_old_copy_has_lowered() {
+fn leader_accepts_a_lower_commit_index_after_a_restore() {
     let steps =
         "client 0 a &, client 0 b &, client 0 c, 0>1 Append, 1>0 Ack, timeout 0, 0>1 Append,
         answered 1 c, lose 0, forget 0, timeout 0, 0>1 NewTerm, 1>0 Ack, lose 1, restore 1";
@@ -304,7 +303,7 @@ fn message(term: u64, commit: u64, body: Body<u8, ()>) -> Message<u8, ()> {
     }
 }
 
-/// The first of three voters, after it has committed the command 7 in term 0.
+/// The first of three voters, after committing command 7 in term 0.
 fn voter_with_a_commit() -> Replica<u8, ()> {
     let mut voter = Replica::new(3, 0, 0);
     voter.propose(7);
@@ -318,7 +317,7 @@ fn voter_with_a_commit() -> Replica<u8, ()> {
 
 /// The reply is the only way for that voter to learn that its clock was set back.
 #[test]
-fn reply_to_an_old_incarnation_carries_the_latest() {
+fn old_incarnation_is_told_about_the_latest_one() {
     let mut voter = Replica::new(3, 1, 0);
     let mut replies_to = |incarnation| {
         let request = Message {
@@ -335,7 +334,7 @@ fn reply_to_an_old_incarnation_carries_the_latest() {
     assert_eq!(replies_to(3), [(2, 5)]);
 }
 
-/// Voters 1 and 2 were restored from old copies, and have committed 8 where voter 0 has 7.
+/// Voters 1 and 2 were restored from old backups, and committed 8 where voter 0 has 7.
 #[test]
 fn new_leader_does_not_splice_another_history_onto_its_own() {
     let mut other = Replica::new(3, 1, 0);
@@ -358,7 +357,7 @@ fn new_leader_does_not_splice_another_history_onto_its_own() {
 
 /// Voter 1 has a log from a later term, but has unknowingly lost its memory in between.
 #[test]
-fn log_that_lacks_committed_entries_does_not_replace_them() {
+fn log_missing_committed_entries_is_not_adopted() {
     let mut voter = voter_with_a_commit();
     let vote = Body::Vote {
         log_term: Some(2),
@@ -371,7 +370,7 @@ fn log_that_lacks_committed_entries_does_not_replace_them() {
     assert_eq!(voter.durable().log.end(), 1);
 }
 
-/// Voters 2, 3 and 4 have committed `a`. Then voters 0 and 1 are a majority of the list.
+/// Voters 2, 3 and 4 commit `a`. The list then shrinks, making voters 0 and 1 a majority.
 #[test]
 fn shrinking_needs_a_majority_of_the_old_voters() {
     play(
@@ -382,7 +381,7 @@ fn shrinking_needs_a_majority_of_the_old_voters() {
     );
 }
 
-/// Voters 1 and 2 have committed `a`. Then voters 0, 3 and 4 are a majority of the list.
+/// Voters 1 and 2 commit `a`. The list then grows, making voters 0, 3 and 4 a majority.
 #[test]
 fn growing_needs_a_majority_of_the_old_voters() {
     play(
@@ -406,10 +405,10 @@ fn old_voters_are_not_needed_once_the_change_commits() {
     );
 }
 
-/// Voters 0 and 1 have committed `b` with three voters in the list. Then it has five again, and
-/// the other three are a majority. Only voter 2 has stored the change.
+/// Voters 0 and 1 commit `b` in a list of three. The list then grows back to five, making the other
+/// three a majority. Of those, only voter 2 has stored the change.
 #[test]
-fn commands_after_one_reconfiguration_survive_the_next() {
+fn commands_survive_a_second_reconfiguration() {
     play(
         5,
         "client 0 a, 0>1 Append, 0>2 Append, 1>0 Ack, 2>0 Ack, answered 0 a, end 3, end 4,
@@ -420,7 +419,7 @@ fn commands_after_one_reconfiguration_survive_the_next() {
     );
 }
 
-/// Voters 0 and 1 of five know nothing of `a`, and are asked to decide alone.
+/// Two of the five voters, 0 and 1, have never seen `a` and are left to decide alone.
 #[test]
 fn unanimity_cannot_replace_a_majority_of_the_old_voters() {
     play(
@@ -431,10 +430,10 @@ fn unanimity_cannot_replace_a_majority_of_the_old_voters() {
     );
 }
 
-/// Voter 0 leads two voters, and commits nothing. Then voters 1, 2 and 4 of five commit `a` and
-/// `b`. With four voters, voter 2 reports its commit index, but has not voted yet.
+/// Voter 0 leads a two-voter cluster but commits nothing. With five voters, 1, 2 and 4 commit `a`
+/// and `b`. With four, voter 2 reports its commit index before voting.
 #[test]
-fn commit_index_of_a_later_log_does_not_end_joint_consensus() {
+fn later_commit_index_does_not_end_joint_consensus() {
     play(
         3,
         "end 0, end 1, end 2, list 2, end 0, 0>1 NewTerm, 1>0 Vote,

@@ -106,7 +106,7 @@ impl World {
         if verb.contains('>') {
             let last = self.counts.get(text).map(|count| format!("{text}#{count}"));
             let name = last.as_deref().unwrap_or(text);
-            // Some scenarios have messages that exist only if a rule is broken.
+            // Some scenarios name messages that only a buggy replica would send.
             let Some(envelope) = self.sent.get(name).cloned() else {
                 return Ok(());
             };

@@ -1,5 +1,5 @@
-//! A small cluster in virtual time. Its nodes are real [`Gossip`]s with sets of numbers, and no
-//! JSON is written.
+//! A small cluster in virtual time. Each node is a real [`Gossip`] with a set of numbers, and
+//! nothing is serialised to JSON.
 //!
 //! The caller controls each event: [`next_event`](Cluster::next_event) returns it, and
 //! [`handle`](Cluster::handle) applies it. Cloning a cluster is cheap, so a test can try several
@@ -17,13 +17,12 @@ const LATENCY: i64 = 100;
 #[derive(Clone, Debug)]
 pub struct Cluster {
     pub now: Instant,
-    /// The nodes; `None` for those that have died. Copies of the cluster share them until they
-    /// change.
+    /// The nodes, or `None` if dead. Clones of the cluster share them copy-on-write.
     nodes: Vec<Option<Rc<Member>>>,
-    /// The messages in transit, in the order of their arrival.
+    /// The messages in flight, in arrival order.
     packets: VecDeque<Packet>,
-    /// Extra milliseconds of latency per position in the node list, at each end. With 0, all links
-    /// are alike.
+    /// Extra latency at each end, in milliseconds per position in the node list. 0 makes all links
+    /// equal.
     slope: i64,
     /// The `(src, dest)` pairs whose next message is dropped.
     losses: Vec<(usize, usize)>,
@@ -80,7 +79,7 @@ impl Cluster {
         }
     }
 
-    /// An idle cluster that has measured its links, because each node has sent an item.
+    /// An idle cluster in which every node has sent an item, so all links are measured.
     pub fn warm(nodes: usize, hubs: usize, slope: i64) -> Cluster {
         let mut cluster = Cluster::new(nodes, hubs, slope);
         (0..nodes).for_each(|node| cluster.broadcast(node, 1000 + node as u32));
@@ -89,7 +88,7 @@ impl Cluster {
         cluster
     }
 
-    /// Runs for some time without faults. Returns the messages that arrive meanwhile.
+    /// Runs without faults for `time`, and returns the messages delivered.
     pub fn run(&mut self, time: Duration) -> Vec<Packet> {
         let end = self.now + time;
         let mut arrived = Vec::new();
@@ -113,7 +112,7 @@ impl Cluster {
             .packets
             .front()
             .map(|packet| (packet.arrives_at, Event::Arrival(packet.dest)));
-        // Ties go to the first: timers come before messages, as in the testbed.
+        // The first minimum wins, so timers fire before messages arrive, as in the testbed.
         timers.chain(arrival).min_by_key(|(at, _)| *at)
     }
 
@@ -170,7 +169,7 @@ impl Cluster {
         self.nodes[node].as_ref().map(|member| member.last_turn)
     }
 
-    /// Whether all live nodes hold the same items, and no others are in transit to them. Once true,
+    /// Whether all live nodes hold the same items and no new ones are in flight to them. Once true,
     /// this stays true.
     pub fn is_settled(&self) -> bool {
         let mut live = self.live();
@@ -275,7 +274,7 @@ impl Cluster {
     }
 }
 
-/// A log that nobody reads.
+/// An event log that is thrown away.
 fn no_events() -> Events {
     Events::new(Level::Error)
 }

@@ -1,30 +1,30 @@
-//! A model of a small cluster whose hub dies after a loss.
+//! A model of a small cluster whose hub dies after a message is dropped.
 //!
 //! **Invariant:** in the end, all live nodes hold the same items.
 //!
-//! The search explores every history within some [`Bounds`], with real nodes in virtual time. Any
-//! message may be dropped, and a node may die before any of its turns. Between two turns, its time
-//! of death makes no difference.
+//! The search explores every history within the [`Bounds`], using real nodes in virtual time. Any
+//! message may be dropped, and a node may die before any of its turns. Exactly when it dies between
+//! two turns makes no difference.
 //!
 //! A history ends when all live nodes hold the same items, because no fault can change that. If
 //! this takes longer than [`LIMIT`] after the last fault, the invariant is violated. The panic then
 //! shows the history with the fewest faults, as a script for `./run.sh trace`.
 //!
-//! **Three faults** are the most that the nodes always survive: one is the hub's death, and at
-//! least one of its three [guards](crate::gossip) remains.
+//! The nodes are guaranteed to survive up to **three faults**: if one is the hub's death, at least
+//! one of its three [guards](crate::gossip) remains.
 
 use super::cluster::{Cluster, Event, Packet};
 use super::*;
 use crate::test_size::full_or_reduced;
 
-/// The longest time from the last fault until all live nodes hold the same items.
+/// How long the live nodes have to converge after the last fault.
 ///
 /// A guard first pings a silent hub after 3 × (round trip + ack delay). That is 8 s on an
 /// unmeasured link, and doubles up to 128 s. The rest covers the ping's timeout and the search for
 /// a backup hub.
 const LIMIT: Duration = Duration::from_secs(150);
 
-/// A request: its time in ms after the start, and the node that gets it.
+/// A request: when it arrives, in ms from the start, and at which node.
 type Request = (u64, usize);
 
 /// An item for a leaf, an item for the root, and two items in quick succession.
@@ -50,21 +50,21 @@ struct Bounds {
 
 #[derive(Clone, Copy, Debug)]
 enum Fault {
-    /// A message from the first node to the second, sent at this time, is dropped.
+    /// The message sent at this time from the first node to the second is dropped.
     Loss(Instant, usize, usize),
     /// A node dies after its turn at this time.
     Death(Instant, usize),
 }
 
-/// A search through all histories within its bounds.
+/// An exhaustive search of the histories within the bounds.
 struct Search {
     bounds: Bounds,
     start: Instant,
     /// The faults of the current history.
     faults: Vec<Fault>,
-    /// How many histories have ended.
+    /// The number of completed histories.
     histories: usize,
-    /// The longest time so far from the last fault to the end of a history.
+    /// The longest time to converge after the last fault so far.
     longest: Duration,
     /// The smallest violating history so far: its fault count and its script.
     violation: Option<(usize, String)>,
@@ -145,7 +145,7 @@ impl Search {
             Fault::Loss(at, src, dest) => (millis(*at), format!("lose n{src} n{dest}")),
             Fault::Death(at, node) => (millis(*at) + 1, format!("kill n{node}")),
         });
-        // A loss comes before the request that causes the message.
+        // List a drop before the request that triggers the dropped message.
         let mut steps: Vec<(u64, String)> = faults.chain(requests).collect();
         steps.sort_by_key(|(at, _)| *at);
         steps.push((millis(cluster.now), "end".to_owned()));

@@ -14,7 +14,7 @@ fn guards(packets: &[Packet]) -> Vec<usize> {
     guards.into_iter().collect()
 }
 
-/// When `src` pings `dest`, in whole seconds after the first of these messages.
+/// When `src` pings `dest`, in whole seconds since the first packet.
 fn ping_times(src: usize, dest: usize, packets: &[Packet]) -> Vec<u64> {
     let start = packets[0].sent_at;
     packets
@@ -53,7 +53,7 @@ fn unresponsive_guard_is_replaced_by_the_next_child() {
 }
 
 #[test]
-fn watch_ends_with_one_ack_per_guard_once_all_have_the_item() {
+fn one_ack_per_guard_ends_the_watch_after_delivery() {
     let mut cluster = Cluster::warm(7, 1, 0);
     cluster.broadcast(0, 1);
     let packets = cluster.run(secs(60));
@@ -111,9 +111,9 @@ fn idle_node_notices_that_its_backup_hub_died() {
 }
 
 #[test]
-fn leaves_notice_the_death_of_a_hub_that_only_they_could_reach() {
+fn leaves_notice_when_a_hub_cut_off_from_the_root_dies() {
     let mut cluster = Cluster::warm(6, 2, 0);
-    // The root cannot reach hub n1, and alerts its leaves n3 and n5, which still can.
+    // The root cannot reach hub n1, so it alerts n1's leaves, n3 and n5, which still can.
     (0..1000).for_each(|_| cluster.drop_next(0, 1));
     cluster.broadcast(0, 1);
     cluster.run(secs(10));
@@ -138,7 +138,7 @@ fn root_stops_watching_leaves_when_their_hub_recovers() {
 #[test]
 fn a_root_keeps_its_guards_while_it_pings_a_dead_hub() {
     let mut cluster = Cluster::warm(6, 2, 0);
-    // The item reaches the root, but not the leaves of n1.
+    // The item reaches the root but not n1's leaves.
     cluster.broadcast(1, 1);
     cluster.kill(1);
     // The root replies to its guards' pings while its own ping to n1 is outstanding.
@@ -151,13 +151,13 @@ fn a_root_keeps_its_guards_while_it_pings_a_dead_hub() {
 #[test]
 fn hub_keeps_its_guards_while_its_parent_is_unresponsive() {
     let mut cluster = Cluster::new(7, 3, 0);
-    // The item reaches only n5, the leaf of n2.
+    // The item reaches only n5, which is n2's leaf.
     cluster.drop_next(2, 0);
     cluster.drop_next(2, 0);
     cluster.broadcast(2, 1);
     cluster.run(Duration::from_millis(1101));
     cluster.kill(0);
-    // The hub dies after it has suspected the root, and before it has found a backup hub.
+    // The hub dies after suspecting the root but before finding a backup hub.
     let packets = cluster.run(Duration::from_millis(5000));
     let mut to_guard = packets.iter().filter(|p| (p.src, p.dest) == (2, 5));
     assert!(to_guard.all(|p| p.segment.watch));

@@ -8,40 +8,38 @@ use crate::config::BatchMode;
 use crate::event::Event;
 use crate::time::Instant;
 
-/// The fraction of the period that a late item counts as having waited.
+/// A late item is treated as having waited this fraction of the period.
 ///
 /// It waits out the last tenth together with other late items. At 1, a healed partition would cost
 /// one flush per node that was cut off: 2.64 messages per operation instead of 2.34.
 const LATE_ITEM_AGE: f64 = 0.9;
 
-/// Items must be 1/75 of the latency target early for a slot, even without jitter: 8 ms of 585 ms,
-/// 23 ms of 1700 ms. The longer the period, the more a missed slot costs and the less an early
-/// arrival does.
+/// Even without jitter, items must arrive 1/75 of the latency target before a slot: 8 ms of 585 ms,
+/// 23 ms of 1700 ms. With a longer period, missing a slot costs more and arriving early costs less.
 const SLOT_MARGIN_DIVISOR: u32 = 75;
 
 /// The first batch after the first sample is flushed 1/40 of the latency target early: 10 ms of
 /// 400 ms.
 ///
-/// That sample covers one message to one child. The slowest of the deltas to all children takes
-/// longer, especially on a machine that has just started the nodes.
+/// That sample covers a single message to one child. When every child gets a delta, the slowest
+/// takes longer, especially just after the nodes have started.
 const FIRST_MARGIN_DIVISOR: u32 = 40;
 
-/// Before the first measurement, the period is the latency target divided by this, and by the
-/// number of round trips that a value takes.
+/// Until the network is measured, the period is the latency target divided by this and by the
+/// number of round trips per value.
 ///
-/// With one hub, the first values therefore meet the target if the network takes at most five
-/// sixths of it. Meeting it on any network would mean sending each of them to all children
-/// immediately.
+/// With one hub, the first values thus meet the target as long as the network uses at most five
+/// sixths of it. Meeting it on every network would mean not batching them at all.
 const UNMEASURED_DIVISOR: u32 = 6;
 
-/// How much weight the past load keeps at each flush. The last four flushes dominate the average,
-/// so it tracks a changing load.
+/// The decay applied to past load at each flush. The last four flushes dominate the average, so it
+/// tracks a changing load.
 const LOAD_DECAY: f64 = 0.75;
 
 /// The minimum period, as a fraction of the latency target minus a fast round trip.
 ///
-/// A jittery network has no longest round trip: the longer you measure, the longer it gets. With a
-/// mean latency of 100 ms, uniform or exponential, and a 400 ms target, this keeps about 150 ms:
+/// On a jittery network, the longest round trip keeps growing the longer you measure. With a mean
+/// latency of 100 ms (uniform or exponential) and a 400 ms target, this leaves about 150 ms, for
 /// 2.0 to 2.4 messages per operation.
 const MIN_BATCHING_SHARE: f64 = 0.4;
 
@@ -57,14 +55,14 @@ pub struct ChildrenSchedule {
     mode: BatchMode,
     /// The round trips to the neighbours; `None` before the first measurement.
     network: Option<Network>,
-    /// Whether `network` is only the first sample: the round trip of one message to one child.
+    /// Whether `network` is based only on the first sample, a single round trip to one child.
     is_first_sample: bool,
 
-    /// When the oldest item of the batch was created, if there is a batch.
+    /// When the batch's oldest item was created; `None` if it is empty.
     oldest: Option<Instant>,
     /// Whether the parent already batched some of the items, which makes the flush immediate.
     is_batched_by_parent: bool,
-    /// After a suspect recovers, late items wait a whole period until this time.
+    /// Until this time, late items wait a full period because a suspect has just recovered.
     recovery_until: Instant,
     /// The flush times announced to the children; `None` in lazy mode.
     slots: Option<Slots>,
@@ -99,8 +97,8 @@ impl Load {
 }
 
 impl ChildrenSchedule {
-    /// Creates the schedule for a node with this many `descendants`, including its `children`. Any
-    /// others are below further hubs.
+    /// Creates the schedule for a node with this many `descendants`. Of these, `children` are
+    /// direct, and the rest are below other hubs.
     pub fn new(
         within: Duration,
         mode: BatchMode,
@@ -131,16 +129,16 @@ impl ChildrenSchedule {
 
     /// When the batch is due; `None` if it is empty.
     ///
-    /// That is the next slot if its oldest item can wait that long, and otherwise one period after
+    /// It is due at the next slot if the oldest item can wait that long, or else one period after
     /// that item was created.
     pub fn departs_at(&self) -> Option<Instant> {
         if self.is_batched_by_parent {
             return Some(Instant::ZERO);
         }
         let oldest = self.oldest?;
-        // An item that arrives before the slot may wait for it as long as the smoothed round trip
-        // allows, which is more than a period. With jitter, its trip was a fast one and saved a
-        // little more.
+        // An item may wait for the slot as long as the smoothed round trip allows, which is more
+        // than a period. With jitter, an item that arrives before the slot had a fast trip, so it
+        // has a little extra slack.
         let network = self.network.unwrap_or_default();
         let saved = if network.is_steady() {
             Duration::ZERO
@@ -156,7 +154,7 @@ impl ChildrenSchedule {
         Some(oldest + self.lazy_period())
     }
 
-    /// When the oldest item of the batch was created, if there is a batch.
+    /// When the batch's oldest item was created; `None` if it is empty.
     pub fn oldest(&self) -> Option<Instant> {
         self.oldest
     }
@@ -181,7 +179,7 @@ impl ChildrenSchedule {
         } else {
             self.lazy_period().mul_f64(LATE_ITEM_AGE)
         };
-        // A trip that took longer than the period allows for counts as waiting time.
+        // If the trip took longer than expected, count the excess as waiting time.
         let delay = trip.saturating_sub(self.longest_round_trip());
         let delay = self.lazy_period() - self.lazy_period_after(delay);
         let created = now - waited - delay;
@@ -212,8 +210,8 @@ impl ChildrenSchedule {
         self.load.seconds == 0.0 && self.oldest.is_none()
     }
 
-    /// Adopts the first measurement of the network immediately, so that it counts for the first
-    /// batch. Later ones are adopted with each flush.
+    /// Adopts the first network measurement immediately, so that it applies to the first batch.
+    /// Later ones take effect at each flush.
     pub fn init_network(&mut self, network: impl FnOnce() -> Option<Network>) {
         if self.network.is_none() {
             self.network = network();
@@ -262,8 +260,8 @@ impl ChildrenSchedule {
             .is_none_or(|network| self.target >= (network.longest() + MARGIN) * self.round_trips)
     }
 
-    /// Returns an event when the network has become too slow for the latency target, and another
-    /// one when it is fast enough again.
+    /// Returns an event when the network becomes too slow for the latency target, and when it
+    /// recovers.
     pub fn poll_promise_event(&mut self) -> Option<Event> {
         let is_missed = !self.is_promise_kept();
         if is_missed == self.is_target_missed {
@@ -279,7 +277,7 @@ impl ChildrenSchedule {
         })
     }
 
-    /// The period in lazy mode: how long a value may wait, here and at a child together.
+    /// The period in lazy mode: the total time a value may wait here and at a child.
     fn lazy_period(&self) -> Duration {
         self.lazy_period_after(Duration::ZERO)
     }
@@ -335,7 +333,7 @@ impl ChildrenSchedule {
     /// [module docs](super) explain the formulas.
     fn are_slots_cheaper(&self, period: Duration) -> bool {
         let n = f64::from(self.descendants);
-        // With several hubs, a value takes two messages up.
+        // With several hubs, a value takes two messages to reach the root.
         let up = f64::from(self.round_trips);
         let x = self.load.rate * self.lazy_period().as_secs_f64();
         let lazy_cost = up + n / (x + 1.0);
@@ -450,7 +448,7 @@ mod tests {
     }
 
     #[test]
-    fn late_item_waits_a_tenth_of_a_period_or_all_after_recovery() {
+    fn late_item_waits_a_full_period_only_after_a_recovery() {
         let mut schedule = schedule(24, &trips(&[200]));
         assert_eq!(flush_time_with(&schedule, 1000, 5000), 1000 + 394 / 10);
         assert_eq!(flush_time_with(&schedule, 10_000, 9000), 10_000 + 394 / 10);
@@ -483,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn item_waits_for_a_slot_just_past_the_target_only_with_jitter() {
+    fn jitter_lets_an_item_wait_slightly_longer_for_a_slot() {
         let (mut schedule, _, slot) = with_slots();
         assert!(flush_time_with(&schedule, slot - 17, 386) < slot);
         schedule.network = Network::of([&trips(&[200, 208, 192])].into_iter());
@@ -517,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn slow_trip_advances_the_flush_except_with_jitter() {
+    fn slow_trip_flushes_earlier_unless_there_is_jitter() {
         for (network, sooner) in [(trips(&[200]), 40), (jittery(), 0)] {
             let flush_at = |delay: u64| {
                 let mut schedule = schedule(24, &network);

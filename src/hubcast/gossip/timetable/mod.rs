@@ -3,8 +3,8 @@
 //! A node has two batches: one for its children ([`ChildrenSchedule`]) and one for its parent
 //! ([`ParentSchedule`]). The longer a batch waits, the more values share one message.
 //!
-//! **The period.** The user sets the *latency target*: the time within which a value must reach all
-//! nodes. The network takes one round trip of it, from a leaf to the hub and on to the other
+//! **The period.** The user sets the *latency target*: how long a value may take to reach every
+//! node. One round trip of that goes to the network, from a leaf to the hub and on to the other
 //! leaves. The rest is the *period*, which a value may spend waiting in batches. For example, a
 //! 400 ms target and a 200 ms round trip leave 194 ms. The other 6 ms are a [`MARGIN`] for
 //! scheduling delays.
@@ -29,9 +29,9 @@
 //!   them just in time, so it sends at most one message per period. With y = x/n, a child has no
 //!   value with probability e^-y. So x values cost n (1 - e^-y) messages up and n down.
 //!
-//! Why e^-y? The children are like the n buckets of a hash table, and the values like x keys. A key
-//! misses a given bucket with probability 1 - 1/n, so all keys miss it with (1 - 1/n)^x. That is
-//! nearly e^(-x/n). For example, these are the messages in a period with 24 children:
+//! Why e^-y? Think of the children as n hash buckets and the values as x keys. A key misses a given
+//! bucket with probability 1 - 1/n, so all of them miss it with probability (1 - 1/n)^x, or about
+//! e^(-x/n). For example, here are the messages per period with 24 children:
 //!
 //! | values in a period | lazy: up + down | timetable: up + down |
 //! |---|---|---|
@@ -46,34 +46,32 @@
 //!              arrival               arrival + next - round trip
 //! ```
 //!
-//! The hub counts the values that it forwards, and uses the mode with fewer messages. The clocks
-//! of the two nodes need not agree, and the two directions of a link may take different times.
-//! Only the round trip counts.
+//! The hub counts the values it forwards and picks the cheaper mode. The two nodes' clocks need not
+//! agree, and a link may be slower in one direction: only the round trip matters.
 //!
 //! # When something is late
 //!
-//! **Margins.** Machines stall, and messages are late. Also, deltas from 24 children that arrive at
-//! the same moment queue up at the hub (*incast*). So the children aim for one *margin* before the
-//! slot. The margin grows with the variation of the round trips, and shortens the period.
+//! **Margins.** Machines stall and messages get delayed. Deltas that arrive from 24 children at
+//! once also queue up at the hub (*incast*). So the children aim to arrive one *margin* before the
+//! slot. The margin grows with the round-trip variation, and comes out of the period.
 //!
-//! **The first batch** relies on the first sample: the round trip of one message to one child. The
-//! slowest of the deltas to all children takes longer. So the first batch is flushed a little
-//! early.
+//! **The first batch** relies on the first sample, a single round trip to one child. When every
+//! child gets a delta, the slowest takes longer, so this batch is flushed a little early.
 //!
 //! **Missed slots.** A delta that misses its slot must not wait for the next one. By the rule
-//! above, the hub makes an extra flush for it, which costs one more message per child. (A margin
-//! that grew with each missed slot saved less than 4 % of the messages where nodes stall for
-//! 150 ms, and nothing elsewhere.)
+//! above, the hub makes an extra flush for it, which costs one more message per child. (Growing the
+//! margin after each miss saved under 4 % of the messages with 150 ms stalls, and nothing
+//! otherwise.)
 //!
 //! **Jittery networks** have no longest round trip: the longer you measure, the longer it gets. So
-//! slow round trips may use at most three fifths of the time that a fast one leaves within the
-//! target. Values that are slower still arrive late. Worse conditions cost messages first, and then
-//! time.
+//! the allowance for slow round trips is capped at three fifths of the time left after a fast one.
+//! Anything slower arrives late. As conditions worsen, the message count suffers first, then
+//! latency.
 //!
 //! # Several hubs
 //!
-//! The root batches the values of all nodes. A hub below the root sends to it as any child does. It
-//! announces earlier times to its own children, so that their values arrive before it sends. It
+//! The root batches values from all nodes. A lower hub sends to the root like any other child, and
+//! announces earlier times to its own children so that their values arrive before it sends. It
 //! forwards values from the root immediately.
 
 mod children_schedule;
@@ -92,6 +90,6 @@ pub use slots::Announcement;
 
 /// The allowance for scheduling delays, such as a late timer or a busy core.
 ///
-/// With it, one value in a thousand is late on machines that stall occasionally. Each extra
-/// millisecond costs 0.4 % more messages at the default latency target.
+/// With this margin, one value in a thousand is late on machines that stall occasionally. Each
+/// extra millisecond costs 0.4 % more messages at the default latency target.
 pub const MARGIN: Duration = Duration::from_millis(6);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::link::RoundTrip;
 
-/// The variation that rounding alone can cause: four deviations of a millisecond, the unit of a
+/// The variation that rounding alone can cause: four deviations of 1 ms, the resolution of a
 /// segment's `held` field.
 const ROUNDING: Duration = Duration::from_millis(4);
 
@@ -13,12 +13,12 @@ const ROUNDING: Duration = Duration::from_millis(4);
 pub struct Network {
     /// The smoothed round trip to the farthest neighbour, minus one mean deviation.
     ///
-    /// With many links, one has always had a slow moment. That raises both its smoothed round trip
-    /// and its deviation, so subtracting cancels it out.
+    /// With many links, there is always one that has just had a slow sample. That raises both its
+    /// smoothed round trip and its deviation, so subtracting cancels it out.
     pub(super) smoothed: Duration,
     /// The round-trip variation (four mean deviations), averaged over all links.
     ///
-    /// With the maximum, one link's worst moment would shorten the period for all.
+    /// Using the maximum would let one link's worst sample shorten the period for everyone.
     pub(super) variation: Duration,
 }
 
@@ -40,13 +40,13 @@ impl Network {
     /// The longest expected round trip, ignoring the tail of a jittery network: two mean deviations
     /// above the smoothed one.
     ///
-    /// Four deviations would cost 1 % more messages where machines stall, and save none of the
-    /// values that are late there.
+    /// On machines that stall, four deviations would cost 1 % more messages without getting any
+    /// late value there in time.
     pub fn longest(self) -> Duration {
         self.smoothed + self.variation / 2
     }
 
-    /// Whether all round trips take the same time, as far as a node can tell.
+    /// Whether the round trips are constant, as far as a node can tell.
     pub(super) fn is_steady(self) -> bool {
         self.variation < ROUNDING
     }

@@ -13,7 +13,7 @@ use crate::time::Instant;
 /// item is sent immediately.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ParentSchedule {
-    /// The times at which to send, if the parent has announced its flushes.
+    /// When to send, if the parent has announced its flushes.
     slots: Option<Slots>,
     batch: Option<Batch>,
     /// When the oldest item in the last flushed batch was created.
@@ -41,8 +41,8 @@ impl ParentSchedule {
     ) {
         let usable = announcement.filter(|it| trip.is_measured() && !it.period.is_zero());
         self.slots = usable.map(|Announcement { mut next, period }| {
-            // The announcement and the items that follow it take one round trip together. If the
-            // next flush is too close for that, the items are for a later one.
+            // The announcement's trip down and the items' trip up add up to one round trip. If the
+            // next flush is sooner than that, aim for a later one.
             while next < trip.smoothed() {
                 next += period;
             }
@@ -88,7 +88,7 @@ impl ParentSchedule {
     }
 
     /// When to flush an item that arrives at `now` and has already `waited`: in time for the
-    /// parent's next flush, but after at most one period.
+    /// parent's next flush, but within one period.
     pub fn next_departure(&mut self, now: Instant, waited: Duration) -> Instant {
         let Some(slots) = &mut self.slots else {
             return now;
@@ -97,8 +97,8 @@ impl ParentSchedule {
         slots.skip_to(now).min(latest)
     }
 
-    /// The announcement of a hub that has a parent itself. Its children's items must arrive one
-    /// [`MARGIN`] before it sends to the parent.
+    /// The announcement for an intermediate hub, whose children's items must arrive one [`MARGIN`]
+    /// before it sends to its parent.
     pub fn announcement(&mut self, now: Instant) -> Option<Announcement> {
         let slots = self.slots.as_mut()?;
         Some(Announcement {
@@ -120,8 +120,8 @@ mod tests {
         Instant::from_millis(millis)
     }
 
-    /// A child with a 200 ms round trip that learned at 1000 ms that its parent flushes in `next`
-    /// ms, and then every 300 ms.
+    /// A child with a 200 ms round trip. At 1000 ms it learned that its parent will flush in `next`
+    /// ms, and every 300 ms after that.
     fn announced(next: u64) -> ParentSchedule {
         let mut trip = RoundTrip::default();
         trip.sample(ms(200), false);

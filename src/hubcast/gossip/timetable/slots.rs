@@ -1,4 +1,4 @@
-//! Slots: regular flush times, and their announcement to the children.
+//! Slots: regular flush times, and how they are announced to the children.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ impl Slots {
 pub struct Announcement {
     /// The time left until items must arrive for the next flush.
     pub next: Duration,
-    /// The time between two flushes.
+    /// The flush interval.
     pub period: Duration,
 }
 

@@ -8,7 +8,7 @@ scripts! {
         1000                                     > ack 1 epoch 2 peer 700 probe
     "
 
-    fn only_items_count_in_a_segment_for_an_old_incarnation(measured) "
+    fn keeps_only_the_items_when_sent_to_an_old_incarnation(measured) "
         0      send 100-102                      > delta 100-102
         200    < delta 0 peer 1 ack 102 missing 101
                > ack 1 epoch 2 peer 700 una 100  = former life
@@ -33,21 +33,21 @@ scripts! {
                < delta 812-813                   = received 814; timer 1000    # No gap.
     "
 
-    /// A neighbour with the first 5 items would reject a higher offset.
+    /// A neighbour that has only the first 5 items would reject a higher offset.
     fn dropped_queue_consumes_only_sent_offsets(fast) "
         0      send 100-16493                    > delta 100-16483
                hold digests; request digest
         200    < delta 0 ack 105 probe           > ack 1 una 16484
     "
 
-    fn digest_request_blocks_items_but_stream_end_request_does_not(new_link) "
+    fn items_wait_for_a_digest_but_not_for_a_stream_end(new_link) "
         0      request stream end                > sync probe end 0
         50     send 7                            > delta 0 [7]
                = timer 1250    # The reply to a digest skips the ack delay.
                request digest; refuse 8          > sync una 1 probe
     "
 
-    fn stream_end_request_stays_open_until_a_digest_has_an_end(new_link) "
+    fn stream_end_request_stays_open_until_the_end_arrives(new_link) "
         0      request stream end                > sync probe end 0
         # The neighbour has not queued all items yet.
         200    < sync                            = not waiting for a digest
@@ -64,7 +64,7 @@ scripts! {
         300    < delta 0; request stream end     > sync probe end 0 ack 1
     "
 
-    fn a_digest_without_an_end_leads_to_a_stream_end_request(new_link) "
+    fn requests_the_stream_end_if_the_digest_omits_it(new_link) "
         0      request digest                    > sync probe
         200    < sync; queue 7                   > delta 0 [7]
         1450                                     > delta 0 [7] probe
@@ -80,7 +80,7 @@ scripts! {
         2850   < sync end 0                      = synced; quiet
     "
 
-    fn items_for_any_incarnation_count_towards_the_announced_end(new_link) "
+    fn unaddressed_items_count_towards_the_announced_end(new_link) "
         0      request stream end                > sync probe end 0
         200    < sync end 1                      = former life
         300    < delta 0 peer 0
@@ -125,7 +125,7 @@ scripts! {
         5000   < ack 100 probe; close            > ack 0
     "
 
-    fn a_suspect_link_drops_a_queue_that_exceeds_one_probe(measured) "
+    fn suspect_link_drops_a_queue_too_long_for_one_probe(measured) "
         0      send 100                          > delta 100
         1210                                     > delta 100 probe = suspect
                push 101-1123                     = unacked 1024
@@ -138,7 +138,7 @@ scripts! {
                < sync probe                      > sync end 100
     "
 
-    /// The neighbour does the same at the same time. So the link receives what it sent.
+    /// The neighbour does the same thing simultaneously, so the link receives what it sent.
     fn simultaneous_digest_requests_sync_both_ends(new_link) "
         0      request digest                    > sync probe
                < sync peer 0 probe; queue []     > sync probe end 0

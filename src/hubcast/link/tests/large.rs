@@ -114,7 +114,7 @@ scripts! {
         210    < ack 100 probe
     "
 
-    fn the_reply_to_an_earlier_probe_counts(measured) "
+    fn accepts_a_reply_to_an_earlier_probe(measured) "
         0      ping                              > ack 0 probe
         210                                      > ack 0 probe = suspect
         300    < ack 100 echo 0                  = healthy; trip 300
@@ -169,7 +169,7 @@ fn full_window_is_acked_immediately() {
 }
 
 #[test]
-fn redundancy_is_limited_in_bytes() {
+fn redundancy_respects_the_byte_limit() {
     limited(Limit::RedundantBytes, 16).play(
         "
         0      send 100                          > delta 100
@@ -209,7 +209,7 @@ fn queue_holds_two_windows_of_bytes() {
 }
 
 #[test]
-fn items_awaiting_a_digest_are_limited_in_bytes() {
+fn items_awaiting_a_digest_respect_the_byte_limit() {
     let ids = ["n0", "n1"].map(String::from);
     let now = Instant::ZERO;
     let mut gossip =

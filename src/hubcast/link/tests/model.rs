@@ -1,5 +1,4 @@
-//! Model-checks two real [`Link`]s, the ends of one link, under every order of events within some
-//! bounds.
+//! Model-checks a pair of real [`Link`]s against every order of events, within bounds.
 //!
 //! The model has:
 //! - two nodes, the *ends* of one link, with one or two items each;
@@ -11,9 +10,9 @@
 //! The [model checker](crate::hubcast::model_checker) visits every state reachable within the
 //! [`Bounds`].
 //!
-//! **Time** is not part of a state. A running timer may expire next, whatever its deadline. Where
-//! a link compares ages, the search tries all results. When a message arrives, the first flights
-//! may be older than a round trip: none, some or all of them. So may the last probe
+//! **Time** is not part of the state: any running timer may expire next, whatever its deadline.
+//! Wherever a link compares ages, the search tries every outcome. When a message arrives, none,
+//! some or all of the leading flights may be older than a round trip, as may the last probe
 //! ([`Step::Deliver`]).
 //!
 //! This only adds behaviours, so the results hold for every clock. States that differ only in
@@ -23,21 +22,20 @@
 //! end, and catches up with it after a restart.
 //!
 //! **Invariants**, checked in each state:
-//! - An item that one end holds is also held by the other end, or it waits in the queue. The
-//!   exceptions are ends that are awaiting a digest, or that know only the epoch of an earlier
-//!   incarnation. So an item is lost only with its last holder.
-//! - Only items that were sent are received or acknowledged. An offset always has the same item. A
-//!   timestamp returns only to the incarnation that sent it.
-//! - The offsets of the outgoing stream are in order. The retransmission timer runs if and only if
-//!   a reply is awaited.
+//! - Any item held by one end is either held by the other or queued, unless the holder is awaiting
+//!   a digest or knows only an outdated epoch for its peer. So an item is lost only when its last
+//!   holder is.
+//! - Only items that were sent are received or acknowledged. An offset always refers to the same
+//!   item. A timestamp is echoed only to the incarnation that sent it.
+//! - The outgoing stream's offsets are in order. The retransmission timer runs if and only if a
+//!   reply is outstanding.
 //! - A link rejects only stale segments from its peer.
 //!
 //! **Convergence**: without further faults, every state leads to a final one in which both ends
 //! hold the same items, everything is acknowledged, and both links are quiet.
 //!
-//! There is one exception, after both ends have restarted. One end has only the epoch of the
-//! other's earlier incarnation, so it does not greet, and its ack was dropped. Then the ends
-//! converge with the next item.
+//! There is one exception. After both ends restart, one may know only the other's old epoch, and so
+//! send no greeting. If its ack is dropped too, the ends converge only with the next item.
 
 use std::fmt;
 
@@ -49,7 +47,7 @@ use crate::test_size::full_or_reduced;
 struct Bounds {
     /// The number of items that each end sends. At most 4, since both ends' items share one byte.
     items: [u8; 2],
-    /// The number of restarts of each end.
+    /// The number of restarts per end.
     restarts: [u8; 2],
     restart_kinds: [&'static [RestartKind]; 2],
     /// The number of messages that the network may drop.
@@ -60,8 +58,8 @@ struct Bounds {
     /// because a timeout is longer than a round trip, and each doubles the number of states. When
     /// no message is in transit, the timer may expire at any time.
     early_timeouts: u8,
-    /// The maximum number of messages in transit, in both directions together. With two of them,
-    /// any message can overtake another one. Steps that would send more are skipped.
+    /// The maximum number of messages in flight across both directions. Two are enough for one to
+    /// overtake another. Steps that would send more are skipped.
     in_transit: usize,
     /// Whether items wait for a flush, which is a separate step.
     has_batches: bool,
@@ -73,7 +71,7 @@ struct Bounds {
 /// epoch is reused.
 const FIRST_EPOCH: u64 = 10;
 
-/// The time of all steps. Everything that happened at zero is older than any round trip.
+/// Every step happens at this time, so anything stamped zero is older than any round trip.
 const NOW: Instant = Instant::from_millis(3_600_000);
 
 /// The deadline of all running timers.
@@ -83,7 +81,7 @@ const LATER: Instant = Instant::from_millis(3_601_000);
 /// looks the same as its mirror image.
 const OTHER_END: u32 = 4;
 
-/// A segment, with the set of items that its sender holds if it is a digest.
+/// A segment, plus the sender's item set if it is a digest.
 type Message = (Segment<u32>, ItemSet);
 
 /// A set of items, one bit each.
@@ -111,7 +109,7 @@ struct End {
     held: ItemSet,
     /// Whether the node has not greeted the other end yet.
     is_greeting_due: bool,
-    /// Whether the node holds all items that the other end held after the restart.
+    /// Whether the node has recovered everything the other end held after the restart.
     has_caught_up: bool,
     /// Whether the node is currently fetching those items.
     is_catching_up: bool,
@@ -133,8 +131,8 @@ struct State {
 #[derive(Clone, Copy, Debug)]
 enum Step {
     At(usize, Event),
-    /// A message arrives at the other end. The first `old` flights there are older than a round
-    /// trip. So is the last probe if `old` is above 0.
+    /// A message arrives at the other end, whose first `old` flights are older than a round trip.
+    /// If `old` is nonzero, so is its last probe.
     Deliver {
         src: usize,
         index: usize,
@@ -157,7 +155,7 @@ enum Event {
     /// The first item is sent ahead of its flush, and asks for an ack.
     ElicitAck,
     Flush,
-    /// The ack delay is over.
+    /// The ack delay expires.
     SendAck,
     /// The gaps are older than the reordering window.
     ReportGaps,
@@ -249,7 +247,7 @@ impl End {
         }
     }
 
-    /// Raises this node's epoch if the other end has a higher one for it.
+    /// Raises this node's epoch if the other end has seen a higher one.
     fn refute(&mut self, seen: u64) {
         if let Some(epoch) = epoch_above(self.link.epoch, seen) {
             self.link.restart(epoch);
@@ -307,8 +305,7 @@ impl End {
         self.normalize();
     }
 
-    /// Removes differences that have no effect: times, counters and the order of the messages in
-    /// transit.
+    /// Removes irrelevant differences: times, counters and the order of messages in flight.
     fn normalize(&mut self) {
         self.outbox.sort_unstable();
         let link = &mut self.link;
@@ -319,7 +316,7 @@ impl End {
         if link.redundant_deltas > 0 {
             link.redundant_deltas = REDUNDANT_DELTAS;
         }
-        // More timeouts than this change nothing but the backoff.
+        // Further timeouts only affect the backoff.
         link.timeouts = link.timeouts.min(UNREACHABLE_TIMEOUTS);
         link.ack.new_items = 0;
         link.ack.arrived_at = None;
@@ -340,8 +337,8 @@ impl End {
         link.incoming.reset_reports(LATER);
     }
 
-    /// Makes the first `count` flights older than a round trip, and the last probe as well if
-    /// there are any.
+    /// Ages the first `count` flights beyond a round trip, and the last probe too if `count` is
+    /// nonzero.
     fn age_flights(&mut self, count: usize) {
         for flight in self.link.outgoing.flights.iter_mut().take(count) {
             flight.sent_at = Instant::ZERO;
@@ -524,9 +521,8 @@ impl State {
         None
     }
 
-    /// The state after another item, if the ends could not converge without one because of a
-    /// dropped ack. The item comes from the end that has only the epoch of the other's earlier
-    /// incarnation.
+    /// If a dropped ack kept the ends from converging, returns the state after one more item, sent
+    /// by the end that has an outdated epoch for its peer.
     fn after_next_item(&self, bounds: Bounds) -> Option<State> {
         let end = [0, 1].into_iter().find(|&end| {
             let peer = self.ends[end].link.peer_epoch;
@@ -542,7 +538,7 @@ impl State {
     }
 }
 
-/// Returns a violated invariant of the stream from `a` to `b`, if there is one.
+/// Returns an invariant that the stream from `a` to `b` violates, if any.
 fn find_stream_violation(a: &End, b: &End) -> Option<&'static str> {
     let (link, stream) = (&a.link, &a.link.outgoing);
     let has_current_epoch = link.peer_epoch == 0 || link.peer_epoch == b.link.epoch;
@@ -707,8 +703,8 @@ const RESTARTS: Bounds = Bounds {
     tiny_limits: &[],
 };
 
-/// One end restarts with a clock that was set back. The other end restarts before or after that,
-/// and loses the first one's epoch.
+/// One end restarts with its clock set back. The other restarts before or after it, forgetting its
+/// peer's epoch.
 const CLOCK_SET_BACK: Bounds = Bounds {
     restart_kinds: [&[RestartKind::EmptyWithClockSetBack], &[RestartKind::Empty]],
     ..RESTARTS
@@ -741,7 +737,7 @@ fn every_state_with_clock_rollback_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_large_items_is_safe_and_converges() {
-    // Probes are empty, and no item is lost because of its age.
+    // Probes are empty, and age alone never marks an item as lost.
     check_all(Bounds {
         tiny_limits: &[Limit::RedundantBytes, Limit::ProbeBytes],
         ..NO_RESTARTS
@@ -751,7 +747,7 @@ fn every_state_with_large_items_is_safe_and_converges() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn every_state_with_a_tiny_window_and_queue_is_safe_and_converges() {
-    // The second item overflows the queue, and a digest leads to a backlog.
+    // The second item overflows the queue, and the resulting digest creates a backlog.
     check_all(Bounds {
         items: [3, 0],
         restarts: [0, 1],

@@ -27,7 +27,7 @@ scripts! {
                refuse 16484                      > ack 0 probe
     "
 
-    fn after_a_loss_the_next_delta_repeats_the_items_in_flight(after_loss) "
+    fn deltas_repeat_in_flight_items_after_a_loss(after_loss) "
         500    send 101-102                      > delta 101-102
         700    send 103                          > delta 101-103
         800    < ack 103
@@ -42,7 +42,7 @@ scripts! {
         900    < ack 101 missing 101             > delta 101-102
     "
 
-    fn redundancy_is_limited_in_items(after_loss) "
+    fn redundancy_respects_the_item_limit(after_loss) "
         500    send 101                          > delta 101
         700    send 102-164                      > delta 101-164
         750    send 165                          > delta 165
@@ -60,7 +60,7 @@ scripts! {
         150    < ack 100 missing 100    # The item may still arrive.
     "
 
-    fn segment_for_any_incarnation_reveals_a_lost_first_flight(new_link) "
+    fn unaddressed_segment_reveals_a_lost_first_flight(new_link) "
         0      send 0                            > delta 0
         251    < delta 0 peer 0                  > delta 0 ack 1 probe
     "
@@ -128,7 +128,7 @@ scripts! {
         1300   < ack 100                         = suspect    # The neighbour may not receive anything.
     "
 
-    fn suspect_traffic_triggers_at_most_one_probe_per_round_trip(measured) "
+    fn active_suspect_is_probed_at_most_once_per_round_trip(measured) "
         0      send 100                          > delta 100
         100    probe if suspect    # A healthy link has nothing to probe.
         1210                                     > delta 100 probe
@@ -137,7 +137,7 @@ scripts! {
         1710                                     > delta 100 probe
     "
 
-    /// Replying to a probe with a probe would never end.
+    /// Answering a probe with a probe would loop forever.
     fn probe_is_acked_immediately(new_link) "
         0      < delta 0 probe                   > ack 1
     "

@@ -8,7 +8,7 @@ scripts! {
         8      < delta 0 ack 1 ts 42 probe       > ack 1 echo 42
     "
 
-    fn last_timestamp_is_echoed_once_with_its_held_time(new_link) "
+    fn last_timestamp_is_echoed_once_with_its_hold_time(new_link) "
         0      < delta 2 ts 900
         20     < delta 0 ts 100
         30     send 0                            > delta 0 ack 1 echo 100 held 10
@@ -21,21 +21,21 @@ scripts! {
         2450   < ack 1 echo 2250                 = healthy; trip 200; round trip 200
     "
 
-    fn a_long_first_sample_on_a_suspect_link_needs_a_second_one(new_link) "
+    fn long_first_sample_on_a_suspect_link_needs_confirming(new_link) "
         0      send 0                            > delta 0
         2250                                     > delta 0 probe
         2300   < ack 1 echo 0                    > ack 0 probe = healthy; trip 2300; not measured
         4600   < ack 1 echo 2300                 = trip 2300; round trip 2300
     "
 
-    fn a_first_sample_that_spans_a_timeout_needs_a_second_one(new_link) "
+    fn first_sample_spanning_a_timeout_needs_confirming(new_link) "
         0      send 0                            > delta 0
         2250                                     > delta 0 probe
         2300   < ack 1                           = healthy
         2301   < ack 1 echo 0                    > ack 0 probe = trip 2301; not measured
     "
 
-    fn the_held_time_is_subtracted_from_the_sample(new_link) "
+    fn hold_time_is_subtracted_from_the_sample(new_link) "
         0      send 0                            > delta 0
         900    < ack 1 echo 0 held 700           = trip 200; round trip 200
     "

@@ -45,7 +45,7 @@ use super::*;
 use crate::json::{self, Json};
 use crate::message::Fields;
 
-/// Test items. From a million up, an item's weight is its value; smaller ones weigh nothing.
+/// Test items. Values of a million or more weigh their own value; smaller ones weigh nothing.
 impl Item for u32 {
     const WHAT: &'static str = "a number";
 
@@ -228,7 +228,7 @@ impl Player {
         peer.offset = peer.offset.max(segment.items_end());
     }
 
-    /// Checks that the link has sent this segment, or as many as its items need.
+    /// Checks that the link sent this segment, split up if its items require it.
     fn expect_segment(&mut self, expected: &str) {
         let held = self.arrived_at.map_or(Duration::ZERO, |at| self.now - at);
         let own = &mut self.defaults[0];

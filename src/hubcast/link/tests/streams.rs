@@ -46,7 +46,7 @@ scripts! {
         5000
     "
 
-    fn duplicate_is_counted_but_acked_only_if_it_is_a_probe(new_link) "
+    fn counts_duplicates_but_acks_them_only_when_probed(new_link) "
         0      < delta 0-1
         1000                             > ack 2 probe
         2000   < delta 0-1               = quiet
@@ -87,7 +87,7 @@ scripts! {
         10                               > ack 0 missing 0-2
     "
 
-    fn una_closes_gaps_and_later_items_are_acked(measured) "
+    fn advancing_una_closes_gaps_and_triggers_an_ack(measured) "
         0      < delta 1
         10                               > ack 0 missing 0
         20     < ack 100 una 1           > ack 2

@@ -7,7 +7,7 @@ use crate::node::create_node_with_limits;
 use crate::time::Instant;
 
 #[test]
-fn pipelined_reads_are_served_in_bounded_chunks_in_one_turn() {
+fn serves_pipelined_reads_in_bounded_chunks_within_a_turn() {
     let config = Config {
         workload: Name::LinKv,
         ..Config::default()

@@ -5,7 +5,7 @@ use crate::cluster::ClusterError;
 use crate::item::Name;
 use crate::json::Json;
 
-/// Starts a cluster from these journals. Its clocks read `generation` days.
+/// Starts a cluster from these journals, with the clocks set to day `generation`.
 fn start(workload: Name, generation: u64, journals: &[&[u8]]) -> Network {
     Network::with_journals(workload, generation * 86_400_000_000, journals)
 }
@@ -120,14 +120,14 @@ fn stale_minority_sets_its_journals_aside_and_rejoins() {
 }
 
 #[test]
-fn first_acknowledged_write_survives_a_node_that_missed_the_wipe() {
+fn first_acked_write_survives_when_one_node_was_not_wiped() {
     let old = run_cluster(Name::LinKv, 1, 3, 8);
     let mut network = start(Name::LinKv, 2, &[&[], &[], &[]]);
     network.isolate(2);
     network.write(0, 1, 2);
     network.run(ms(950));
     assert_writes(&mut network, 0, 2);
-    // All nodes stop at once, and n1 hears from the stale one first.
+    // All nodes stop at once, and n1 hears from the stale node first.
     let (first, second) = (network.journal(0), network.journal(1));
     let mut network = start(Name::LinKv, 3, &[&first, &second, &old[2]]);
     network.isolate(0);
@@ -172,7 +172,7 @@ fn stale_majority_after_a_resize_stops_every_node() {
 }
 
 #[test]
-fn journals_without_an_id_get_one_while_a_node_is_behind_and_down() {
+fn old_journals_get_an_id_even_if_a_lagging_node_is_down() {
     let mut earlier = Network::new(Name::LinKv, 3, ms(5));
     assert_writes(&mut earlier, 0, 1);
     earlier.run(ms(10_000));

@@ -17,7 +17,7 @@ fn start(disk: &MemoryDisk) -> Node<LinKv> {
     node
 }
 
-/// Ends a turn, and returns whether the node greets a voter without asking it anything.
+/// Ends a turn and returns whether the node sent a voter a plain greeting.
 fn greets(node: &mut Node<LinKv>, now: Instant) -> bool {
     let mut out = Vec::new();
     node.end_turn(now);

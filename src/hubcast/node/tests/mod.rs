@@ -1,5 +1,5 @@
-//! Whole-node tests: a driver passes in lines and time, and checks the messages. `formats` tests
-//! that a node can read what another one writes.
+//! Whole-node tests: a driver feeds in lines and time, and checks the output. `formats` tests that
+//! nodes can read each other's output.
 
 mod backlog;
 mod clusters;
@@ -21,7 +21,7 @@ fn ms(millis: u64) -> Instant {
     Instant::from_millis(millis)
 }
 
-/// Node `id` in a cluster of `nodes`, already initialised, with the default settings.
+/// An initialised node `id` with default settings, in a cluster of `nodes`.
 fn node(nodes: usize, id: &str) -> Node<Broadcast> {
     node_with(Config::default(), nodes, id)
 }
@@ -53,8 +53,7 @@ fn line(src: &str, dest: &str, body: &str) -> String {
     format!(r#"{{"src":"{src}","dest":"{dest}","body":{{{body}}}}}"#)
 }
 
-/// Passes a message from `src` to the node. Returns the replies that the node sends before the end
-/// of the turn.
+/// Delivers a message from `src`. Returns any replies sent before the turn ends.
 fn receive(node: &mut Node<Broadcast>, now: Instant, src: &str, body: &str) -> Vec<Sent> {
     let id = node.running().map_or("n0", |node| &node.id).to_owned();
     node.handle_line(now, line(src, &id, body).as_bytes());
@@ -68,9 +67,9 @@ fn broadcast(node: &mut Node<Broadcast>, now: Instant, value: i64) {
     assert_eq!(receive(node, now, "c0", &body), [ok]);
 }
 
-/// Ends a turn, and returns the messages that the node sends.
+/// Ends a turn and returns the messages sent.
 ///
-/// The field `watch` is left out. It has tests of its own, in `gossip`.
+/// Omits the `watch` field, which is tested separately in `gossip`.
 fn end_turn(node: &mut Node<Broadcast>, now: Instant) -> Vec<Sent> {
     node.end_turn(now);
     let mut sent = take_output(node);
@@ -144,7 +143,7 @@ fn values(node: &Node<Broadcast>) -> Vec<i64> {
     node.workload().values().iter().collect()
 }
 
-// Bodies of segments. All nodes have epoch 1, unless a test says otherwise.
+// Segment bodies. All nodes have epoch 1 unless a test says otherwise.
 
 /// A digest from a node that holds nothing and needs nothing.
 const EMPTY_DIGEST: &str =
@@ -195,7 +194,7 @@ fn with_probe(now: Instant, delta: &str) -> String {
 // `init`.
 
 #[test]
-fn before_init_requests_get_a_temporary_error() {
+fn requests_before_init_get_a_temporary_error() {
     let mut node = Node::new(Config::default());
     for kind in ["read", "topology", "stats", "broadcast", "delta"] {
         let sent = receive(
@@ -264,7 +263,7 @@ fn repeated_init_must_match_and_changes_nothing() {
 }
 
 #[test]
-fn repeated_init_error_is_sent_under_the_real_name() {
+fn mismatched_init_is_rejected_under_the_original_name() {
     let mut node = node(8, "n7");
     let init = r#""type":"init","msg_id":2,"node_id":"n7","node_ids":["n7"]"#;
     node.handle_line(ms(1), line("c0", "n0", init).as_bytes());
@@ -373,7 +372,7 @@ fn null_means_absent_in_optional_fields() {
 }
 
 #[test]
-fn invalid_messages_get_an_error_that_names_the_valid_values() {
+fn errors_for_invalid_messages_list_the_valid_values() {
     let mut node = node(1, "n0");
     for (body, part) in [
         (
@@ -440,7 +439,7 @@ fn invalid_messages_get_an_error_that_names_the_valid_values() {
 }
 
 #[test]
-fn invalid_lines_cause_an_event_and_no_reply() {
+fn invalid_lines_are_logged_and_get_no_reply() {
     let mut node = node(25, "n3");
     for bad in [
         "",
@@ -461,7 +460,7 @@ fn invalid_lines_cause_an_event_and_no_reply() {
 }
 
 #[test]
-fn stats_report_the_counters_of_each_link() {
+fn stats_report_per_link_counters() {
     let (mut node, start) = hub_with_suspects();
     let sent = receive(&mut node, start, "c0", r#""type":"stats","msg_id":5"#);
     let link = r#"{"peer":"n1","sent":2,"acks":0,"syncs":0,"received":0,"retransmitted":1,"holes":0,"duplicates":0,"unacked":1}"#;
@@ -470,8 +469,8 @@ fn stats_report_the_counters_of_each_link() {
     assert!(sent[0].1.contains(r#""totals":{"sent":6,"#), "{sent:?}");
 }
 
-/// Sends a message to node 0 of a three-node `kafka` cluster in which only the first `present`
-/// nodes run. Returns the reply's time in milliseconds, and the reply.
+/// Sends a message to node 0 of a three-node `kafka` cluster with only the first `present` nodes
+/// running. Returns when the reply arrived, in milliseconds, and the reply itself.
 fn send_to_log(present: usize) -> (u64, String) {
     let mut nodes: Vec<Node<crate::workload::log::Log>> = Vec::new();
     for index in 0..present {
@@ -529,7 +528,7 @@ fn send_without_a_majority_reports_the_missing_votes() {
 // Items and batches.
 
 #[test]
-fn a_leaf_sends_its_values_to_the_hub_at_the_end_of_the_turn() {
+fn leaf_sends_values_to_the_hub_when_the_turn_ends() {
     let mut node = node(25, "n3");
     broadcast(&mut node, ms(5), 7);
     broadcast(&mut node, ms(5), 8);
@@ -542,7 +541,7 @@ fn leaf_times_its_batch_for_the_hubs_next_flush() {
     let mut node = node(3, "n1");
     broadcast(&mut node, ms(0), 7);
     assert_eq!(end_turn(&mut node, ms(0)).len(), 1);
-    // The delta echoes the timestamp of the first one, so the round trip is 200 ms.
+    // The delta echoes the first delta's timestamp, so the round trip is 200 ms.
     let from_hub = delta(0, &[8], 1) + r#","echo":0,"next":594,"every":386"#;
     receive(&mut node, ms(200), "n0", &from_hub);
     end_turn(&mut node, ms(200));
@@ -642,7 +641,7 @@ fn duplicate_value_is_not_forwarded() {
 }
 
 #[test]
-fn a_node_with_nothing_to_do_has_no_timer() {
+fn idle_node_sets_no_timer() {
     let mut node = node(25, "n3");
     broadcast(&mut node, ms(5), 7);
     end_turn(&mut node, ms(5));
@@ -760,7 +759,7 @@ fn a_hub_sends_round_robin_probes_to_its_suspects() {
 }
 
 #[test]
-fn the_recovery_of_one_suspect_triggers_probes_to_all_others() {
+fn hub_probes_all_suspects_when_one_recovers() {
     let (mut node, start) = hub_with_suspects();
     let now = start + Duration::from_millis(600);
     end_turn(&mut node, now);
@@ -823,7 +822,7 @@ fn idle_leaf_cut_off_at_startup_notices_after_2250_ms() {
 }
 
 #[test]
-fn earlier_leaf_is_the_backup_hub_until_the_hub_recovers() {
+fn lower_numbered_leaf_acts_as_backup_until_the_hub_recovers() {
     let mut node = node(5, "n2");
     broadcast(&mut node, ms(0), 7);
     // The hub is unresponsive, so n2 searches for a backup hub.
@@ -906,7 +905,7 @@ fn backup_hub_keeps_probing_its_parent() {
 }
 
 #[test]
-fn new_backup_hub_alerts_later_leaves_to_probe_their_parent() {
+fn new_backup_hub_tells_later_leaves_to_probe_their_parent() {
     let mut n2 = node(5, "n2");
     receive(&mut n2, ms(1), "n3", &first_probe());
     let sent = end_turn(&mut n2, ms(1));
@@ -984,7 +983,7 @@ fn node_raises_its_epoch_above_what_a_neighbour_has_seen() {
 }
 
 #[test]
-fn a_raised_epoch_goes_into_the_journal() {
+fn raised_epoch_is_persisted() {
     let config = Config {
         data_dir: Some("memory".into()),
         ..Config::default()

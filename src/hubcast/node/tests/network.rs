@@ -39,21 +39,21 @@ pub struct Network {
     pub nodes: Vec<Box<dyn AnyNode>>,
     pub now: Instant,
     pub latency: Duration,
-    /// The extra delay of each message in turn.
+    /// Extra delays, applied to messages in rotation.
     pub jitter: Vec<Duration>,
-    /// The directions that drop every message.
+    /// Directions in which all messages are dropped.
     pub cuts: BTreeSet<(usize, usize)>,
-    /// The bytes per second in each direction of each link.
+    /// Each link's bandwidth per direction, in bytes per second.
     pub bandwidth: Option<u64>,
     /// Whether all links to a node share the bandwidth instead.
     pub is_shared: bool,
-    /// When the queue from a sender (`None` if shared) to a receiver is empty.
+    /// When each queue will drain, keyed by sender (`None` if shared) and receiver.
     busy_until: BTreeMap<(Option<usize>, usize), Instant>,
     /// Receiver and line, keyed by arrival time and message number.
     in_flight: BTreeMap<(Instant, usize), (usize, Vec<u8>)>,
     /// The number of messages between nodes.
     pub messages: usize,
-    /// Their bytes, by receiver.
+    /// Bytes sent between nodes, by receiver.
     pub bytes: Vec<usize>,
     /// When each request was sent, and its reply.
     requests: Vec<(Instant, Option<Reply>)>,
@@ -138,7 +138,7 @@ impl Network {
         self.init(node);
     }
 
-    /// Cuts both directions between each of `ones` and each of `others`.
+    /// Cuts all links between `ones` and `others`, in both directions.
     pub fn cut(&mut self, ones: &[usize], others: &[usize]) {
         for &one in ones {
             self.cuts.extend(
@@ -171,12 +171,12 @@ impl Network {
         number
     }
 
-    /// Sends a request that stores a string of this many bytes under a key.
+    /// Sends a request that stores a `bytes`-long string under `key`.
     pub fn write(&mut self, node: usize, key: usize, bytes: usize) -> usize {
         self.request(node, &self.write_fields(key, bytes))
     }
 
-    /// Sends such a request for each key, all in one turn.
+    /// Sends a write for each key, all in one turn.
     pub fn write_all(&mut self, node: usize, keys: std::ops::Range<usize>, bytes: usize) {
         for key in keys {
             self.submit(node, &self.write_fields(key, bytes));
@@ -189,7 +189,7 @@ impl Network {
         match self.config.workload {
             Name::Kafka => format!(r#""type":"send","key":"{key}","msg":"{value}""#),
             Name::Txn => format!(r#""type":"txn","txn":[["w",{key},"{value}"]]"#),
-            // A set has no values, so it gets an integer of 18 digits.
+            // A set stores only integers, so write an 18-digit one.
             Name::Broadcast => {
                 format!(r#""type":"broadcast","message":{}"#, (1 << 58) + key as u64)
             }
@@ -219,7 +219,7 @@ impl Network {
         self.requests[number].1.as_ref()
     }
 
-    /// Whether no message is in flight, and no node has a timer.
+    /// Whether there are no messages in flight and no timers pending.
     pub fn is_quiet(&self) -> bool {
         self.in_flight.is_empty() && self.nodes.iter().all(|node| node.poll_timeout().is_none())
     }

@@ -20,7 +20,7 @@ fn warm(mut network: Network) -> Network {
     network
 }
 
-/// A warm cluster with 10 ms of latency and one small limit.
+/// A warmed-up cluster with 10 ms latency and one limit lowered.
 fn with_limit(workload: Name, nodes: usize, small: Limit, value: usize) -> Network {
     let config = Config {
         workload,
@@ -34,7 +34,7 @@ fn slowest(times: &[Duration]) -> Duration {
     *times.iter().max().expect("some requests")
 }
 
-/// After six seconds in which to adapt, writes on these nodes must all be fast.
+/// Gives the cluster six seconds to adapt, then asserts that writes on `nodes` are fast.
 fn assert_adapts(network: &mut Network, nodes: &[usize]) {
     let times = network.time_writes(nodes, 120, ms(100));
     assert!(
@@ -60,7 +60,7 @@ fn terms(network: &Network) -> Vec<u64> {
 }
 
 #[test]
-fn voters_are_served_on_any_connected_graph() {
+fn voters_make_progress_on_any_connected_graph() {
     let graphs: [&[(usize, usize)]; 3] = [
         &[(0, 4), (1, 4), (2, 4), (3, 4)],
         &[(0, 1), (1, 2), (1, 3), (1, 4), (2, 3), (2, 4), (3, 4)],
@@ -77,7 +77,7 @@ fn voters_are_served_on_any_connected_graph() {
 }
 
 #[test]
-fn voters_are_served_on_a_ring_of_one_way_links() {
+fn voters_make_progress_on_a_one_way_ring() {
     let mut network = warm(Network::new(Name::LinKv, 5, ms(5)));
     network.cut(&VOTERS, &VOTERS);
     network.cuts.retain(|&(src, dest)| dest != (src + 1) % 5);
@@ -133,7 +133,7 @@ fn elections_settle_on_a_network_with_seconds_of_latency() {
 }
 
 #[test]
-fn leaf_is_served_while_its_hub_is_cut_off_from_the_root() {
+fn leaf_makes_progress_while_its_hub_cannot_reach_the_root() {
     for workload in [Name::LinKv, Name::Kafka] {
         let config = Config {
             workload,
@@ -148,7 +148,7 @@ fn leaf_is_served_while_its_hub_is_cut_off_from_the_root() {
 }
 
 #[test]
-fn non_voter_is_served_through_the_only_voter_that_it_reaches() {
+fn non_voter_routes_through_its_only_reachable_voter() {
     for workload in [Name::LinKv, Name::Kafka] {
         let mut network = warm(Network::new(workload, 6, ms(5)));
         network.cut(&[5], &[0, 1, 2, 4]);
@@ -180,7 +180,7 @@ fn non_voter_returns_to_the_leader_after_an_outage() {
 }
 
 #[test]
-fn timeout_errors_leave_one_latency_before_the_client_gives_up() {
+fn timeout_errors_are_sent_in_time_to_reach_the_client() {
     for workload in [Name::Kafka, Name::TxnListAppend] {
         let mut network = Network::new(workload, 3, ms(600));
         network.time_writes(&[1], 10, ms(1000));
@@ -199,7 +199,7 @@ fn timeout_errors_leave_one_latency_before_the_client_gives_up() {
 }
 
 #[test]
-fn hub_that_catches_up_by_snapshot_gets_every_message() {
+fn hub_gets_every_message_when_catching_up_by_snapshot() {
     let mut network = with_limit(Name::Kafka, 3, Limit::CompactionCommands, 4);
     network.isolate(0);
     assert!(slowest(&network.time_writes(&[1], 50, ms(100))) < ms(4500));
@@ -214,7 +214,7 @@ fn hub_that_catches_up_by_snapshot_gets_every_message() {
 
 /// The leader sends the log to its quorum first, and the hub is not part of that.
 #[test]
-fn hub_that_does_not_lead_gets_new_messages_ahead_of_the_log() {
+fn follower_hub_gets_new_messages_ahead_of_the_log() {
     let mut network = warm(Network::new(Name::Kafka, 3, ms(50)));
     network.isolate(0);
     network.time_writes(&[1], 30, ms(100));
@@ -227,8 +227,8 @@ fn hub_that_does_not_lead_gets_new_messages_ahead_of_the_log() {
     assert_eq!(network.nodes[0].items(), 34);
 }
 
-/// A `lin-kv` cluster whose other voters have stored 1 MB while one was cut off. Transfers send a
-/// fifth of that per round.
+/// A `lin-kv` cluster that stored 1 MB while `voter` was cut off. Transfers send a fifth of that
+/// per round.
 fn with_voter_behind(voter: usize) -> Network {
     let mut network = with_limit(Name::LinKv, 5, Limit::TransferBytes, 200_000);
     network.isolate(voter);
@@ -248,7 +248,7 @@ fn returning_voter_gets_the_state_once_while_others_serve() {
     for voter in [0, 2] {
         let mut network = with_voter_behind(voter);
         network.bandwidth = Some(100_000);
-        // Its own client makes it wait for the leader, too.
+        // A request from its own client makes it wait on the leader too.
         network.write(voter, 0, 1);
         let times = network.time_writes(&[1, 3, 4], 100, ms(100));
         // A returning hub attracts the others' packets, until a retry finds the direct route.
@@ -261,7 +261,7 @@ fn returning_voter_gets_the_state_once_while_others_serve() {
 }
 
 #[test]
-fn transfer_resends_only_what_an_outage_has_dropped() {
+fn transfer_resends_only_the_parts_dropped_in_an_outage() {
     let mut network = with_voter_behind(2);
     network.bandwidth = Some(100_000);
     network.write(2, 0, 1);
@@ -281,7 +281,7 @@ fn transfer_resends_only_what_an_outage_has_dropped() {
 }
 
 #[test]
-fn leader_is_not_deposed_while_it_catches_up_a_voter_that_it_needs() {
+fn leader_is_not_deposed_while_a_needed_voter_catches_up() {
     let mut network = with_voter_behind(2);
     network.bandwidth = Some(100_000);
     network.isolate(3);
@@ -340,7 +340,7 @@ fn non_voter_stops_retrying_when_results_are_merely_slow() {
 #[test]
 fn dropped_large_command_is_retried_while_the_log_is_busy() {
     let mut network = warm(Network::new(Name::Kafka, 3, ms(5)));
-    // This moves the packets to the direct route, on which nothing retransmits long ones.
+    // This moves traffic to the direct route, where long packets are not retransmitted.
     network.write(1, 1, 100_000);
     network.run(ms(3000));
     network.cuts.insert((1, 0));
@@ -352,7 +352,7 @@ fn dropped_large_command_is_retried_while_the_log_is_busy() {
 }
 
 #[test]
-fn other_nodes_commands_leave_room_for_a_voters_own() {
+fn forwarded_commands_do_not_crowd_out_local_ones() {
     let mut network = with_limit(Name::LinKv, 6, Limit::PendingCommands, 4);
     for key in 0..8 {
         network.write(5, key, 1);
@@ -362,7 +362,7 @@ fn other_nodes_commands_leave_room_for_a_voters_own() {
 }
 
 #[test]
-fn burst_of_large_writes_takes_no_more_round_trips_than_small_ones() {
+fn large_write_bursts_need_no_extra_round_trips() {
     let mut network = warm(Network::new(Name::LinKv, 3, ms(100)));
     let numbers: Vec<usize> = (0..15).map(|key| network.write(1, key, 100_000)).collect();
     network.run(ms(5000));
@@ -374,7 +374,7 @@ fn burst_of_large_writes_takes_no_more_round_trips_than_small_ones() {
 }
 
 #[test]
-fn voter_that_is_far_behind_is_passed_over_in_an_election() {
+fn elections_skip_a_voter_that_is_far_behind() {
     let mut network = with_voter_behind(1);
     network.bandwidth = Some(100_000);
     network.isolate(0);
@@ -431,7 +431,7 @@ fn new_leader_does_not_resend_the_log_to_voters_that_have_it() {
 }
 
 #[test]
-fn commands_are_not_retried_while_their_entries_arrive() {
+fn commands_are_not_retried_while_entries_are_arriving() {
     let mut network = warm(Network::new(Name::LinKv, 3, ms(5)));
     network.bandwidth = Some(100_000);
     network.bytes.fill(0);
@@ -442,7 +442,7 @@ fn commands_are_not_retried_while_their_entries_arrive() {
 }
 
 #[test]
-fn one_changed_register_does_not_resend_them_all() {
+fn changing_one_register_does_not_resend_the_rest() {
     let mut network = Network::new(Name::Txn, 1, ms(0));
     let registers = |network: &Network| {
         let node: &Node<Txn> = network.nodes[0].as_any().downcast_ref().expect("txn");

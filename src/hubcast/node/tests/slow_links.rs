@@ -54,8 +54,8 @@ impl Case {
         network.write_all(node, keys, self.item_bytes);
     }
 
-    /// A cluster in which `node` has just lost the state, and the links have just become slow. Also
-    /// returns the bytes that one copy of the state took before.
+    /// A cluster where `node` has just lost its state and the links have just slowed down. Also
+    /// returns how many bytes one copy of the state originally took.
     fn after_restart(self, nodes: usize, node: usize) -> (Network, f64) {
         let mut network = self.cluster(nodes);
         self.write(&mut network, 0);
@@ -65,8 +65,8 @@ impl Case {
         (network, copy)
     }
 
-    /// How many times over the state is sent when a leaf restarts, when the hub does, and when both
-    /// ends of a link send as much at once.
+    /// How many copies of the state are sent when a leaf restarts, when the hub restarts, and when
+    /// both ends of a link send that much at once.
     fn copies_sent(self) -> [f64; 3] {
         let (mut leaf, copy) = self.after_restart(4, 2);
         let (mut hub, _) = self.after_restart(4, 0);
@@ -82,7 +82,7 @@ impl Case {
 }
 
 #[test]
-fn a_slow_link_carries_the_state_about_once() {
+fn state_is_sent_roughly_once_over_a_slow_link() {
     let copies = Case { items: 100, ..SLOW }.copies_sent();
     assert!(copies.iter().all(|copies| *copies <= 1.5), "{copies:?}");
 }
@@ -124,7 +124,7 @@ fn items_are_sent_about_once_at_any_size_and_speed() {
 fn small_segments_are_merged_once_the_window_is_full() {
     let mut network = SLOW.cluster(2);
     network.bandwidth = Some(SLOW.bytes_per_second);
-    // A leaf that knows no flush schedule yet sends each write at once.
+    // A leaf with no flush schedule yet sends each write immediately.
     for key in 0..5000 {
         network.write(1, key, 10);
     }

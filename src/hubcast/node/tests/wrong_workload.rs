@@ -1,4 +1,4 @@
-//! Every workload's requests, sent to a node of every other workload.
+//! Sends each workload's requests to nodes running every other workload.
 
 use super::*;
 use crate::item::Name;
@@ -31,7 +31,7 @@ const REQUESTS: [(&str, &str); 17] = [
 ];
 
 #[test]
-fn wrong_workload_error_names_the_option() {
+fn wrong_workload_error_suggests_the_right_option() {
     for (own, workload) in Name::ALL {
         for (request, intended) in REQUESTS {
             let mut node = create_node(Config {

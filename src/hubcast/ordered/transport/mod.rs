@@ -1,11 +1,11 @@
-//! Transport: how a packet gets from one node to another, whatever its size and whichever links work.
+//! Transport: gets packets of any size from one node to another, over whichever links work.
 //!
 //! Packets may be dropped, duplicated and reordered, and their senders retry what matters. This
 //! module adds three things:
 //!
 //! - **Duplicates** are recognised, so that each node handles or relays a packet once.
-//! - **[`routes`]** lead around broken links. Any nodes that are connected through voters can
-//!   exchange packets, so the log never needs to care which of its voters leads.
+//! - **[`routes`]** bypass broken links. Any nodes connected through voters can exchange packets,
+//!   so it never matters which voter is the leader.
 //! - **[`transfers`]** carry long messages in parts, with a window and receipts.
 
 mod routes;
@@ -24,10 +24,10 @@ use crate::time::Instant;
 use routes::{Reach, Routes};
 use transfers::{Incoming, Outgoing};
 
-/// How many recent packets are recognised if they arrive again. An older duplicate is harmless.
+/// How many recent packets are remembered to detect duplicates. Older duplicates are harmless.
 const RECENT_PACKETS: usize = 1024;
 
-/// How long after a transfer's last progress a node still reports that it is busy.
+/// How long a node keeps reporting itself busy after a transfer last made progress.
 const BUSY_TIME: Duration = Duration::from_secs(5);
 
 /// The sender, its epoch, and the packet's number.
@@ -38,7 +38,7 @@ type PacketId = (usize, u64, u64);
 pub enum Arrival<M: StateMachine> {
     /// A packet for this node. The parts of a long message have been joined.
     Packet(Box<Packet<M>>),
-    /// An incoming transfer, or an outgoing transfer of the log, has made progress.
+    /// An incoming transfer or an outgoing log transfer has made progress.
     Progress(usize),
     /// The long message to this node has been delivered.
     Delivered(usize),
@@ -52,7 +52,7 @@ pub struct Pong {
     pub from: usize,
     /// When the ping was sent.
     pub sent_at: Instant,
-    /// Whether that node is in the middle of a transfer of the log.
+    /// Whether that node is in the middle of a log transfer.
     pub is_busy: bool,
     /// Whether the ping found a detour, so that dropped packets are worth retrying.
     pub has_new_route: bool,
@@ -65,14 +65,14 @@ pub struct Transport<M: StateMachine> {
     limits: Limits,
     /// The number of this process's last packet or transfer.
     sent: u64,
-    /// The most recent packets, as a set and in their order of arrival.
+    /// The most recent packets, both as a set and in arrival order.
     seen: (BTreeSet<PacketId>, VecDeque<PacketId>),
     routes: Routes,
     /// The transfers by receiver.
     outgoing: BTreeMap<usize, Outgoing<M>>,
     /// The latest transfer from each sender.
     incoming: BTreeMap<usize, Incoming<M>>,
-    /// Until when this node reports that it is busy.
+    /// When this node stops reporting itself busy.
     busy_until: Instant,
     outbox: Vec<Packet<M>>,
 }
@@ -129,7 +129,7 @@ impl<M: StateMachine> Transport<M> {
         self.outbox.push(packet);
     }
 
-    /// Pings a node, and so searches for a route to it, unless that was done a moment ago.
+    /// Pings a node to search for a route, unless it was pinged a moment ago.
     pub fn search(&mut self, now: Instant, to: usize) {
         if let Some(reach) = self.routes.search(now, to) {
             self.ping(now, to, reach);
@@ -165,8 +165,8 @@ impl<M: StateMachine> Transport<M> {
         self.forward(&packet, Vec::new(), reach);
     }
 
-    /// Sends a packet that has passed these `relays` to its receiver. A flood also goes to every
-    /// voter that it has not passed.
+    /// Sends a packet on to its receiver, given the `relays` it has visited. A flood also goes to
+    /// every voter it has not visited.
     fn forward(&mut self, packet: &Packet<M>, relays: Vec<usize>, reach: Reach) {
         let is_flood = reach == Reach::Flood;
         let voters = (0..self.node.nodes.min(VOTERS))
@@ -262,7 +262,7 @@ impl<M: StateMachine> Transport<M> {
             } if epoch == self.node.epoch => self.receive_receipt(now, from, transfer, round, have),
             Letter::<M>::Pong { .. } | Letter::<M>::Receipt { .. } => None,
             letter => {
-                // A voter sends no other message during a transfer, so that one is over.
+                // A voter sends nothing else during a transfer, so any earlier transfer is over.
                 let is_over = |transfer: &Incoming<M>| transfer.id < (packet.epoch, packet.number);
                 if matches!(letter, Letter::<M>::Log(_))
                     && self.incoming.get(&from).is_some_and(is_over)
@@ -274,7 +274,7 @@ impl<M: StateMachine> Transport<M> {
         }
     }
 
-    /// Relays a packet for another node. Those that follow the tree are left to the gossip layer.
+    /// Relays a packet for another node. Packets on the tree are left to the gossip layer.
     fn relay(&mut self, packet: &Packet<M>) {
         let Some(detour) = &packet.detour else { return };
         let own = self.node.index;
@@ -359,7 +359,7 @@ impl<M: StateMachine> Transport<M> {
         Some(Arrival::Progress(from))
     }
 
-    /// Notes that the transfer to a node has begun, or that more of it has arrived.
+    /// Notes that a transfer to a node has started or made progress.
     fn note_progress(&mut self, now: Instant, to: usize) {
         if self.outgoing.get(&to).is_some_and(Outgoing::has_log) {
             self.busy_until = now + BUSY_TIME;
@@ -383,7 +383,7 @@ impl<M: StateMachine> Transport<M> {
         }
     }
 
-    /// The nodes to which a long message is in flight.
+    /// The nodes with a long message in flight to them.
     pub fn receivers(&self) -> impl Iterator<Item = usize> {
         self.outgoing.keys().copied()
     }
@@ -406,7 +406,7 @@ impl<M: StateMachine> Transport<M> {
             .min()
     }
 
-    /// Requests the overdue receipts again.
+    /// Asks again for overdue receipts.
     pub fn handle_timeout(&mut self, now: Instant) {
         let ends: Vec<_> = self
             .outgoing

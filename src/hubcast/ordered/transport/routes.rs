@@ -6,14 +6,14 @@
 //!
 //! 1. It pings the receiver directly. If that goes unanswered too, it *floods* the ping: every
 //!    voter relays it once, and adds itself to the ping's list of relays.
-//! 2. The pong travels in the same way and names the ping's relays. So the node learns a route that
-//!    works in each direction, even if some links work in only one.
+//! 2. The pong travels the same way and lists the ping's relays. The node thus learns a working
+//!    route for each direction, even if some links are one-way.
 //! 3. It tells the receiver the way back. From then on, both put the relays into each packet.
 //!
-//! A direct route is never worse than the tree, so it stays until it fails. A route with relays
-//! gives way to a direct one as soon as a ping gets through.
+//! A direct route is never worse than the tree, so it is kept until it fails. A relayed route is
+//! replaced by a direct one as soon as a ping gets through.
 //!
-//! Nothing here runs on a timer: searches are driven by the packets that are sent.
+//! Nothing here runs on a timer: outgoing packets drive the searches.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -24,15 +24,15 @@ use crate::time::Instant;
 /// It is just under a voter's shortest timeout, so that each retry can advance the search.
 const MIN_PAUSE: Duration = Duration::from_millis(250);
 
-/// The longest time between two pings, while packets for a silent node keep coming.
+/// The maximum interval between pings while there is traffic for a silent node.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
 
-/// The longest round trip that delays a search. A ping that a link has retransmitted after an outage
-/// measures the outage.
+/// Caps the round trip used to delay a search. A ping retransmitted after an outage measures the
+/// outage, not the network.
 const MAX_ROUND_TRIP: Duration = Duration::from_secs(2);
 
-/// The shortest time between two floods for one node, which cost up to 13 messages each among five
-/// voters. A route with relays is tried directly as often.
+/// The minimum interval between floods for one node. Each costs up to 13 messages among five
+/// voters. A relayed route is probed for a direct path at the same interval.
 const FLOOD_PAUSE: Duration = Duration::from_secs(3);
 
 /// How far a ping or a pong travels.
@@ -47,16 +47,16 @@ pub enum Reach {
 /// The route to one other node.
 #[derive(Clone, Debug, Default)]
 struct Route {
-    /// The relays of the detour, in order; `None` while packets follow the tree.
+    /// The detour's relays, in order; `None` while packets follow the tree.
     relays: Option<Vec<usize>>,
-    /// When the first retry was sent since the last packet from that node.
+    /// The time of the first retry since that node was last heard from.
     silent_since: Option<Instant>,
-    /// When the first ping was sent since the last pong.
+    /// The time of the first ping since the last pong.
     searching_since: Option<Instant>,
     next_ping: Instant,
     next_flood: Instant,
     next_shortcut: Instant,
-    /// Until when a transfer keeps the route from changing.
+    /// A transfer pins the route until this time.
     pinned_until: Instant,
     /// The round trip of the last successful ping.
     round_trip: Duration,
@@ -79,7 +79,7 @@ impl Route {
 pub struct Routes(BTreeMap<usize, Route>);
 
 impl Routes {
-    /// The relays of the detour to a node; `None` if packets follow the tree.
+    /// The relays on the detour to a node; `None` if packets follow the tree.
     pub fn relays(&self, to: usize) -> Option<&[usize]> {
         self.0.get(&to)?.relays.as_deref()
     }
@@ -100,8 +100,7 @@ impl Routes {
         Some(Reach::Direct)
     }
 
-    /// Takes the search for a node one step further. Returns the ping to send, unless it is too
-    /// soon for another.
+    /// Advances the search for a node. Returns the ping to send, unless it is too soon for another.
     pub fn search(&mut self, now: Instant, to: usize) -> Option<Reach> {
         let route = self.0.entry(to).or_default();
         if now < route.next_ping {
@@ -155,7 +154,7 @@ impl Routes {
         route.next_flood = route.pinned_until;
     }
 
-    /// Adopts a detour that is known to work. Returns whether packets have followed the tree so far.
+    /// Adopts a detour that is known to work. Returns whether the previous route was the tree.
     pub fn set_relays(&mut self, now: Instant, to: usize, relays: Vec<usize>) -> bool {
         let route = self.0.entry(to).or_default();
         route.next_shortcut = now + FLOOD_PAUSE;

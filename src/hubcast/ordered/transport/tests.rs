@@ -27,7 +27,7 @@ fn transport(index: usize) -> Transport<M> {
     Transport::new(node, limits)
 }
 
-/// A message with this many commands of about a kilobyte.
+/// A message with this many commands, each about a kilobyte.
 fn long_letter(commands: u64) -> Letter<M> {
     Letter::<M>::Log(Message {
         incarnation: 0,
@@ -124,9 +124,9 @@ fn timer_retransmits_the_end_but_no_parts() {
     );
 }
 
-/// Meanwhile reads do not compact the log, which would make the transfer obsolete.
+/// While it is busy, reads do not trigger compaction, which would make the transfer obsolete.
 #[test]
-fn sender_is_busy_until_a_transfer_of_the_log_stalls() {
+fn sender_stays_busy_until_the_log_transfer_stalls() {
     let Letter::<M>::Log(mut message) = long_letter(0) else {
         unreachable!("a letter of the log");
     };

@@ -1,4 +1,4 @@
-//! Transfers: how a long message crosses a slow or lossy network about once.
+//! Transfers: sending a long message over a slow or lossy network with little duplication.
 //!
 //! A voter retransmits a short message whenever its timer expires. Doing that with a snapshot would
 //! bury a slow link in copies. So a long message travels in [parts](crate::ordered::parts), and no
@@ -14,13 +14,12 @@
 //! 1. Each *round* sends a window of parts, followed by the short *end* of the message. Only the end
 //!    is retransmitted on a timer.
 //! 2. The receiver replies to the end with a *receipt* that lists the parts it has.
-//! 3. The receipt starts the next round. A part is resent if it is missing from the receipt of a
-//!    later round, because within its own it may merely have been overtaken.
+//! 3. The receipt starts the next round. A part is resent only if a later round's receipt lacks it,
+//!    because within its own round it may just have been overtaken.
 //!
-//! The window doubles up to [`Limit::TransferBytes`] for as long as that hardly makes a round take
-//! longer, so little data queues up on a narrow link. It halves after a round of which nothing has
-//! arrived, because a full queue on the way may have dropped it. Each node has at most one transfer
-//! to each other node.
+//! The window doubles, up to [`Limit::TransferBytes`], as long as rounds barely get slower, so
+//! little data queues up on a narrow link. It halves when an entire round is dropped, which
+//! suggests a full queue along the way. A node has at most one transfer in flight per receiver.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -40,16 +39,16 @@ const MIN_PAUSE: Duration = Duration::from_millis(300);
 /// The longest time between retransmissions of the end.
 const MAX_PAUSE: Duration = Duration::from_secs(3);
 
-/// The first window in bytes, unless one round can carry the whole message. Clients wait for those.
+/// The initial window in bytes. Messages that fit in one round skip it, as clients wait on them.
 const FIRST_WINDOW: usize = 256 << 10;
 
-/// A round that is at least this quick lets the window grow, however quick the first one was.
+/// A round this fast always lets the window grow, however fast the first one was.
 const QUICK_ROUND: Duration = Duration::from_millis(100);
 
 type PartOf<M> = Part<CommandOf<M>, M>;
 type MessageOf<M> = Message<CommandOf<M>, M>;
 
-/// Whether a part or an end belongs to a transfer of commands, rather than of the log.
+/// Whether a part or an end belongs to a command transfer rather than a log transfer.
 pub fn has_commands<M: StateMachine>(letter: &Letter<M>) -> bool {
     match letter {
         Letter::<M>::Part { part, .. } => matches!(part, Part::Commands(_)),
@@ -61,7 +60,7 @@ pub fn has_commands<M: StateMachine>(letter: &Letter<M>) -> bool {
 /// The sender's side of a transfer.
 #[derive(Clone, Debug)]
 pub struct Outgoing<M: StateMachine> {
-    /// The transfer's number among those of this process.
+    /// The transfer's number, unique within this process.
     pub id: u64,
     /// The `peer` field of its packets.
     pub peer: u64,
@@ -71,14 +70,14 @@ pub struct Outgoing<M: StateMachine> {
     parts: Vec<(PartOf<M>, Option<u64>)>,
     /// How many parts the last receipt listed.
     received: i64,
-    /// The bytes of this round's parts, and how many parts had been received when it began.
+    /// This round's size in bytes, and how many parts had been received when it began.
     flight: (usize, i64),
     round: u64,
     /// When the round began.
     round_at: Instant,
     /// The duration of the quickest round.
     quickest: Duration,
-    /// The bytes that a round may send.
+    /// How many bytes a round may send.
     window: usize,
     /// When to retransmit the end.
     pub retry_at: Instant,
@@ -115,12 +114,12 @@ impl<M: StateMachine> Outgoing<M> {
         !matches!(self.message.body, Body::Ack { .. })
     }
 
-    /// Whether a receiver that has these parts has the whole message.
+    /// Whether these parts make up the whole message.
     pub fn is_delivered(&self, have: &Ranges) -> bool {
         have.0 == [(0, self.parts.len() as i64 - 1)]
     }
 
-    /// Notes which parts the receiver has. Returns whether that is more than before.
+    /// Records which parts the receiver has. Returns whether it has made progress.
     pub fn handle_receipt(&mut self, have: &Ranges) -> bool {
         let received = have
             .0
@@ -135,7 +134,7 @@ impl<M: StateMachine> Outgoing<M> {
         round == self.round
     }
 
-    /// Returns the letters of the next round, for a receiver that has these parts.
+    /// Returns the next round's letters, given the parts the receiver already has.
     pub fn begin_round(&mut self, now: Instant, have: &Ranges, limits: &Limits) -> Vec<Letter<M>> {
         let (transfer, acked) = (self.id, self.round);
         let (sent, received) = self.flight;

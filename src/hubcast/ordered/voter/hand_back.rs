@@ -1,7 +1,7 @@
-//! Handing the lead back to the first voter while the log is busy.
+//! Handing leadership back to the first voter while the log is busy.
 //!
-//! The first voter is the hub, so commands are fastest when it leads. An idle replica returns the
-//! lead by itself, but under steady load it is never idle.
+//! The first voter is the hub, so commands are fastest when it leads. An idle replica hands
+//! leadership back by itself, but under steady load it is never idle.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use crate::consensus::Replica;
 use crate::item::Item;
 use crate::time::Instant;
 
-/// The minimum time that another voter leads. An election delays commands by two round trips, so an
-/// unreliable first voter must not cause them often.
+/// How long another voter leads before it may hand back. An election delays commands by two round
+/// trips, so a flaky first voter must not trigger them often.
 const MIN_TENURE: Duration = Duration::from_secs(3);
 
-/// How many of the leader's timeouts the first voter may lag behind. Its entries come with that
-/// timer, and its ack takes a round trip.
+/// How far the first voter may lag, in leader timeouts. Its entries are sent on that timer, and its
+/// ack takes a round trip.
 const MAX_LAG: u32 = 6;
 
 /// Whether the first voter is keeping up with this leader.
@@ -22,12 +22,12 @@ const MAX_LAG: u32 = 6;
 pub struct HandBack {
     /// When this voter became the leader.
     leading_since: Option<Instant>,
-    /// The end of the log at a recent time, and that time.
+    /// A recent log end, and when it was recorded.
     mark: Option<(u64, Instant)>,
 }
 
 impl HandBack {
-    /// Hands the lead back if the first voter has acknowledged entries that were new a moment ago.
+    /// Hands leadership back if the first voter has acknowledged recent entries.
     pub fn update<C: Item + Eq, S: Item>(
         &mut self,
         now: Instant,

@@ -11,8 +11,8 @@
 //! the others will remember it, so its successor starts a new incarnation right away. Finding out
 //! later would cost it whatever it had committed in the meantime.
 //!
-//! A voter that has itself restarted remembers no process of the others, so it treats every voter
-//! without a journal as having lost its memory.
+//! A voter that has itself restarted does not remember the others' processes, so it assumes that
+//! any voter without a journal has lost its memory.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -35,7 +35,7 @@ const MAX_JOIN_TIME: Duration = Duration::from_secs(4);
 /// by then, so retries cost nothing.
 const JOIN_PAUSE: Duration = Duration::from_millis(500);
 
-/// A voter that asks the others whether they remember it.
+/// The state of a voter that is asking the others whether they remember it.
 #[derive(Clone, Debug)]
 pub(super) struct Joining<C, S> {
     started: Instant,
@@ -85,12 +85,12 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         joining.replied.insert(voter);
         let time = now - joining.started;
         if time > JOIN_TIME && self.node.index > 0 && !joining.replied.contains(&0) {
-            // The first leader is away, so the delay came from the search for a backup hub, and
-            // an election is needed anyway.
+            // The first leader is down, so the delay came from finding a backup hub, and an
+            // election is needed anyway.
             joining.until = now;
             return;
         }
-        // The first reply may be the hub's. Those that pass through it take twice as long.
+        // The first reply may be the hub's. Replies relayed by it take twice as long.
         joining.until = joining.until.min(joining.started + JOIN_TIME.max(time * 2));
         self.timer.set_round_trip(time);
         if time > JOIN_TIME {

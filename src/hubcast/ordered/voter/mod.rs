@@ -1,4 +1,4 @@
-//! A voter inside a node: runs the replicated log over the links of the tree.
+//! A voter inside a node: runs the replicated log over the tree's links.
 //!
 //! Some workloads need a single order for all commands, which merging cannot provide. Their
 //! commands go through a [replicated log](crate::consensus), kept by the first [`VOTERS`] nodes.
@@ -21,7 +21,7 @@
 //! | `packets` | sending and receiving |
 //! | `timer` | timeouts, which run only while the log is waiting for something |
 //! | `prevote` | whether a timeout may begin a new term |
-//! | `hand_back` | returning the lead to the first voter under load |
+//! | `hand_back` | returning leadership to the first voter under load |
 
 mod hand_back;
 mod join;
@@ -67,12 +67,12 @@ pub struct Voter<C, S> {
     founding: Founding,
     /// Whether the voter was restored from a journal.
     has_records: bool,
-    /// The check of that journal; `None` if there is nothing to check.
+    /// The recovery check for that journal; `None` if there is nothing to check.
     recovery: Option<RecoveryCheck<C, S>>,
     /// Whether the state machine must be reset.
     needs_reset: bool,
-    /// The first epoch seen from each other node. From this, a later process of that node learns
-    /// that it has lost its memory.
+    /// The first epoch seen from each other node. This is how a restarted node learns that it has
+    /// lost its memory.
     epochs: BTreeMap<usize, u64>,
     /// The number of the last packet.
     sent: u64,
@@ -88,7 +88,7 @@ pub struct Voter<C, S> {
     outbox: Vec<Packet<C, S>>,
 }
 
-/// Something that a voter handles at the end of the turn.
+/// An input, handled at the end of the turn.
 #[derive(Clone, Debug)]
 enum Input<C, S> {
     /// A client's command.
@@ -99,7 +99,7 @@ enum Input<C, S> {
     Founding(Founding),
     /// The node with this index has restarted.
     Restart(usize),
-    /// The state after the commands below this index.
+    /// The state after applying all commands below this index.
     Snapshot(u64, S),
 }
 
@@ -108,7 +108,7 @@ enum Input<C, S> {
 enum Stage<C, S> {
     /// The voter has no memory, and nothing has happened yet.
     New,
-    /// It asks the others whether they remember it.
+    /// It is asking the others whether they remember it.
     Joining(Joining<C, S>),
     /// It is running the protocol.
     Active(Box<Replica<C, S>>),
@@ -223,7 +223,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         self.limits.get(Limit::WaitingRequests)
     }
 
-    /// Adds a command, unless too many are pending besides the `reserve`.
+    /// Adds a command, unless too many are pending once `reserve` slots are set aside.
     fn add_command(&mut self, now: Instant, command: C, reserve: usize) {
         self.join(now);
         match &mut self.stage {
@@ -232,7 +232,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
                 self.timer.begin_measuring(now, &command, term);
                 replica.propose_with_reserve(command, reserve);
                 if self.sent == 0 {
-                    // After a restart, a leader first asks how much the others store.
+                    // A restarted leader first asks how much the others have stored.
                     replica.repeat_messages();
                 }
             }
@@ -255,7 +255,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     }
 
     /// Notes that a long message to or from another voter has made progress. Transfers take time,
-    /// so the leader's silence meanwhile is no reason for an election.
+    /// so a leader that is silent during one should not trigger an election.
     pub fn handle_transfer(&mut self, now: Instant, voter: usize) {
         if self
             .leader()
@@ -299,7 +299,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Whether the long message that is being delivered to a voter still matters.
+    /// Whether the long message in flight to a voter is still needed.
     pub fn is_delivering(&self, voter: usize) -> bool {
         matches!(&self.stage, Stage::Active(replica) if replica.is_receiving(voter))
     }

@@ -1,6 +1,6 @@
 //! Packets in and out: addressing, and dispatch to joining, the recovery check or the replica.
 //!
-//! Every packet names the sender's epoch and the first epoch it has seen of the receiver. That is
+//! Every packet carries the sender's epoch and the first epoch it saw from the receiver. That is
 //! how a process learns that it had a predecessor whose memory is gone.
 //!
 //! A retransmitted packet also checks its route: each node on the way pings the next, so a dead hub

@@ -20,8 +20,8 @@ use crate::ordered::transport::Pong;
 use crate::ordered::wire::entry_weight;
 use crate::time::Instant;
 
-/// How many round trips a term gets for each step. Its election takes two, and the path to the
-/// leader may be twice as long as the paths that were measured.
+/// How many round trips a term is allowed per step. An election takes two, and the path to the
+/// leader may be twice as long as the measured ones.
 const ROUND_TRIPS: u32 = 4;
 
 /// How long a leader that replies to pings may take to commit. It can be stuck for good, for
@@ -29,18 +29,18 @@ const ROUND_TRIPS: u32 = 4;
 /// another quorum.
 const LEADER_PATIENCE: Duration = Duration::from_secs(4);
 
-/// How long a pong shows that its sender is alive: the longest time between two pings.
+/// How long a pong counts as proof of life: the maximum interval between pings.
 const PONG_LIFETIME: Duration = Duration::from_secs(1);
 
-/// How long a pong counts towards the majority: a little more than the time between two floods.
+/// How long a pong counts towards the majority: slightly longer than the flood interval.
 const SUPPORT_LIFETIME: Duration = Duration::from_millis(3500);
 
-/// How long a transfer counts as running after a sign of it. That spans the time between two floods,
-/// which are the only pings that get past a queue of parts.
+/// How long a transfer is presumed active after it was last seen. This covers the interval between
+/// floods, the only pings that get past a queue of parts.
 const TRANSFER_PATIENCE: Duration = Duration::from_secs(4);
 
-/// Whether a message is a vote for a candidate that lacks much of the committed log. Clients would
-/// wait until a majority had sent it that, so the voter had better stand for election itself.
+/// Whether a message votes for a candidate that lacks much of the committed log. Clients would have
+/// to wait for a majority to catch it up, so the voter should run for election itself.
 pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits) -> bool {
     let Body::Vote { log, .. } = &message.body else {
         return false;
@@ -52,7 +52,7 @@ pub fn is_costly_vote<C: Item, S: Item>(message: &Message<C, S>, limits: &Limits
     limits.is_exceeded(Limit::VoteBytes, state.chain(lacking).sum())
 }
 
-/// What a voter has learned since it began to wait.
+/// What a voter has learned since it started waiting.
 #[derive(Clone, Debug)]
 pub struct PreVote {
     voters: usize,
@@ -61,10 +61,9 @@ pub struct PreVote {
     progress: Option<(u64, Option<u64>, u64)>,
     /// When that last changed.
     since: Instant,
-    /// Until when the leader gets the benefit of the doubt.
+    /// The leader gets the benefit of the doubt until this time.
     held_until: Instant,
-    /// For each voter that has replied to a ping sent since then, the time of its last pong and the
-    /// round trip.
+    /// The last pong time and round trip for each voter that has answered a ping sent since then.
     round_trips: BTreeMap<usize, (Instant, Duration)>,
 }
 
@@ -92,12 +91,12 @@ impl PreVote {
         }
     }
 
-    /// Notes a sign that the leader is in the middle of a transfer.
+    /// Notes evidence that the leader is in the middle of a transfer.
     pub fn handle_transfer(&mut self, now: Instant) {
         self.held_until = now + TRANSFER_PATIENCE;
     }
 
-    /// Notes that a long message has reached the leader, which now has to show what it can do.
+    /// Notes that a long message has reached the leader, which must now make progress.
     pub fn handle_delivery(&mut self, now: Instant) {
         self.held_until = now + PONG_LIFETIME;
     }
@@ -120,7 +119,7 @@ impl PreVote {
         if pong.is_busy {
             self.handle_transfer(now);
         } else if pong.has_new_route {
-            // The voter's messages may not have reached it so far.
+            // The voter's messages may not have reached it until now.
             self.held_until = self.held_until.max(now + PONG_LIFETIME);
         } else if durable.log_term == Some(durable.term) {
             let until = (now + PONG_LIFETIME).min(self.since + LEADER_PATIENCE);

@@ -20,7 +20,7 @@ use crate::time::Instant;
 /// suspect it after its absence and drop their first reply, so this allows for several retries.
 const MAX_CHECK_TIME: Duration = Duration::from_secs(2);
 
-/// The time before the first retry. It doubles with each one.
+/// The delay before the first retry. It doubles each time.
 const MIN_RETRY_PAUSE: Duration = Duration::from_millis(300);
 
 /// The longest time between retries, which matches how often a leader probes an unreachable voter.
@@ -29,11 +29,11 @@ const MAX_RETRY_PAUSE: Duration = Duration::from_secs(3);
 /// A restarted voter's progress in asking the others whether its journal is complete.
 #[derive(Clone, Debug)]
 pub(super) struct RecoveryCheck<C, S> {
-    /// Whether a majority has verified the journal. Until then, the voter stays out of every term.
+    /// Whether a majority has verified the journal. Until then, the voter takes part in no term.
     pub has_majority: bool,
     /// The log's term when the voter resumed.
     log_term: Option<u64>,
-    /// When a majority becomes enough; `None` before the first request.
+    /// When to settle for a majority; `None` before the first request.
     ends_at: Option<Instant>,
     /// When to retry.
     pub ask_at: Instant,
@@ -63,7 +63,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
     /// complete.
     pub(super) fn reply_to_hello(&mut self, from: usize, memory: Option<&Memory>) {
         let is_complete = memory.filter(|_| from < self.voters).map(|memory| {
-            // A voter with no log knows of nothing that could be missing.
+            // A voter with no log cannot report anything missing.
             !matches!(&self.stage, Stage::Active(replica)
                 if replica.has_more_than(from, memory, wire::checksum))
         });
@@ -125,7 +125,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Resumes if a majority is enough by now, and retries the silent voters.
+    /// Resumes if it is time to settle for a majority, and retries the silent voters.
     pub(super) fn continue_recovery(&mut self, now: Instant) {
         let Some(recovery) = &self.recovery else {
             return;
@@ -145,7 +145,7 @@ impl<C: Item + Eq, S: Item> Voter<C, S> {
         }
     }
 
-    /// Starts participating, with the state from the journal.
+    /// Starts participating, using the state from the journal.
     fn resume(&mut self) {
         if let Some(recovery) = self
             .recovery

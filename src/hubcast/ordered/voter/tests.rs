@@ -33,7 +33,7 @@ fn run(voters: &mut [TestVoter], millis: std::ops::Range<u64>) -> Vec<Vec<TestRe
     run_without(None, voters, millis)
 }
 
-/// Like [`run`], with the voter that is `away` cut off.
+/// Like [`run`], but with voter `away` cut off.
 fn run_without(
     away: Option<usize>,
     voters: &mut [TestVoter],
@@ -135,7 +135,7 @@ fn restored_voter_replays_its_commands_and_resumes_at_once() {
     voters[0] = voter(0, 20, records.swap_remove(0));
     assert_eq!(committed(&mut voters[0]), [7]);
     voters[0].propose(ms(2000), 8);
-    // It waits neither to join nor for a timeout.
+    // It skips joining and does not wait for a timeout.
     run(&mut voters, 2000..2001);
     assert_eq!(committed(&mut voters[0]), [8]);
 }
@@ -168,7 +168,7 @@ fn wiped_voter_gets_the_log_and_is_readmitted() {
     assert!(stored[0].iter().any(is_admission), "{:?}", stored[0]);
 }
 
-/// The other voters have their journals, but no longer know the processes of voter 0.
+/// The other voters have their journals, but have forgotten voter 0's processes.
 #[test]
 fn voter_restarted_in_an_idle_cluster_gets_the_log() {
     let mut voters = voters();
@@ -185,7 +185,7 @@ fn voter_restarted_in_an_idle_cluster_gets_the_log() {
     }
 }
 
-/// Voter 1's third epoch is below its second.
+/// Voter 1's third epoch is lower than its second.
 #[test]
 fn voter_with_its_clock_set_back_gets_the_log_while_idle() {
     let mut voters = voters();
@@ -322,7 +322,7 @@ fn malformed_packets_are_rejected() {
 }
 
 #[test]
-fn packets_that_name_unknown_nodes_change_nothing() {
+fn packets_naming_unknown_nodes_are_ignored() {
     let mut voters = voters();
     voters[0].propose(ms(0), 7);
     run(&mut voters, 0..9000);
@@ -377,7 +377,7 @@ fn nodes_after_the_first_five_have_no_vote() {
 
 /// A round trip takes longer than the minimum timeout.
 #[test]
-fn voters_on_a_slow_network_commit_and_become_silent() {
+fn voters_on_a_slow_network_commit_and_go_quiet() {
     let latency = Duration::from_millis(300);
     let mut voters = voters();
     let mut in_transit: Vec<(Instant, TestPacket)> = Vec::new();
@@ -407,9 +407,9 @@ fn voters_on_a_slow_network_commit_and_become_silent() {
     assert_eq!(count, [3; 3]);
 }
 
-/// The voter's epoch is below its last incarnation, because its clock was set back.
+/// The voter's clock was set back, so its epoch is lower than its last incarnation.
 #[test]
-fn wiped_voter_jumps_past_the_incarnation_that_others_know() {
+fn wiped_voter_skips_past_its_last_known_incarnation() {
     let mut voter = voter(1, 7, Vec::new());
     voter.join(ms(0));
     voter.start(7);
@@ -449,7 +449,7 @@ fn replica(voter: &TestVoter) -> &Replica<i64, i64> {
     }
 }
 
-/// Voters that have committed 7 and then 8, with their journals from before and after the 8.
+/// Voters that have committed 7 and then 8, plus their journals from before and after 8.
 fn voters_with_copies() -> (Vec<TestVoter>, [Vec<Vec<TestRecord>>; 2]) {
     let mut voters = voters();
     voters[1].propose(ms(0), 7);
@@ -478,7 +478,7 @@ fn leader_and_followers_detect_a_stale_journal() {
     }
 }
 
-/// The others' logs are longer than the leader's, and it must not take them for the stale ones.
+/// The others' logs are longer than the leader's, and it must not mistake them for stale.
 #[test]
 fn stale_leader_does_not_reject_complete_journals() {
     let (_, [mut copies, mut journals]) = voters_with_copies();
@@ -504,7 +504,7 @@ fn leader_that_missed_the_restart_detects_a_stale_journal() {
     assert!(voters.iter().all(|voter| voter.poll_timeout().is_none()));
 }
 
-/// Voters 0 and 1 have restarted with older copies, and are a majority. Only voter 2 has the 8.
+/// Voters 0 and 1 restart from older copies and form a majority. Only voter 2 has entry 8.
 #[test]
 fn commits_by_a_stale_majority_survive_the_last_voter_returning() {
     let (mut voters, [copies, _]) = voters_with_copies();
@@ -522,10 +522,10 @@ fn commits_by_a_stale_majority_survive_the_last_voter_returning() {
     }
 }
 
-/// The first of two voters decides alone. It has restarted with an old copy, after leading a later
-/// term from which the other still has an entry.
+/// The first of two voters can commit alone. It restarts from an old copy after leading a later
+/// term, and the other voter still has an entry from that term.
 #[test]
-fn two_voters_converge_after_the_first_decides_with_a_stale_journal() {
+fn two_voters_converge_after_one_commits_from_a_stale_journal() {
     let pair = |index: usize, epoch: u64, records: Vec<TestRecord>| {
         let node = NodeInfo {
             index,
@@ -585,7 +585,7 @@ fn first_voter_leads_a_cluster_that_starts_in_a_partition() {
     assert!(voters[0].is_leading());
 }
 
-/// Voter 1 remembers the first processes of the others, which were killed while they joined.
+/// Voter 1 remembers the others' first processes, which were killed while joining.
 #[test]
 fn voters_killed_while_joining_commit_nothing_they_might_lose() {
     let mut voters = voters();
@@ -630,7 +630,7 @@ fn leader_detects_a_copy_from_before_the_cluster_was_wiped() {
     }
 }
 
-/// Voter 1's copy dates from its election, after which it gave voter 0 a 7.
+/// Voter 1's copy dates from its election, after which it sent 7 to voter 0.
 #[test]
 fn stale_candidate_does_not_lead_its_term_twice() {
     let first_log = Replica::<i64, i64>::new(3, 0, 0).durable().records();
@@ -723,9 +723,9 @@ fn restarted_voters_do_not_treat_a_wiped_voter_as_new() {
     assert_eq!(committed(&mut voters[1]), [7, 8]);
 }
 
-/// Two requests, two replies, and asking the leader whether the log is everywhere.
+/// Two requests, two replies, and a check with the leader that everyone has the log.
 #[test]
-fn idle_cluster_is_silent_after_the_few_messages_of_a_restart() {
+fn restart_in_an_idle_cluster_costs_only_a_few_messages() {
     let (mut voters, [_, mut journals]) = voters_with_copies();
     voters[1] = voter(1, 20, journals.swap_remove(1));
     let before: u64 = [0, 2].map(|other| voters[other].sent).iter().sum();

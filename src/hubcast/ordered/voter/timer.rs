@@ -22,15 +22,15 @@ const QUICK_TIMEOUTS: u32 = 3;
 /// period.
 const MAX_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Half the longest wait for a leader before starting the next term. It exceeds the round trip of
-/// any network on which a client gets its offset in time.
+/// Half the maximum wait for a leader before starting the next term. It exceeds the round trip of
+/// any network fast enough to give clients their offsets in time.
 const MAX_PATIENCE: Duration = Duration::from_millis(1600);
 
-/// How long delivered commands are not retransmitted after the last sign of a transfer. The leader
-/// has them, and they take as long again to come back as entries.
+/// How long to hold off retransmitting delivered commands after a transfer was last seen. The
+/// leader has them, and they take just as long to come back as entries.
 const ECHO_TIME: Duration = Duration::from_secs(4);
 
-/// How long that may go on: 2 MB at 100 kB/s.
+/// The cap on that hold-off: 2 MB at 100 kB/s.
 const MAX_ECHO_TIME: Duration = Duration::from_secs(20);
 
 /// The timer, and the measurements that set its duration.
@@ -47,8 +47,8 @@ pub struct Timer<C> {
     /// The number of timeouts since either changed.
     timeouts: u32,
     /// Only every nth timeout reaches the replica, and never the first; the rest just retransmit.
-    /// This doubles with each term that the voter starts, or on a slow network it would end every
-    /// term before the leader could commit.
+    /// This doubles with each term the voter starts. Otherwise, on a slow network, every term would
+    /// end before the leader could commit.
     patience: u32,
     /// The command being timed, when it was proposed, and the term at that time.
     measured: Option<(C, Instant, u64)>,

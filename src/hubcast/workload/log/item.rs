@@ -23,7 +23,7 @@ pub struct Command {
     pub key: Arc<str>,
     /// The message.
     pub msg: Verbatim,
-    /// The minimum offset: the entries below it are older than the replicated log.
+    /// The minimum offset. Entries below it predate the replicated log.
     pub min_offset: u64,
 }
 
@@ -69,14 +69,14 @@ impl Item for Command {
 /// and the field names.
 const FRAME: usize = 128;
 
-/// What nodes send to one another, and what they keep in their journals.
+/// What nodes send each other and store in their journals.
 #[derive(Clone, Debug, PartialEq)]
 pub enum LogItem {
-    /// In older journals only: a message that waited for the root. `{"send":[3,17,0],"key":"k","msg":8}`
+    /// Old journals only: a message waiting for the root. `{"send":[3,17,0],"key":"k","msg":8}`
     Send(Origin, Arc<str>, Verbatim),
     /// A message with its offset. `{"entry":[3,17,0],"key":"k","offset":5,"msg":8}`
     Entry(Origin, Arc<str>, u64, Verbatim),
-    /// A client has processed the log of a key up to this offset. `{"key":"k","committed":5}`
+    /// A client has processed a key's log up to this offset. `{"key":"k","committed":5}`
     Commit(Arc<str>, u64),
     /// A packet to a voter. `{"from":3,"to":0,...}`
     Packet(Box<Packet<Command, Offsets>>),
@@ -177,7 +177,7 @@ impl Item for LogItem {
 /// Keys longer than this many bytes are hashed in a digest.
 const MAX_NAME: usize = 31;
 
-/// A key as it appears in a digest: itself, or its 32-digit hash if it is long.
+/// A key as it appears in a digest. Long keys are replaced by a 32-digit hash.
 pub(super) fn digest_name(key: &str) -> Cow<'_, str> {
     if key.len() <= MAX_NAME {
         return key.into();

@@ -38,7 +38,7 @@ impl<V> Block<V> {
         self.entries.len() >= MAX_KEYS
     }
 
-    /// Binary search, with the result of `slice::binary_search`.
+    /// Binary search. The result is as for `slice::binary_search`.
     fn find(&self, key: &str) -> Result<usize, usize> {
         let (mut start, mut end) = (0, self.entries.len());
         while start < end {
@@ -106,7 +106,7 @@ impl<V: Clone + Default> KeyMap<V> {
         &mut Arc::make_mut(&mut self.blocks[block]).entries[index].1
     }
 
-    /// Inserts a key where [`find`](KeyMap::find) pointed. Returns its final position.
+    /// Inserts a key at the position from [`find`](KeyMap::find). Returns its final position.
     fn insert(&mut self, key: &str, mut block: usize, mut index: usize) -> (usize, usize) {
         if self.blocks.get(block).is_none_or(|block| block.is_full()) {
             // Keys often arrive in order. In that case, leave full blocks full.

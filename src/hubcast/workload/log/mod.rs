@@ -1,4 +1,4 @@
-//! A log for each key, with one order for all nodes: challenges 5a to 5c (`kafka`).
+//! One log per key, in the same order on every node: challenges 5a to 5c (`kafka`).
 //!
 //! | request | reply |
 //! |---|---|
@@ -16,9 +16,9 @@
 //! the same offsets. The result is an [`Entry`](LogItem::Entry), which never changes. Entries can
 //! be merged, so they spread from the hub to the other nodes like any item.
 //!
-//! **When the root does not lead.** It may then be far behind, and catch up with a snapshot, which
-//! has the offsets but not the messages. So the voters send their entries up the tree as well, and
-//! reply to non-voters themselves.
+//! **When the root is not the leader.** It may fall far behind and catch up from a snapshot, which
+//! contains the offsets but not the messages. So the voters also send their entries up the tree,
+//! and reply to non-voters themselves.
 //!
 //! **Origins.** A command carries the node, epoch and number of its `send`. A message that arrives
 //! twice gets one offset, and a node recognises the entries for its own clients.
@@ -62,16 +62,16 @@ pub use offsets::Offsets;
 /// The maximum key length in bytes. Every item carries its key.
 const MAX_KEY: usize = 4096;
 
-/// The logs of all keys.
+/// The logs, by key.
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     topics: KeyMap<Topic>,
-    /// The `send` requests, and the state machine that gives their messages offsets.
+    /// The `send` requests, and the state machine that assigns their offsets.
     sends: OrderedCommands<Offsets>,
     is_root: bool,
 }
 
-/// The log of one key.
+/// One key's log.
 #[derive(Clone, Debug, Default)]
 struct Topic {
     /// The entries before the first gap. The index is the offset.
@@ -146,7 +146,7 @@ impl Log {
         self.sends.records()
     }
 
-    /// The entries of a key from an offset onwards, up to the first gap.
+    /// A key's entries from an offset onwards, up to the first gap.
     pub fn entries(&self, key: &str, from: u64) -> impl Iterator<Item = (u64, &Verbatim)> {
         self.topics
             .get(key)
@@ -155,14 +155,14 @@ impl Log {
             .map(|(offset, (_, msg))| (offset, msg))
     }
 
-    /// The entries and committed offsets of all keys, which all nodes have. Only a voter has the rest
-    /// of the state.
+    /// Every key's entries and committed offset: the state that all nodes share. The rest exists
+    /// only on voters.
     pub fn shared_items(&self) -> impl Iterator<Item = LogItem> {
         self.merged_items(|_| [0, 0])
     }
 
-    /// The entries and committed offsets of all keys. Those below the offsets that `known` returns
-    /// for a key are skipped.
+    /// Every key's entries and committed offset, skipping anything below the offsets that `known`
+    /// returns for that key.
     fn merged_items(&self, known: impl Fn(&str) -> [u64; 2]) -> impl Iterator<Item = LogItem> {
         self.topics.iter().flat_map(move |(key, topic)| {
             let [first, first_committed] = known(key);
@@ -200,7 +200,7 @@ impl Log {
         let topics = &self.topics;
         self.sends.submit(request, effects, |origin| Command {
             origin,
-            // A journal from before there were voters may hold entries that they do not know.
+            // A journal that predates voters may hold entries they have never seen.
             min_offset: topics.get(&key).map_or(0, Topic::end),
             key,
             msg,

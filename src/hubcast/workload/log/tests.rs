@@ -107,7 +107,7 @@ fn entries_survive_leader_changes() {
 }
 
 #[test]
-fn merged_entry_does_not_replace_the_one_at_its_offset() {
+fn merging_does_not_overwrite_an_existing_entry() {
     let mut log = Log::default();
     assert!(log.merge(&read_item(
         r#"{"entry":[0,17,0],"key":"k","offset":0,"msg":8}"#
@@ -135,7 +135,7 @@ fn newer_process_wins_an_offset_conflict() {
 }
 
 #[test]
-fn send_without_a_majority_times_out_and_is_not_polled() {
+fn send_without_a_majority_times_out_and_stays_invisible() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
     cluster.away = vec![1, 2];
     cluster.send(0, 7);
@@ -163,7 +163,7 @@ fn sends_over_the_limits_are_rejected_immediately() {
         while cluster.request(node, &body).is_ok() {
             accepted += 1;
         }
-        // The clients get errors. The commands of a voter still wait.
+        // The clients get errors, but a voter's commands stay pending.
         cluster.run_until(5000);
         let is_rejected = cluster.request(node, &body).is_err();
         (accepted, is_rejected)
@@ -187,8 +187,8 @@ fn restarted_node_keeps_its_entries_and_appends_after_them() {
     assert_eq!(cluster.poll(0), "[[0,7],[1,8]]");
 }
 
-/// Formats 1 and 2 share these items. The root assigned offsets then, and a message could wait for
-/// it.
+/// These items are the same in formats 1 and 2. Back then the root assigned offsets, so a message
+/// could be waiting for it.
 #[test]
 fn entries_from_old_journals_keep_their_offsets() {
     let items = [
@@ -234,7 +234,7 @@ fn large_sends_from_many_nodes_are_split_into_small_items() {
 /// The journal may be compacted between a message and the end of the leader's turn, because a
 /// client commits its offsets at that moment.
 #[test]
-fn compaction_before_the_end_of_a_turn_stores_no_entry_twice() {
+fn mid_turn_compaction_does_not_duplicate_entries() {
     let mut cluster = Cluster::<Log>::start(3, Vec::new());
     cluster.send(1, 7);
     cluster.run_until(1000);
@@ -340,7 +340,7 @@ fn duplicate_entry_in_an_old_journal_is_restored_once() {
 }
 
 #[test]
-fn digest_is_readable_after_a_commit_of_the_largest_offset() {
+fn digest_still_parses_after_committing_the_largest_offset() {
     let commit = read_item(r#"{"key":"k","committed":9223372036854775807}"#);
     let cluster = Cluster::<Log>::start(1, vec![vec![commit.clone()]]);
     let log = &cluster.nodes[0];
@@ -362,7 +362,7 @@ fn duplicate_key_is_listed_once() {
 }
 
 #[test]
-fn send_that_gets_no_offset_creates_no_key() {
+fn failed_send_does_not_create_its_key() {
     let mut cluster = Cluster::<Log>::start(6, Vec::new());
     cluster.away = vec![5];
     cluster.send(5, 7);

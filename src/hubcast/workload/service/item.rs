@@ -56,7 +56,7 @@ impl<C: Item> Item for Command<C> {
 /// and the field names.
 const FRAME: usize = 192;
 
-/// What a service's nodes send each other, and keep in their journals.
+/// What a service's nodes send each other and store in their journals.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ServiceItem<S: Service> {
     /// A packet to one node. `{"from":3,"to":0,...}`

@@ -66,8 +66,8 @@ pub trait Service: Item + Default {
     /// A [`Refusal`], which leaves the state unchanged, becomes the client's error reply.
     fn execute(&mut self, command: &Self::Command, reply: &mut Object<'_>) -> Result<(), Refusal>;
 
-    /// How long a client waits for a reply on a network with this round trip between neighbours.
-    /// The round trip is zero until it has been measured.
+    /// How long a client waits for a reply, given the round trip between neighbours. The round trip
+    /// is zero until it has been measured.
     fn client_timeout(_round_trip: Duration) -> Duration {
         crate::ordered::requests::DEFAULT_TIMEOUT
     }
@@ -224,7 +224,7 @@ impl<S: Service> Workload for OrderedService<S> {
 
     fn digest(&self) {}
 
-    /// Only the voters have the state, and they send it to one another.
+    /// Only voters hold the state, and they replicate it among themselves.
     fn missing(&self, _have: &()) -> Vec<ServiceItem<S>> {
         Vec::new()
     }

@@ -11,8 +11,8 @@ use crate::limits::{Limit, Limits};
 use crate::message::Fields;
 use crate::ordered::{AppliedCommands, Origin, StateMachine};
 
-/// The most bytes of JSON that a reply's origin and field names take. An origin is three numbers of
-/// up to 19 digits.
+/// The maximum JSON size of a reply's origin and field names, in bytes. An origin is three numbers
+/// of up to 19 digits.
 const MAX_ORIGIN: usize = 96;
 
 /// A service's state, plus the bookkeeping for exactly-once execution.
@@ -32,8 +32,8 @@ impl<S> State<S> {
         self.replies.push_back((origin, reply));
     }
 
-    /// Drops replies that no client is waiting for. Every command names its node's oldest waiting
-    /// one.
+    /// Drops replies that no client is waiting for. Every command identifies its node's oldest
+    /// waiting request.
     fn remove_completed(&mut self, [node, epoch, first_waiting]: Origin) {
         self.applied.insert_below([node, epoch, first_waiting]);
         let bytes = &mut self.reply_bytes;

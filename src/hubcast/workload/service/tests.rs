@@ -21,13 +21,13 @@ impl Cluster<LinKv> {
         cluster
     }
 
-    /// Hands a request to a node. Returns the reply bodies within 500 ms.
+    /// Sends a request to a node. Returns the reply bodies that arrive within 500 ms.
     fn ask(&mut self, node: usize, body: &str) -> String {
         self.submit(node, body);
         self.wait(500)
     }
 
-    /// Hands a request to a node. It must not get an immediate reply.
+    /// Sends a request to a node and asserts that there is no immediate reply.
     fn submit(&mut self, node: usize, body: &str) {
         let reply = self.request(node, &format!(r#"{body},"msg_id":7"#));
         assert_eq!(reply, Ok(String::new()));
@@ -70,7 +70,7 @@ fn every_node_reads_the_latest_write() {
     }
 }
 
-/// Voter 2 has executed the write of 1, and the others have replaced that value.
+/// Voter 2 has applied the write of 1, but the others have since overwritten it.
 #[test]
 fn isolated_voter_does_not_serve_stale_reads() {
     let mut cluster = Cluster::with_round_trip(3, 1000);
@@ -98,7 +98,7 @@ fn retried_command_runs_once_and_gets_the_cached_reply() {
 }
 
 #[test]
-fn another_voter_replies_if_the_first_dies_before_it_can() {
+fn another_voter_replies_if_the_first_one_dies() {
     let mut cluster = Cluster::with_round_trip(6, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(5, CAS);
@@ -113,11 +113,11 @@ fn another_voter_replies_if_the_first_dies_before_it_can() {
 /// gets the reply with the snapshot.
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn voter_finds_the_reply_to_its_command_in_a_snapshot() {
+fn voter_recovers_its_reply_from_a_snapshot() {
     let mut cluster = Cluster::with_round_trip(3, 1000);
     cluster.ask(0, WRITE);
     cluster.submit(2, CAS);
-    // The leader gets the command, and has not forwarded it yet.
+    // The leader has received the command but not forwarded it yet.
     cluster.wait(0);
     cluster.away = vec![2];
     // The entries since the second-to-last snapshot stay in the log, so there must be several.
@@ -209,7 +209,7 @@ fn no_reply_follows_a_timeout_error() {
 }
 
 #[test]
-fn slow_network_gets_a_timely_result_or_no_reply() {
+fn replies_on_a_slow_network_are_timely_or_not_sent() {
     for (round_trip, away, reply) in [
         (12, 990, ""),
         (200, 990, ""),
@@ -230,7 +230,7 @@ fn slow_network_gets_a_timely_result_or_no_reply() {
 
 /// The deadline comes before the first retry, which is what moves node 5 on to the next voter.
 #[test]
-fn non_voter_leaves_a_dead_voter_even_after_a_timeout() {
+fn non_voter_fails_over_even_after_the_request_times_out() {
     let mut cluster = Cluster::<LinKv>::start(6, Vec::new());
     cluster.ask(0, WRITE);
     cluster.away = vec![0];
@@ -286,7 +286,7 @@ fn sized_write(key: usize, length: usize) -> String {
     format!(r#""type":"write","key":{key},"value":"{value}""#)
 }
 
-/// The number of snapshots that node 0 has stored. A long one has several records, at one index.
+/// How many snapshots node 0 has stored. A long one spans several records with the same index.
 fn count_snapshots(cluster: &Cluster<LinKv>) -> usize {
     cluster.journals[0]
         .iter()
@@ -334,7 +334,7 @@ fn small_state_is_compacted_after_enough_bytes_or_commands() {
 
 /// Replay would otherwise build a thousand such replies.
 #[test]
-fn reads_of_a_large_value_bring_compaction_forward() {
+fn large_reads_trigger_earlier_compaction() {
     let mut cluster = single_node_with(Limit::CompactionBytes, 10_000);
     cluster.ask(0, &sized_write(1, 64_000));
     (0..100).for_each(|_| drop(cluster.ask(0, READ)));
@@ -344,7 +344,7 @@ fn reads_of_a_large_value_bring_compaction_forward() {
 }
 
 #[test]
-fn only_requests_that_still_wait_count_against_the_limit() {
+fn only_pending_requests_count_against_the_limit() {
     let mut cluster = Cluster::with_round_trip(6, 1000);
     let limits = Limits::new(|limit| match limit {
         Limit::WaitingRequestBytes => 10_000,
@@ -352,7 +352,7 @@ fn only_requests_that_still_wait_count_against_the_limit() {
     });
     cluster.nodes[5].set_limits(&limits);
     cluster.ask(0, WRITE);
-    // This request is dropped, so something waits throughout.
+    // This request is dropped, so one is always waiting.
     cluster.away = vec![5];
     cluster.submit(5, READ);
     cluster.deliver_all();

@@ -26,7 +26,7 @@ pub struct MessageBreakdown {
     replies: usize,
     /// All others, by type.
     others: BTreeMap<String, usize>,
-    /// The redundant messages per value that flooding needs because of the topology's cycles.
+    /// How many redundant messages per value flooding sends because of cycles in the topology.
     flooding_waste: usize,
 }
 
@@ -66,7 +66,7 @@ impl MessageBreakdown {
         Some(breakdown)
     }
 
-    /// For `results.json`: the sentence, and the message count for each purpose.
+    /// The `results.json` entry: the summary sentence and the message count for each purpose.
     pub fn to_json(&self) -> Json<'static> {
         let count = |name: &'static str, count: usize| (name.into(), Json::Int(count as i64));
         Json::Object(vec![
@@ -82,7 +82,7 @@ impl MessageBreakdown {
 }
 
 /// If the nodes follow their topology, flooding wastes a message in each direction on every edge
-/// beyond a spanning tree, which has one edge fewer than it has nodes.
+/// outside a spanning tree, which has `nodes - 1` edges.
 fn count_flooding_waste(values: &Values<'_>) -> usize {
     let run = values.run;
     let links: BTreeSet<(usize, usize)> = values
@@ -102,7 +102,7 @@ fn count_flooding_waste(values: &Values<'_>) -> usize {
 }
 
 impl fmt::Display for MessageBreakdown {
-    /// What one value costs, as a sentence without its full stop.
+    /// Describes the cost per value, without a trailing full stop.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let each = |count: usize| {
             let share = count as f64 / self.values as f64;

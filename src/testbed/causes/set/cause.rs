@@ -1,7 +1,7 @@
 //! Where a lost value stopped spreading.
 //!
-//! Every sentence is a fact from the recording. Before one says that a value was never sent, all
-//! messages are searched for it, including those that only
+//! Every sentence is a fact from the recording. Before claiming that a value was never sent, we
+//! search all messages for it, including those that only
 //! [mention](crate::causes::fields::Carriers::mentions) it.
 
 use std::collections::BTreeSet;
@@ -53,7 +53,7 @@ impl<'a> Spread<'a> {
         if missing.contains(&self.origin) && kill.is_none() {
             return self.explain_received(self.origin).2;
         }
-        // What such a node sent is not in the recording.
+        // An ignored node's output is missing from the recording.
         if let Some(unread) = self.run.unread.iter().find(|unread| {
             let had = self.arrivals.get(&unread.node);
             had.is_some_and(|(had, _)| unread.end.is_none_or(|end| *had < end))
@@ -124,7 +124,7 @@ impl<'a> Spread<'a> {
         given.map(|(at, _)| *at).max().max(last)
     }
 
-    /// The first message sent to a node after `since` that mentioned the value and arrived.
+    /// The first delivered message that mentions the value and was sent to `node` after `since`.
     pub(super) fn find_mention(&self, node: usize, since: Mark) -> Option<(Mark, &'a Message<'a>)> {
         self.messages_to(node, &self.mentions)
             .filter(|each| each.sent >= since)
@@ -216,7 +216,7 @@ impl<'a> Spread<'a> {
         (mistake, text)
     }
 
-    /// The node received the value and was not killed afterwards.
+    /// Explains the case where the node received the value and was not killed afterwards.
     fn explain_received(&self, node: usize) -> Finding {
         let (at, message) = self.arrivals[&node];
         let message = message.map(|index| &self.run.messages[index]);
@@ -227,7 +227,7 @@ impl<'a> Spread<'a> {
         (Progress::Received, at.time, conclusion)
     }
 
-    /// No message to this node contained the value.
+    /// Explains the case where the value was never sent to this node.
     fn explain_never_sent(&self, node: usize) -> Finding {
         let name = self.name(node);
         let peer = self
@@ -292,7 +292,7 @@ impl<'a> Spread<'a> {
         format!(" {name}'s last message was {last}{reply}.{error}")
     }
 
-    /// Describes the messages with the value to a node, none of which arrived.
+    /// Describes the attempts to send the value to a node, all of which failed.
     fn describe_attempts(&self, name: &str, attempts: &[&Message<'_>]) -> String {
         let last = attempts[attempts.len() - 1];
         let sources: BTreeSet<Party> = attempts.iter().map(|each| each.src).collect();

@@ -1,4 +1,4 @@
-//! Counts over all values of a run, which show whether one loss is the exception or the rule.
+//! Totals across a run's values, which show whether one loss is the exception or the rule.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ impl Values<'_> {
         !self.carriers.fields.is_empty() && self.carriers.unexplained == 0
     }
 
-    /// How many messages with values were dropped, or `None` if any such value was retransmitted.
+    /// How many value-carrying messages were dropped, or `None` if any was retransmitted.
     pub(super) fn count_never_retried(&self) -> Option<usize> {
         *self.never_retried.get_or_init(|| {
             let mut all = BTreeSet::new();

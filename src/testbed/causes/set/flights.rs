@@ -12,11 +12,11 @@ use crate::recording::reader::Recorded;
 pub struct Flights {
     /// The number of values.
     pub values: usize,
-    /// When the first client sent one of them.
+    /// When the first of them was sent by a client.
     pub start: Instant,
     /// The messages that carry them, in send order.
     pub messages: Vec<Flight>,
-    /// When each node gained a value, ascending.
+    /// The times at which each node gained a value, in ascending order.
     pub arrivals: Vec<Vec<Instant>>,
 }
 
@@ -45,7 +45,7 @@ pub enum End {
 ///
 /// # Errors
 ///
-/// If the run has no values, or if no message with them was recognised.
+/// If the run has no values, or none were recognised in its messages.
 pub fn find_flights(run: &Recorded<'_>, count: usize) -> Result<Flights, String> {
     let values = Values::new(run);
     let mut items: Vec<usize> = (0..values.items.len()).collect();

@@ -28,13 +28,13 @@ use crate::world::network::DropReason;
 /// Events at most this far apart share a sentence.
 const SAME_MOMENT: Duration = Duration::from_millis(5);
 
-/// The shortest delay before forwarding a value that is worth mentioning.
+/// The shortest forwarding delay worth mentioning.
 const MIN_HOLD: Duration = Duration::from_millis(20);
 
 /// All values of a run.
 pub struct Values<'a> {
     run: &'a Recorded<'a>,
-    /// The values, ascending.
+    /// The values, in ascending order.
     items: Vec<Item>,
     /// The operation that first sent each value.
     operations: Vec<&'a Operation<'a>>,
@@ -47,8 +47,8 @@ pub struct Values<'a> {
     links: BTreeSet<(usize, usize)>,
     /// The result of [`Values::count_never_retried`].
     never_retried: OnceCell<Option<usize>>,
-    /// Per node, for values that were carried and for those that were only mentioned: how many its
-    /// final read returned, and how many it had received.
+    /// For each node, (returned by its final read, received) counts: one pair for carried values
+    /// and one for values that were only mentioned.
     returned: OnceCell<Vec<[(usize, usize); 2]>>,
 }
 
@@ -77,7 +77,7 @@ struct Spread<'a> {
 struct Drop {
     /// The subject: the network, a partition or a node.
     subject: String,
-    /// What it does to the message, in the present and past tense.
+    /// The verb phrase, in the present and past tense.
     verbs: [&'static str; 2],
     /// When the fault ended, and a clause that says so.
     end: Option<(Instant, String)>,
@@ -156,7 +156,7 @@ impl<'a> Values<'a> {
     }
 }
 
-/// An explanation that has only its conclusion so far.
+/// Creates an explanation with just a conclusion.
 fn conclude(mistake: Option<&'static str>, conclusion: String, nodes: &[usize]) -> Explanation {
     Explanation {
         mistake,
@@ -166,7 +166,7 @@ fn conclude(mistake: Option<&'static str>, conclusion: String, nodes: &[usize]) 
     }
 }
 
-/// Says how many other items failed like the first. `all` are the run's values.
+/// Says how many other items failed like the first. `all` lists the run's values.
 fn describe_others(all: &[i64], items: &[String]) -> String {
     let count = items.len() - 1;
     let numbers: Option<Vec<i64>> = items.iter().map(|item| item.parse().ok()).collect();
@@ -252,13 +252,13 @@ impl<'a> Spread<'a> {
         indices.iter().map(|index| &run.messages[*index])
     }
 
-    /// Those of `indices` that were sent to `node`.
+    /// The messages in `indices` that were sent to `node`.
     fn messages_to(&self, node: usize, indices: &[usize]) -> impl Iterator<Item = &'a Message<'a>> {
         self.messages(indices)
             .filter(move |each| each.dest == Party::Node(node))
     }
 
-    /// The time from the client's request until the last node had the value.
+    /// How long the value took to reach its last node.
     fn duration(&self) -> Duration {
         let last = self.arrivals.values().map(|(at, _)| at.time).max();
         last.map_or(Duration::ZERO, |last| last - self.operation.begun.time)
@@ -276,8 +276,7 @@ impl<'a> Spread<'a> {
         Sentence::at_nodes(self.operation.begun.time, &[self.origin], '@', words)
     }
 
-    /// For each node that was killed after it had the value, the first message that brought it
-    /// back.
+    /// The messages that restored the value to nodes killed after receiving it.
     fn refills(&self) -> impl Iterator<Item = usize> {
         self.arrivals.iter().filter_map(|(&node, (had, _))| {
             let killed = self.run.next_kill(node, *had)?;
@@ -410,7 +409,7 @@ impl<'a> Spread<'a> {
         })
     }
 
-    /// The last message with the value that reached a node before a final read without it.
+    /// Describes the last delivery of the value to a node whose final read still missed it.
     fn describe_last_delivery(&self) -> Option<Sentence> {
         let deliveries = self.mentions.iter().filter_map(|index| {
             let message = &self.run.messages[*index];
@@ -426,7 +425,8 @@ impl<'a> Spread<'a> {
         Some(Sentence::at_nodes(at.time, &[dest], '*', words).with_message(src, index))
     }
 
-    /// The end of the last partition that kept the value from a node that is still missing it.
+    /// Describes the healing of the last partition that blocked the value from a node still missing
+    /// it.
     fn describe_heal(&self) -> Option<Sentence> {
         let last = self.messages(&self.carriers).filter(|each| {
             matches!(each.dropped, Some((_, DropReason::Partition)))
@@ -439,7 +439,7 @@ impl<'a> Spread<'a> {
         Some(Sentence::at_nodes(at, &[], '#', words))
     }
 
-    /// Describes the final reads without the value.
+    /// Describes the final reads that missed the value.
     fn describe_last_reads(&self) -> Option<Sentence> {
         let missing = &self.missing;
         let at = self.last_reads[missing.first()?].ended.time;

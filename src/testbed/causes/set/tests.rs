@@ -12,7 +12,7 @@ fn check(recording: &str, expected: &str) {
 }
 
 #[test]
-fn an_unretried_drop_shows_what_the_sender_did_next() {
+fn shows_what_the_sender_did_after_a_drop_it_never_retried() {
     let text = r#"
         100 c0 n0 broadcast 5
         100 n0 n1 loss {"type":"gossip","value":5}
@@ -74,7 +74,7 @@ fn an_ignored_retransmission_still_counts() {
 }
 
 #[test]
-fn a_counter_equal_to_a_value_is_not_a_retransmission() {
+fn a_matching_counter_is_not_mistaken_for_a_retransmission() {
     for body in [
         r#"{"type":"sync","round":6}"#,
         r#"{"type":"sync","clocks":[5,6,10]}"#,
@@ -190,7 +190,7 @@ fn follows_a_value_to_a_node_without_a_final_read() {
 }
 
 #[test]
-fn names_the_holders_of_a_value_that_was_never_sent_on() {
+fn names_the_nodes_that_had_a_value_but_never_forwarded_it() {
     let text = r#"
         100 c0 n0 broadcast 6
         100 n0 n1 {"type":"gossip","value":6}

@@ -121,7 +121,7 @@ const SENT_ONCE: &str = r#"
 "#;
 
 #[test]
-fn a_lost_value_names_the_dropped_message() {
+fn traces_a_lost_value_to_the_dropped_message() {
     let files = files(SENT_ONCE);
     let run = files.parse();
     let text = explain(&run, Some("6")).expect("a trace").text(&run);
@@ -138,7 +138,7 @@ was never retransmitted, even after the partition healed at 0.500 s.
 }
 
 #[test]
-fn a_delivered_value_shows_the_path_to_its_last_node() {
+fn shows_the_path_a_value_took_to_the_last_node() {
     let explanation = explanation(SENT_ONCE, "5");
     assert_eq!(explanation.mistake, None);
     assert_eq!(
@@ -170,7 +170,7 @@ fn names_the_node_that_did_not_forward_a_value() {
 }
 
 #[test]
-fn nodes_that_send_nothing_explain_every_loss() {
+fn blames_all_losses_on_nodes_never_sending_messages() {
     let text = "
         100 c0 n0 broadcast 5
         300 c0 n0 broadcast 6
@@ -235,7 +235,7 @@ fn values_are_found_in_many_encodings_but_ids_are_ignored() {
 }
 
 #[test]
-fn an_unbounded_range_is_not_a_list_of_values() {
+fn a_huge_range_is_not_mistaken_for_values() {
     let text = run_with(r#"{"type":"gossip","value":VALUE,"ranges":[[-9000000000000000000,ID]]}"#);
     assert!(conclusion_of(&text, "42").contains("n0 -> n1"));
 }
@@ -351,7 +351,7 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
 }
 
 #[test]
-fn a_known_cause_keeps_its_timeline_even_if_most_are_unknown() {
+fn a_known_cause_keeps_its_timeline_when_outnumbered() {
     let explanations = [None, None, Some("was dropped")].map(|mistake| super::Explanation {
         mistake,
         ..Default::default()

@@ -7,13 +7,13 @@ use hubcast::json::Json;
 use super::Focus;
 use crate::recording::reader::content;
 
-/// Values with more characters than this are shortened.
+/// Values longer than this many characters are shortened.
 const MAX_VALUE: usize = 56;
 
-/// The most characters shown for all of a message's fields.
+/// The maximum combined length of a message's fields, in characters.
 const MAX_FIELDS: usize = 160;
 
-/// The numbers in a string, other than those in names of nodes such as `n1`.
+/// The numbers in a string, ignoring node names such as `n1`.
 fn numbers(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_ascii_alphanumeric())
         .filter_map(|word| {
@@ -55,7 +55,7 @@ pub fn describe(body: &Json<'_>, focus: &Focus<'_>) -> String {
     cut(&fields, MAX_FIELDS)
 }
 
-/// Shortens a name that a node chose.
+/// Shortens a name chosen by a node.
 pub fn clip(text: &str) -> String {
     cut(text, MAX_VALUE)
 }
@@ -71,7 +71,7 @@ fn cut(text: &str, limit: usize) -> String {
     format!("{head}...{tail}")
 }
 
-/// Long arrays keep their ends, and long arrays and objects keep the parts in focus.
+/// Shortens a long value, keeping the parts in focus and both ends of an array.
 fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
     let text = value.to_string();
     if text.chars().count() <= MAX_VALUE {
@@ -112,7 +112,7 @@ fn shorten(value: &Json<'_>, focus: &Focus<'_>) -> String {
     }
 }
 
-/// Joins the `kept` parts with commas, with dots for the omitted ones.
+/// Joins the `kept` parts with commas, and replaces the rest with dots.
 fn join(count: usize, kept: BTreeSet<usize>, describe: impl Fn(usize) -> String) -> String {
     let (mut parts, mut next) = (Vec::new(), 0);
     for &at in kept.range(..count) {

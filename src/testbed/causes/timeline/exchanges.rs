@@ -1,4 +1,4 @@
-//! Pairs the requests of a run with their replies, and counts them.
+//! Pairs a run's requests with their replies, and counts them.
 
 use std::cell::OnceCell;
 use std::cmp::Reverse;
@@ -15,14 +15,14 @@ use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
 use crate::workloads::words::{list, plural};
 use crate::world::services::NAMES;
 
-/// The maximum number of message types that a sentence names.
+/// The maximum number of message types to name in a sentence.
 const MAX_KINDS: usize = 4;
 
 /// The requests and replies of a run. Messages are indices into [`Recorded::messages`].
 #[derive(Debug)]
 pub struct Exchanges<'a> {
     pub run: &'a Recorded<'a>,
-    /// For each request its reply, and for each reply its request.
+    /// Maps each request to its reply, and vice versa.
     partners: Vec<Option<u32>>,
     totals: OnceCell<Vec<String>>,
     ledger: OnceCell<Ledger>,
@@ -61,7 +61,7 @@ impl<'a> Exchanges<'a> {
         Some(self.partners[reply]? as usize).filter(|request| *request < reply)
     }
 
-    /// The messages sent in this period, including both ends.
+    /// The messages sent from `start` to `end`, inclusive.
     pub fn between(&self, start: Instant, end: Instant) -> Range<usize> {
         let messages = &self.run.messages;
         messages.partition_point(|message| message.sent.time < start)
@@ -85,7 +85,7 @@ impl<'a> Exchanges<'a> {
         [request, reply]
     }
 
-    /// What an unsuccessful operation's client exchanged after the first reply: a poll's commit.
+    /// The follow-up messages of an unsuccessful poll: its commit and the reply.
     pub fn further_messages(&self, operation: &Operation<'_>) -> Vec<usize> {
         let ([_, Some(reply)], Some(ended)) = (self.of_operation(operation), operation.ended)
         else {
@@ -104,8 +104,8 @@ impl<'a> Exchanges<'a> {
         )
     }
 
-    /// What an operation's node sent to nodes and services, other than replies, from the request
-    /// until `grace` after the reply. Concurrent operations at a node share these messages.
+    /// The calls that an operation's node made to peers and services, from the request until
+    /// `grace` after the reply. Concurrent operations on a node share these messages.
     pub fn sent_during(&self, operation: &Operation<'_>, grace: Duration) -> Vec<usize> {
         let messages = &self.run.messages;
         let ([Some(request), reply], Some(node)) = (self.of_operation(operation), operation.node)
@@ -131,7 +131,7 @@ impl<'a> Exchanges<'a> {
             .collect()
     }
 
-    /// Whether `node` sent this message to a node or service, and not as a reply.
+    /// Whether this is a call (not a reply) from `node` to a peer or service.
     pub fn is_call_from(&self, index: usize, node: usize) -> bool {
         let message = &self.run.messages[index];
         message.src == Party::Node(node)
@@ -149,7 +149,7 @@ impl<'a> Exchanges<'a> {
         self.ledger.get_or_init(|| Ledger::new(self))
     }
 
-    /// Sentences that count what the nodes sent during the whole run, and what services rejected.
+    /// Sentences with whole-run totals: messages sent by nodes, and calls rejected by services.
     pub fn totals(&self) -> &[String] {
         self.totals.get_or_init(|| self.count())
     }

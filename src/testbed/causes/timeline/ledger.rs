@@ -1,7 +1,7 @@
-//! What `lin-kv` and `seq-kv` held at each moment, and which calls that makes worth annotating.
+//! Tracks what `lin-kv` and `seq-kv` held over time, to find the calls worth annotating.
 //!
-//! The testbed is the service, so it records which replies were stale. The latest values follow
-//! from the successful writes.
+//! The testbed runs the services, so it records which replies were stale. Current values are
+//! derived from the successful writes.
 
 use std::collections::BTreeMap;
 
@@ -15,10 +15,10 @@ use crate::workloads::Mark;
 use crate::workloads::words::seconds;
 use crate::world::services::NAMES;
 
-/// How many of a node's latest reads of a key, and of the latest operations, are searched.
+/// How far back to search, in operations or in a node's reads of one key.
 const MAX_SEARCHED: usize = 64;
 
-/// A key of a service: the service's index, and the key as JSON.
+/// Identifies a stored value by service index and JSON key.
 pub type Key = (usize, String);
 
 /// An annotation on a message, and the earlier write that it refers to.
@@ -33,16 +33,16 @@ pub struct Note {
 pub struct Ledger {
     /// Replies served from an old state.
     pub stale: BTreeMap<usize, Note>,
-    /// The writes that replaced a value which their senders had not seen.
+    /// Writes that overwrote a value their sender had not seen.
     pub overwrites: BTreeMap<usize, Note>,
-    /// The requests about each key, in the order in which they were served.
+    /// The requests for each key, in the order they were served.
     pub calls: BTreeMap<Key, Vec<usize>>,
 }
 
 /// As much of a key's history as the annotations need. Values are JSON.
 #[derive(Default)]
 struct Register {
-    /// The latest value, the write that stored it, and since when the key has had that value.
+    /// The current value, the write that stored it, and when the key first took that value.
     latest: Option<(String, usize, Instant)>,
     /// The values that each node has read, and when they reached it.
     read: BTreeMap<Party, Vec<(String, Option<Mark>)>>,
@@ -50,7 +50,7 @@ struct Register {
     written: BTreeMap<Party, String>,
 }
 
-/// The key that a message asks a service about.
+/// The key in a request to a service.
 pub fn key_of(run: &Recorded<'_>, index: usize) -> Option<Key> {
     let message = &run.messages[index];
     let Party::Service(service) = message.dest else {
@@ -85,7 +85,7 @@ impl Ledger {
                 ledger.stale.insert(index, Note { text, write });
             }
             let value = match reply.kind() {
-                // An error says that the key has no value yet.
+                // An error means that the key has no value yet.
                 _ if run.messages[call].kind() == "read" => {
                     let reads = register.read.entry(node).or_default();
                     reads.drain(..reads.len().saturating_sub(MAX_SEARCHED));
@@ -118,7 +118,7 @@ impl Ledger {
 }
 
 impl Register {
-    /// Says what the write `call` replaces, unless its sender knew.
+    /// Describes the value that `call` overwrites, unless the sender knew about it.
     fn describe_overwrite(&self, run: &Recorded<'_>, call: usize) -> Option<Note> {
         let (old, earlier, _) = self.latest.as_ref()?;
         let (first, second) = (&run.messages[*earlier], &run.messages[call]);
@@ -144,8 +144,7 @@ impl Register {
     }
 }
 
-/// Whether a node had two updates in progress at the first moment, and one of them still at the
-/// second.
+/// Whether a node had two updates in progress at `first`, and one was still open at `second`.
 fn were_concurrent(run: &Recorded<'_>, node: Party, [first, second]: [Mark; 2]) -> bool {
     let begun = run.operations.partition_point(|each| each.begun < first);
     let is_open = |each: &Operation<'_>, at| each.ended.is_none_or(|ended| ended > at);

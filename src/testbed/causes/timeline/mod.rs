@@ -1,8 +1,8 @@
-//! The evidence for a failure: a few real messages in the order in which they were sent, followed
-//! by plain counts. It works for any protocol, and draws no conclusions.
+//! The evidence for a failure: a few real messages in send order, followed by plain counts. It
+//! works for any protocol, and draws no conclusions.
 //!
 //! A [`Focus`] names the operations in question. [`select`] picks the messages around them, and
-//! [`body`] shortens what they contain.
+//! [`body`] shortens their contents.
 
 mod body;
 mod exchanges;
@@ -37,7 +37,7 @@ const SLOW_DELIVERY: Duration = Duration::from_millis(3);
 /// The minimum text width in columns, however narrow the terminal is.
 const MIN_WIDTH: usize = 20;
 
-/// What a reader needs to know about a stale reply.
+/// The note that explains stale replies to the reader.
 const STALE_READS: &str = "seq-kv may do this: it can serve any request that changes nothing from an \
                            old state.";
 
@@ -46,20 +46,20 @@ const STALE_READS: &str = "seq-kv may do this: it can serve any request that cha
 pub struct Focus<'a> {
     /// The operations whose requests and replies are shown. The last one exposes the problem.
     pub operations: Vec<&'a Operation<'a>>,
-    /// Further messages that must be shown: indices into [`Recorded::messages`].
+    /// Extra messages that must be shown, as indices into [`Recorded::messages`].
     pub messages: Vec<usize>,
     /// Messages about these keys are preferred, and those about other keys are left out.
     pub keys: Vec<String>,
     /// Messages that contain these values are preferred.
     pub values: Vec<String>,
-    /// If there are any, calls to services about other keys are left out.
+    /// If non-empty, only service calls for these keys are shown.
     pub followed: Vec<Key>,
-    /// Sentences that follow from the history alone.
+    /// Facts derived from the history alone.
     pub facts: Vec<String>,
 }
 
 impl<'a> Focus<'a> {
-    /// These operations, with no preference for keys or values.
+    /// Focuses on these operations, with no preferred keys or values.
     pub fn on(operations: Vec<&'a Operation<'a>>) -> Focus<'a> {
         Focus {
             operations,
@@ -67,7 +67,7 @@ impl<'a> Focus<'a> {
         }
     }
 
-    /// The node of each operation.
+    /// Each operation's node.
     pub fn nodes(&self) -> impl Iterator<Item = usize> {
         self.operations.iter().filter_map(|each| each.node)
     }
@@ -76,14 +76,14 @@ impl<'a> Focus<'a> {
 /// At most [`MAX_MESSAGES`] messages, with the faults between them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Timeline {
-    /// The messages and faults, the earliest first.
+    /// The messages and faults, in chronological order.
     pub rows: Vec<Sentence>,
-    /// What was left out, and counts over the whole run. Each is a complete sentence.
+    /// Notes on omissions and whole-run totals, each a complete sentence.
     pub facts: Vec<String>,
 }
 
 impl Timeline {
-    /// Builds the timeline for `focus`. One [`Exchanges`] serves all timelines of a run.
+    /// Builds the timeline for `focus`. A run's timelines share one [`Exchanges`].
     pub fn around(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Timeline {
         let mut focus = focus.clone();
         let excess = focus.operations.len().saturating_sub(MAX_MESSAGES / 2);
@@ -100,7 +100,7 @@ impl Timeline {
         }
     }
 
-    /// A timeline of the `shown` messages. `excess` operations did not fit.
+    /// A timeline of the `shown` messages. `excess` counts the operations that did not fit.
     fn of(
         exchanges: &Exchanges<'_>,
         focus: &Focus<'_>,
@@ -173,7 +173,7 @@ impl Timeline {
     }
 }
 
-/// Wraps `words` to the right of `margin`, and indents all lines but the first by `indent` more.
+/// Wraps `words` to the right of `margin`, with a hanging indent of `indent` columns.
 fn hang(margin: &str, indent: usize, words: &str, width: usize) -> String {
     let words = terminal::strip_controls(words).replace('\n', " ");
     if margin.len() + words.chars().count() <= width {
@@ -219,7 +219,7 @@ fn describe_message(
             && operation.outcome == Outcome::Ok
             && content.get("count").is_some()
         {
-            // The recording abbreviates long replies, and the history has them in full.
+            // The recording abbreviates long replies, but the history has them in full.
             content = match &operation.shown {
                 Some(shown) => {
                     let values = shown.values().into_iter().map(Json::Int).collect();
@@ -255,7 +255,7 @@ fn describe_message(
         let reply = &run.messages[reply];
         let kind = body::clip(reply.kind());
         let fate = reply.dropped.map_or("", |_| ", DROPPED");
-        // Saying when a service acknowledged a marked write would only push the mark out of sight.
+        // On an annotated write, the reply time would only push the note out of sight.
         if notes.is_empty() || !is_followed() || reply.dropped.is_some() {
             notes.push(format!("{kind} at {}{fate}", seconds(reply.sent.time)));
         }
@@ -306,7 +306,7 @@ fn describe_omissions(
     (!counts.is_empty()).then(|| format!("not shown: {}", list_kinds(&counts)))
 }
 
-/// Says so if the last operation's node replied without contacting anybody.
+/// Points out when the last operation's node replied without contacting anyone.
 fn describe_local_reply(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Option<String> {
     let (run, operation) = (exchanges.run, focus.operations.last()?);
     let [request, reply] = exchanges.of_operation(operation);
@@ -325,7 +325,7 @@ fn describe_local_reply(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> Option<
     })
 }
 
-/// The outages of the nodes in the timeline, and the partitions that dropped one of its messages.
+/// Describes outages of the timeline's nodes, and partitions that dropped one of its messages.
 fn describe_faults(
     run: &Recorded<'_>,
     shown: &BTreeSet<usize>,
@@ -367,7 +367,7 @@ fn describe_faults(
             add(partition.start, partition.end, &[], words);
         }
     }
-    // If there is no room for all, those within the period matter most.
+    // If they don't all fit, prefer the faults within the period.
     rows.sort_by_key(|row| (row.at < start, row.at));
     rows
 }

@@ -1,9 +1,9 @@
-//! Picks the messages of a timeline.
+//! Picks the messages to show in a timeline.
 //!
 //! The operations' own requests and replies come first, with the service calls that produced the
 //! wrong result. The remaining rows go to the exchanges that score highest: those sent during an
-//! operation, containing its key or value, or reaching the node in question. Each repetition of a
-//! kind of message is worth less than the one before.
+//! operation, containing its key or value, or reaching the node in question. Each further message
+//! of the same kind scores lower.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,14 +17,14 @@ use crate::recording::reader::{Operation, Party, content};
 /// How long after its reply a node's messages still count as part of an operation.
 const GRACE: Duration = Duration::from_millis(20);
 
-/// How many messages are examined at each end of a period. This bounds the bodies that are loaded.
+/// How many messages to examine at each end of a period, to limit how many bodies are loaded.
 const MAX_EXAMINED: usize = 200;
 
-/// A message with a lower score is not worth a row.
+/// The minimum score for a message to get a row.
 const MIN_SCORE: u32 = 15;
 
-/// Messages of one kind repeat each other: they have the same operation, sender, type and fate, and
-/// either all or none of them go to a node in question.
+/// Messages count as repeats if they share an operation, sender, type and fate, and agree on
+/// whether they go to a node in focus.
 type Kind<'a> = (Option<usize>, Party, &'a str, bool, bool);
 
 struct Candidate<'a> {
@@ -33,7 +33,7 @@ struct Candidate<'a> {
     score: u32,
 }
 
-/// The most service calls that are shown as the source of one result.
+/// The maximum number of service calls shown as the source of one result.
 const MAX_SOURCES: usize = 3;
 
 /// The service calls that produced an operation's result, stale ones first. For a read, that is the
@@ -87,7 +87,7 @@ fn find_sources(
     sources.iter().take(count).map(|(call, ..)| *call).collect()
 }
 
-/// A message's rows: itself, its reply unless that is empty, and any write that a note refers to.
+/// The rows for a message: the message, any non-empty reply, and any write cited in a note.
 fn rows_of(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<usize> {
     let run = exchanges.run;
     let is_informative = |reply: &usize| {
@@ -106,8 +106,8 @@ fn rows_of(exchanges: &Exchanges<'_>, focus: &Focus<'_>, index: usize) -> Vec<us
     rows
 }
 
-/// The messages that must be shown, and optional groups, most informative first: at most
-/// [`MAX_MESSAGES`] in all.
+/// Returns the required messages and the optional groups, most informative first. Together they
+/// hold at most [`MAX_MESSAGES`].
 pub fn select(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> (BTreeSet<usize>, Vec<Vec<usize>>) {
     let own = focus
         .operations
@@ -187,8 +187,8 @@ fn ends(mut indices: Vec<usize>) -> Vec<usize> {
     indices
 }
 
-/// The messages sent during each operation, by its node and by the nodes that it was waiting for.
-/// Each has the operation's position in the focus.
+/// Maps messages to the operation (by position in the focus) during which they were sent, either by
+/// its node or by a node it was waiting for.
 fn find_owners(exchanges: &Exchanges<'_>, focus: &Focus<'_>) -> BTreeMap<usize, usize> {
     let messages = &exchanges.run.messages;
     let mut owners = BTreeMap::new();
@@ -307,7 +307,7 @@ fn is_about_other_key(body: &Json<'_>, focus: &Focus<'_>) -> bool {
     })
 }
 
-/// Whether a service's key is one that the focus follows, or contains the number of a key in focus.
+/// Whether a service key is followed by the focus, or contains the number of a focused key.
 pub fn is_followed(focus: &Focus<'_>, key: &Key) -> bool {
     focus.followed.contains(key) || mentions(&Json::String(key.1.as_str().into()), &focus.keys)
 }

@@ -75,7 +75,7 @@ fn shows_a_dropped_reply_that_has_no_in_reply_to() {
     assert!(text.contains("n0 -> n1  tell  (DROPPED"), "{text}");
 }
 
-/// The timeline of two overlapping adds at n0, each of which reads key 7 and then writes it.
+/// The timeline of two overlapping adds at n0 that each read and then write key 7.
 fn timeline_of_writes(second_reads: &str) -> String {
     let mut sample = Sample::new(&["n0"]);
     let (add, read) = (r#""op":"add","delta":1"#, r#""type":"read","key":7"#);
@@ -91,7 +91,7 @@ fn timeline_of_writes(second_reads: &str) -> String {
 }
 
 #[test]
-fn marks_an_overwrite_of_a_concurrent_unread_value() {
+fn flags_overwriting_a_concurrent_write_without_reading_it() {
     let text = timeline_of_writes("1");
     let mark = "value=3  (replaces 2, written for a concurrent request)";
     assert!(text.contains(mark), "{text}");

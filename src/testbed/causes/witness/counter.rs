@@ -1,5 +1,5 @@
-//! The witnesses of `g-counter` and `pn-counter`. An item is an increment's number, counted from 1,
-//! or a node's name, which stands for its last read.
+//! Witnesses for `g-counter` and `pn-counter`. An item is either an increment's number (starting at
+//! 1) or a node's name, meaning its last read.
 //!
 //! A wrong sum does not say which increment is missing, so the checker names only the read. The
 //! witness follows the keys that the sum came from. Unless stale replies account for all of the
@@ -20,7 +20,7 @@ use crate::workloads::{Contradiction, Problems};
 /// The maximum number of nodes whose sums are listed.
 const MAX_NODES: usize = 6;
 
-/// The maximum number of peers whose last message to a wrong reader is shown.
+/// The maximum number of peers to show a last message from, for each wrong read.
 const MAX_PEERS: usize = 2;
 
 pub struct Increments<'a> {
@@ -94,8 +94,8 @@ impl<'a> Increments<'a> {
             .collect()
     }
 
-    /// The node's last read of each followed key before it replied, if that read was stale, and how
-    /// much these reads were behind in total.
+    /// Finds the followed keys whose last read before the node replied was stale. Returns those
+    /// messages and the total amount they were behind by.
     fn find_stale_reads(&self, exchanges: &Exchanges<'a>, focus: &Focus<'a>) -> (Vec<usize>, i64) {
         let (messages, ledger, read) =
             (&self.run.messages, exchanges.ledger(), focus.operations[0]);
@@ -132,10 +132,9 @@ impl<'a> Increments<'a> {
         (rows, lag)
     }
 
-    /// The first bad update of a followed key, along with the write that it replaced: one that
-    /// overwrote an unseen value, did not change the number by its increment's delta, or failed
-    /// although the increment was acknowledged. Returns the increment, if only one fits, and the
-    /// calls.
+    /// Finds the first bad update to a followed key, and the write it replaced. An update is bad if
+    /// it overwrote an unseen value, changed the number by the wrong amount, or failed even though
+    /// the increment was acknowledged. Returns the increment (if unambiguous) and the calls.
     fn find_bad_update(
         &self,
         exchanges: &Exchanges<'a>,
@@ -212,8 +211,8 @@ impl<'a> Increments<'a> {
             .min_by_key(|(_, rows)| rows[0])
     }
 
-    /// An increment from just after the node's last exact read: if possible, one that accounts for
-    /// the error in the next read.
+    /// Finds an increment made just after the node's last correct read, preferring one that
+    /// accounts for the error in the next read.
     fn find_divergence(&self, node: usize) -> Option<&'a Operation<'a>> {
         let mut adds: Vec<&Operation<'_>> = self.acknowledged().collect();
         adds.sort_by_key(|add| add.ended);
@@ -237,8 +236,8 @@ impl<'a> Increments<'a> {
         matching.or(suspects.first()).copied()
     }
 
-    /// Adds what the reader last heard from its peers before the wrong read, and how long it had
-    /// waited for that.
+    /// Adds what the reader last heard from its peers before the wrong read, and how long those
+    /// replies took.
     fn add_last_deliveries(&self, witness: &mut Witness<'a>, exchanges: &Exchanges<'a>) {
         let Some(&read) = witness.focus.operations.last() else {
             return;

@@ -1,4 +1,4 @@
-//! The witnesses of `echo`. An item is a request's number, counted from 1.
+//! Witnesses for `echo`. An item is a request's number, starting at 1.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::workloads::{Contradiction, Mark, Problems};
 
 pub struct Echoes<'a> {
     run: &'a Recorded<'a>,
-    /// The wrong replies, by the start of their operation.
+    /// The wrong replies, keyed by when their operation started.
     wrong: BTreeMap<Mark, Contradiction>,
 }
 

@@ -1,4 +1,4 @@
-//! The witnesses of `unique-ids`. An item is an id.
+//! Witnesses for `unique-ids`. An item is an id.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ const MAX_EXACT_FLOAT: f64 = (1_u64 << 53) as f64;
 pub struct Ids<'a> {
     run: &'a Recorded<'a>,
     problems: Problems,
-    /// For each duplicate, the position of its first contradiction, and how often it was returned.
+    /// For each duplicate, the index of its first contradiction and how many times it was returned.
     duplicates: BTreeMap<String, (usize, usize)>,
 }
 

@@ -1,4 +1,4 @@
-//! The witnesses of `kafka`. An item is a message, written `KEY/MESSAGE`.
+//! Witnesses for `kafka`. An item is a message, written `KEY/MESSAGE`.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +12,10 @@ use crate::story::KEY;
 use crate::workloads::words::{duration, plural};
 use crate::workloads::{AnomalyKind, Contradiction, Problems};
 
-/// The maximum number of offset ranges that are listed.
+/// The maximum number of offset ranges to list.
 const MAX_RANGES: usize = 6;
 
-/// The item for a commit that a node has forgotten in a story.
+/// The item name for a commit that a node forgot during a story.
 const COMMITTED: &str = "committed";
 
 pub struct Logs<'a> {
@@ -69,7 +69,7 @@ fn offset_of(send: &Operation<'_>) -> Option<i64> {
     send.answer.get("offset")?.as_int()
 }
 
-/// Orders the kinds of anomaly. The later ones often follow from the earlier ones.
+/// Ranks anomalies so that likely causes come before their consequences.
 fn rank(found: &Contradiction) -> usize {
     match found.kind {
         AnomalyKind::UnknownMessage => 0,
@@ -120,8 +120,8 @@ impl<'a> Logs<'a> {
         }
     }
 
-    /// A send without an anomaly of its own, with the first poll that returned its message, and a
-    /// node's last poll if that asked for the message and did not return it.
+    /// Builds the witness for a send with no anomaly of its own. It includes the first poll that
+    /// returned the message, and a node's last poll if it asked for the message but missed it.
     fn follow(&self, title: String, key: &str, send: &'a Operation<'a>) -> Witness<'a> {
         let polls = self
             .run
@@ -173,7 +173,7 @@ impl<'a> Items<'a> for Logs<'a> {
             .collect()
     }
 
-    /// The message of the slowest send.
+    /// The message that took longest to send.
     fn example(&self) -> Option<String> {
         let sends = self
             .sends

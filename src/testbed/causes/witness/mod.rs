@@ -26,7 +26,7 @@ use crate::workloads::{AnomalyKind, Contradiction};
 /// The operations that show what happened to an item.
 #[derive(Debug, Default)]
 struct Witness<'a> {
-    /// What the item is: "key 3".
+    /// The item's display name, such as "key 3".
     title: String,
     /// The kind of anomaly; `None` if nothing is wrong.
     anomaly: Option<AnomalyKind>,
@@ -36,7 +36,7 @@ struct Witness<'a> {
 }
 
 impl<'a> Witness<'a> {
-    /// The witness that a checker found.
+    /// Creates a witness from a checker's contradiction.
     fn of(run: &'a Recorded<'a>, title: String, found: &Contradiction) -> Witness<'a> {
         let operations = found
             .operations
@@ -48,7 +48,7 @@ impl<'a> Witness<'a> {
         }
     }
 
-    /// Operations with no anomaly.
+    /// Creates a witness with no anomaly.
     fn new(title: String, summary: String, operations: Vec<&'a Operation<'a>>) -> Witness<'a> {
         Witness {
             title,
@@ -77,7 +77,7 @@ trait Items<'a> {
     /// An item to show if nothing is wrong.
     fn example(&self) -> Option<String>;
 
-    /// The witness of an item, or an error that says which items there are.
+    /// An item's witness, or an error that lists the valid items.
     fn witness(&self, item: &str, exchanges: &Exchanges<'a>) -> Result<Witness<'a>, String>;
 }
 
@@ -168,7 +168,7 @@ pub(super) fn outcome(run: &Recorded<'_>, operation: &Operation<'_>) -> String {
     }
 }
 
-/// A key or an id as the user types it: a string has no quotes.
+/// Formats a key or id as the user would type it, without quotes.
 pub(super) fn unquoted(value: &Json<'_>) -> String {
     value
         .as_str()

@@ -1,4 +1,4 @@
-//! The witnesses of `lin-kv`. An item is a key.
+//! Witnesses for `lin-kv`. An item is a key.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use crate::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::{Problems, plural};
 
-/// How many of the checker's operations are shown, to leave room for the messages between them.
+/// The maximum number of the checker's operations to show, leaving room for messages in between.
 const MAX_OPERATIONS: usize = 3;
 
 pub struct Keys<'a> {

@@ -96,7 +96,7 @@ fn names_the_last_poll_that_missed_a_message() {
 }
 
 #[test]
-fn a_stale_read_is_shown_with_the_write_that_it_missed() {
+fn a_stale_read_is_shown_with_the_write_it_missed() {
     let mut sample = Sample::new(&["n0", "n1"]);
     for (at, value) in [(10, 1), (30, 2)] {
         let write = format!(r#""op":"write","key":7,"value":{value}"#);
@@ -119,7 +119,7 @@ fn a_stale_read_is_shown_with_the_write_that_it_missed() {
 }
 
 #[test]
-fn only_a_duplicate_number_above_2_to_the_53_gets_the_float_hint() {
+fn float_hint_only_appears_for_numeric_ids_above_2_pow_53() {
     let large = "1152921504606846976";
     for (id, has_hint) in [
         ("5", false),
@@ -138,7 +138,7 @@ fn only_a_duplicate_number_above_2_to_the_53_gets_the_float_hint() {
 }
 
 #[test]
-fn a_cycle_names_its_transactions_and_the_weakest_violated_model() {
+fn reports_the_transactions_in_a_cycle_and_the_weakest_model_violated() {
     let mut sample = Sample::new(&["n0", "n1"]);
     for (at, client, node, number, request, shown) in [
         (10, 0, "n0", 0, r#"["append",8,4]"#, r#"["append",8,4]"#),
@@ -159,7 +159,7 @@ fn a_cycle_names_its_transactions_and_the_weakest_violated_model() {
 }
 
 #[test]
-fn a_wrong_echo_is_shown_with_the_request_before_it() {
+fn a_wrong_echo_is_shown_with_the_previous_request() {
     let mut sample = Sample::new(&["n0"]);
     for (at, text) in [(10, "a"), (20, "b")] {
         let echo = format!(r#""op":"echo","value":"{text}""#);

@@ -1,5 +1,4 @@
-//! The witnesses of `txn-rw-register` and `txn-list-append`. An item is a transaction, such as
-//! `T7`.
+//! Witnesses for `txn-rw-register` and `txn-list-append`. An item is a transaction, such as `T7`.
 //!
 //! The history is checked against one consistency model after another, from weak to strong, so that
 //! a transaction is shown with the weakest model that it violates.
@@ -17,7 +16,7 @@ use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::Cycle;
 use crate::workloads::{AnomalyKind, Contradiction, Problems, entry};
 
-/// The models that are tried, from weak to strong.
+/// The models to try, from weakest to strongest.
 const MODELS: [&str; 5] = [
     "read-uncommitted",
     "read-committed",
@@ -33,7 +32,7 @@ pub struct Transactions<'a> {
     violations: [OnceCell<Problems>; MODELS.len()],
 }
 
-/// The key of each step of a transaction, with the value if the step writes or appends one.
+/// Each step's key, and the value it writes or appends, if any.
 fn steps<'a>(operation: &'a Operation<'_>) -> impl Iterator<Item = (i64, Option<i64>)> + 'a {
     operation
         .request
@@ -61,7 +60,8 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    /// The weakest model that a transaction violates, and its smallest contradiction there.
+    /// The weakest model that a transaction violates, and its smallest contradiction under that
+    /// model.
     fn find_violation(&self, wanted: &Operation<'_>) -> Option<(&'static str, &Contradiction)> {
         MODELS
             .iter()
@@ -81,7 +81,7 @@ impl<'a> Transactions<'a> {
 }
 
 impl<'a> Items<'a> for Transactions<'a> {
-    /// The transactions that violate the run's models, or the default ones if those are unknown.
+    /// The transactions that violate the run's consistency models, or the defaults if unknown.
     fn wrong(&self) -> Vec<String> {
         let usual = || entry(self.run.workload()?).consistency;
         let models = self.run.consistency.or_else(usual).unwrap_or_default();
@@ -123,7 +123,7 @@ impl<'a> Items<'a> for Transactions<'a> {
                 Witness::new(item.into(), summary, vec![transaction])
             }
         };
-        // The conflict is on the keys that several of the transactions use.
+        // The conflict involves the keys that the transactions share.
         let focus = &mut witness.focus;
         let operations = &focus.operations;
         for (key, value) in operations.iter().flat_map(|each| steps(each)) {

@@ -1,9 +1,9 @@
-//! Gives each run a process of its own, because macOS allows only 256 open files per process and
-//! every node needs several.
+//! Gives each run its own process, because macOS allows only 256 open files per process and every
+//! node needs several.
 //!
-//! A child is the same command line again, with its run in the variable [`ASSIGNMENT`]. It prints a
-//! [`Summary`] as its last line. It stops its nodes and exits as soon as its stdin is closed, so it
-//! does not outlive even a parent that was killed.
+//! A child reruns the parent's command line, with [`ASSIGNMENT`] naming its run, and prints a
+//! [`Summary`] as its last line. It stops its nodes and exits as soon as its stdin closes, so it
+//! never outlives its parent, even if the parent is killed.
 
 use std::ffi::{OsStr, OsString};
 use std::io::{self, Read};
@@ -26,8 +26,8 @@ use crate::nodes::processes::error_hint;
 use crate::nodes::{Failure, signals};
 use crate::terminal;
 
-/// The variable that makes a process a child. Its value is `WIDTH:DIRECTORY`: where the notes wrap,
-/// and the run's directory, which is named after the run.
+/// The environment variable that marks a process as a child. Its value is `WIDTH:DIRECTORY`: the
+/// wrap width for notes, and the run's directory, which is named after the run.
 const ASSIGNMENT: &str = "HUBCAST_CHALLENGE_RUN";
 
 /// How often the parent checks for signals and redraws the progress line.
@@ -36,8 +36,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long most runs take. Only the progress bar uses it.
 const TYPICAL_RUN: Duration = Duration::from_secs(30);
 
-/// Executes the assigned run and prints its summary, if this process is a child. Returns whether it
-/// is.
+/// If this process is a child, executes its run, prints the summary and returns true.
 pub fn run_if_child(challenges: &Challenges) -> bool {
     let Some((run, width, directory)) = assignment() else {
         return false;
@@ -73,13 +72,13 @@ struct Running {
 
 /// The runs in progress. Dropping this stops them, and waits until their nodes are gone.
 pub struct Children {
-    /// The parent of the runs' directories.
+    /// The directory that holds one subdirectory per run.
     directory: PathBuf,
     running: Vec<Running>,
-    /// The ID and the output of each child that has ended.
+    /// The ID and output of each finished child.
     outputs: Receiver<(&'static str, String)>,
     sender: Sender<(&'static str, String)>,
-    /// The number of runs, without repeats.
+    /// The number of runs, not counting retries.
     planned: usize,
     ended: usize,
     since: Instant,
@@ -105,7 +104,8 @@ impl Children {
         let mut assignment = OsString::from(format!("{}:", notes_width(id)));
         assignment.push(self.directory.join(id));
         let (mut reader, writer) = io::pipe()?;
-        // In a group of its own, a child survives a kill of the parent's group and stops its nodes.
+        // With its own process group, a child can still stop its nodes when the parent's group is
+        // killed.
         let child = caller::own_command()?
             .env(ASSIGNMENT, assignment)
             .process_group(0)

@@ -11,8 +11,8 @@ use crate::run::options::{Job, Options};
 /// One run of a challenge.
 #[derive(Clone, Copy, Debug)]
 pub struct Challenge {
-    /// The challenge's number in the series, with a suffix for its second run. It also names the
-    /// run's directory.
+    /// The challenge number, with a suffix if this is its second run. Also used as the run's
+    /// directory name.
     pub id: &'static str,
     /// What the scoreboard shows after the ID.
     pub title: &'static str,
@@ -24,8 +24,8 @@ const fn challenge(id: &'static str, title: &'static str, args: &'static str) ->
     Challenge { id, title, args }
 }
 
-/// The runs, in the order of the series. 3d and 3e have limits for latency and messages, and a
-/// second run under partitions to which those limits do not apply.
+/// All runs, in challenge order. 3d and 3e have latency and message limits, plus a second run under
+/// partitions where the limits do not apply.
 pub const CHALLENGES: [Challenge; 16] = [
     challenge(
         "1",
@@ -152,7 +152,7 @@ impl Challenge {
             .map_or(self.id, |(number, _)| number)
     }
 
-    /// The value of one of the run's options.
+    /// Looks up an option's value in the run's arguments.
     fn value(&self, option: &str) -> &'static str {
         let mut args = self.args.split_whitespace();
         args.find(|arg| *arg == option);
@@ -171,7 +171,7 @@ impl Challenge {
         self.value("--node-count") != "1"
     }
 
-    /// Whether the run keeps a core busy. In the others, the nodes mostly sleep.
+    /// Whether the run keeps a core busy. In other runs, the nodes mostly sleep.
     pub fn needs_core(&self) -> bool {
         self.value("--node-count") == "25" || self.value("--rate") == "1000"
     }

@@ -1,4 +1,4 @@
-//! Runs the Gossip Glomers challenges side by side, and prints a scoreboard.
+//! Runs the Gossip Glomers challenges in parallel and prints a scoreboard.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -27,19 +27,19 @@ mod tests;
 /// The largest value of `--jobs`.
 const MAX_JOBS: u64 = 1024;
 
-/// The options of `challenges`.
+/// Options for `challenges`.
 #[derive(Clone, Debug)]
 pub struct Challenges {
     pub virtual_time: bool,
     /// Whether to run on the real Maelstrom.
     pub maelstrom: bool,
     pub seed: u64,
-    /// The node's program, or a directory of programs named after the challenges. `None` means
+    /// The node program, or a directory of programs named after the challenges. `None` means
     /// hubcast.
     pub bin: Option<Program>,
-    /// The most runs in progress at once, at least 1. `None`: as many as the cores allow.
+    /// The maximum number of concurrent runs, at least 1. `None` means as many as the cores allow.
     jobs: Option<usize>,
-    /// The IDs of the chosen runs. If there are none, all challenges run.
+    /// The selected run IDs. If empty, all challenges run.
     only: BTreeSet<&'static str>,
 }
 
@@ -82,8 +82,7 @@ impl Challenges {
         self.candidates(id).into_iter().next()
     }
 
-    /// The files that could be the program for a challenge. Source code next to its binary does not
-    /// count.
+    /// Candidate program files for a challenge. A source file next to its binary is ignored.
     fn candidates(&self, id: &str) -> Vec<PathBuf> {
         let Some(bin) = self.bin.as_deref() else {
             return Vec::new();
@@ -105,7 +104,7 @@ impl Challenges {
         paths
     }
 
-    /// Whether a run has a program. Only a directory of programs can lack one.
+    /// Whether a run has a program. This can only be false if `--bin` is a directory.
     fn has_program(&self, run: &Challenge) -> bool {
         self.bin.is_none() || self.program_for(run.number()).is_some()
     }
@@ -146,8 +145,8 @@ impl Challenges {
             .try_for_each(|run| job::find_node(&run.options(self)?).map(drop))
     }
 
-    /// Adds comma-separated challenges to the selection. A bare number selects all of its parts,
-    /// and a challenge all of its runs.
+    /// Adds comma-separated challenges to the selection. A bare number selects all its parts, and
+    /// selecting a challenge selects all its runs.
     ///
     /// # Errors
     ///

@@ -1,4 +1,4 @@
-//! Decides which runs share the machine, and which are repeated alone.
+//! Decides which runs share the machine and which are retried alone.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,9 +23,10 @@ pub trait Runner {
 /// How many runs may be in progress at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Capacity {
-    /// This many, of any kind. At least 1.
+    /// At most this many runs of any kind. Never 0.
     Runs(usize),
-    /// This many that [need a core](Challenge::needs_core), and all others. At least 1.
+    /// At most this many runs that [need a core](Challenge::needs_core), and any number of others.
+    /// Never 0.
     Cores(usize),
 }
 
@@ -40,15 +41,15 @@ impl Capacity {
     }
 }
 
-/// Executes `runs`, and calls `report` with the final summary of each, in the order of `runs`.
+/// Executes `runs` and passes each one's final summary to `report`, in order.
 ///
-/// A run is repeated once, alone and after all others, if it was inconclusive, or if it missed only
-/// its limits while sharing the machine: busy nodes can slow each other down without a visible
+/// A run is retried once, alone and at the end, if it was inconclusive, or if it was valid but
+/// missed its limits on a shared machine: busy nodes can slow each other down without a visible
 /// stall.
 ///
 /// # Errors
 ///
-/// [`Failure`] from `runner` or `report`. No further run starts after it.
+/// Any [`Failure`] from `runner` or `report`. No more runs start after that.
 pub fn run_all(
     runs: &[&'static Challenge],
     capacity: Capacity,

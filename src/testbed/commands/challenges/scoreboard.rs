@@ -1,5 +1,4 @@
-//! The scoreboard: a row for each run, then the evidence for failures, the verdict, and their
-//! reasons.
+//! The scoreboard: one row per run, then evidence for any failures, the verdict, and the reasons.
 
 use std::path::{Path, PathBuf};
 
@@ -18,9 +17,9 @@ use crate::terminal::{self, Style, paint};
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];
 
-/// Executes the chosen runs with `runner`, and prints the scoreboard with `print`, each row as soon
-/// as it and those above it are final. `finish` gets each final summary, and returns the run's
-/// report if it has one. `all_reports` leads to all of them. Returns whether all challenges passed.
+/// Executes the chosen runs with `runner` and prints the scoreboard with `print`. Rows appear in
+/// order, as soon as they are final. `finish` takes each final summary and returns the run's
+/// report, if any. `all_reports` points to all the reports. Returns whether every challenge passed.
 ///
 /// # Errors
 ///
@@ -115,7 +114,7 @@ pub fn run(
             _ => format!("reports: {}\n", all_reports.display()),
         };
     } else {
-        // If everything failed, the command that the user has just typed reruns it.
+        // If everything failed, the rerun command would just repeat what the user typed.
         if !passing.is_empty() {
             print(&suggest_torture(challenges, &passing).unwrap_or_default());
             print(&format!(
@@ -133,7 +132,7 @@ pub fn run(
     Ok(has_passed)
 }
 
-/// Names the files that were tested, and the challenges without one, if `--bin` is a directory.
+/// If `--bin` is a directory, lists the files tested and the challenges that had no program.
 fn describe_programs(challenges: &Challenges, runs: &[&Challenge]) -> String {
     if !challenges.bin.as_deref().is_some_and(Path::is_dir) {
         return String::new();
@@ -150,7 +149,7 @@ fn describe_programs(challenges: &Challenges, runs: &[&Challenge]) -> String {
     fill(&text)
 }
 
-/// Names the runs that have a row each, but count as one challenge in the verdict.
+/// Lists the runs that get separate rows but count as one challenge in the verdict.
 fn describe_pairs(runs: &[&Challenge]) -> String {
     let pairs: Vec<String> = runs
         .iter()
@@ -176,8 +175,8 @@ fn rerun_command(challenges: &Challenges, numbers: &[&str]) -> String {
     text + &bin_option(challenges.bin.as_deref())
 }
 
-/// Suggests `torture` for the user's most advanced passing program of each workload. Its stories
-/// have several nodes, so a single-node challenge does not count.
+/// Suggests `torture` for the user's most advanced passing program in each workload. Torture
+/// stories need several nodes, so single-node challenges do not count.
 fn suggest_torture(challenges: &Challenges, passing: &[&Challenge]) -> Option<String> {
     let command = |workload: &&str| {
         let run = passing
@@ -205,7 +204,7 @@ fn suggest_next(challenges: &Challenges, runs: &[&Challenge]) -> String {
     }
 }
 
-/// The row of a run, followed by its limits if it has any.
+/// A run's row, followed by its limits, if any.
 fn result_rows(challenges: &Challenges, run: &Challenge, summary: &Summary) -> String {
     let label = summary.outcome.label();
     let name = format!("{} {}", run.id, run.title);
@@ -225,12 +224,12 @@ fn row(verdict: &str, name: &str, [messages, median, max]: [&str; 3]) -> String 
     format!("{verdict:<14}{name:<28} {messages:>9} {median:>10} {max:>10}\n")
 }
 
-/// The column at which the notes of run `id` must wrap to fit beside it.
+/// The wrap width for a run's notes, leaving room for the `id` prefix.
 pub fn notes_width(id: &str) -> usize {
     terminal::width().saturating_sub(id.len() + 2)
 }
 
-/// The notes of a run, with its ID in front of each.
+/// A run's notes, each prefixed with its ID.
 fn format_notes(id: &str, summary: &Summary) -> String {
     let style = match summary.outcome {
         Outcome::Pass => Style::Warning,

@@ -1,4 +1,4 @@
-//! What the scoreboard shows of one run. A child process sends it to its parent as a line of JSON.
+//! One run's scoreboard entry. A child process sends it to its parent as a line of JSON.
 
 use hubcast::json::Json;
 
@@ -11,8 +11,8 @@ use crate::terminal::{self, Style};
 /// The cell for a figure that was not measured.
 const NO_FIGURE: &str = "-";
 
-/// How many lines the evidence and the reasons of a run may take. With the table, the report's
-/// path, the verdict and the shell's prompt, that makes 24.
+/// The line budget for a run's evidence and reasons. The table, report path, verdict and shell
+/// prompt bring the total to 24.
 const MAX_LINES: usize = 18;
 
 /// The extra lines for a challenge with limits: the limits, and its run under partitions.
@@ -26,7 +26,7 @@ pub struct Summary {
     pub missed_only_limits: bool,
     /// Messages per operation, and the median and maximum latency with their units.
     pub figures: [String; 3],
-    /// The warnings of a run that passed, or else its reasons, as wrapped plain text.
+    /// Warnings if the run passed, otherwise the reasons it did not, as wrapped plain text.
     pub notes: String,
     /// The evidence for the reasons, as wrapped plain text.
     pub evidence: String,
@@ -47,7 +47,7 @@ impl Summary {
         let result = match run {
             Ok(result) => result,
             Err(failure) => {
-                // The first line has the reason, and the others quote the node.
+                // The first line is the reason; the rest is quoted node output.
                 let (reason, quoted) = failure.text.split_once('\n').unwrap_or((&failure.text, ""));
                 let quoted: Vec<String> = quoted
                     .lines()

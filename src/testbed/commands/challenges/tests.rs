@@ -10,7 +10,7 @@ use crate::tests::in_scratch_folder;
 use crate::workloads::Verdict;
 use hubcast::workload::Name;
 
-/// A runner whose runs end in reverse order of their start.
+/// A runner that finishes runs last in, first out.
 struct Fake<'a, F> {
     challenges: &'a Challenges,
     run: F,
@@ -43,7 +43,7 @@ fn fake<F>(challenges: &Challenges, run: F) -> Fake<'_, F> {
     }
 }
 
-/// The scoreboard, and the runs in progress after each start, if `run` returns each run's result.
+/// Returns the scoreboard and the runs in progress after each start. `run` supplies the results.
 fn play(
     challenges: &Challenges,
     run: impl FnMut(&Options) -> Result<RunResult, Failure>,
@@ -68,7 +68,7 @@ fn scoreboard(challenges: &Challenges, run: fn(&Options) -> Result<RunResult, Fa
     play(challenges, run).0
 }
 
-/// A result over the latency limits of 3d, on a machine that stalled throughout.
+/// A result that exceeds 3d's latency limits, on a machine that stalled throughout.
 fn stalled(options: &Options) -> Result<RunResult, Failure> {
     Ok(RunResult {
         stable_latency: Some([0, 420, 700, 740, 752]),
@@ -109,7 +109,7 @@ fn parse(line: &str) -> Challenges {
 }
 
 #[test]
-fn a_challenge_has_the_official_options_and_limits() {
+fn challenges_use_the_official_options_and_limits() {
     let options = |id: &str| {
         CHALLENGES
             .iter()
@@ -205,13 +205,13 @@ fn a_challenge_without_a_program_is_skipped_unless_chosen() {
 }
 
 #[test]
-fn a_directory_must_have_one_program_per_challenge() {
+fn rejects_multiple_programs_for_one_challenge() {
     in_scratch_folder(|dir| {
         std::fs::create_dir_all(dir).expect("a directory");
         let challenges = parse(&format!("challenges 2 --bin {}", dir.display()));
         let write = |name| {
             std::fs::File::options()
-                .create(true)
+                .create_new(true)
                 .write(true)
                 .mode(0o755)
                 .open(dir.join(name))
@@ -232,7 +232,7 @@ fn a_directory_must_have_one_program_per_challenge() {
 }
 
 #[test]
-fn a_single_node_pass_suggests_the_next_challenge() {
+fn passing_a_single_node_challenge_suggests_the_next_one() {
     let text = scoreboard(&parse("challenges 5a --bin node"), result);
     assert!(!text.contains("torture"), "{text}");
     assert!(
@@ -242,7 +242,7 @@ fn a_single_node_pass_suggests_the_next_challenge() {
 }
 
 #[test]
-fn another_node_runs_all_challenges_and_gets_no_arguments() {
+fn a_custom_node_runs_all_challenges_without_extra_arguments() {
     let challenges = Challenges {
         bin: Some(Program::resolve("other")),
         ..Challenges::default()
@@ -282,7 +282,7 @@ fn the_reported_command_reproduces_the_run() {
 }
 
 #[test]
-fn a_challenge_above_a_limit_names_the_metric_and_the_limit() {
+fn exceeding_a_limit_reports_the_metric_and_the_limit() {
     let text = scoreboard(&parse("challenges --only 3d,3e"), |options| {
         Ok(RunResult {
             messages_per_op: Some(25.0),
@@ -295,7 +295,7 @@ fn a_challenge_above_a_limit_names_the_metric_and_the_limit() {
 }
 
 #[test]
-fn a_pass_with_excessive_messages_gets_a_warning() {
+fn warns_when_a_passing_run_sends_too_many_messages() {
     let text = scoreboard(&parse("challenges --only 3b"), |options| {
         Ok(RunResult {
             messages_per_op: Some(7564.0),
@@ -310,7 +310,7 @@ fn a_pass_with_excessive_messages_gets_a_warning() {
 }
 
 #[test]
-fn an_inconclusive_run_is_repeated_once_alone() {
+fn an_inconclusive_run_is_retried_once_on_its_own() {
     let challenges = parse("challenges 3b 3d --jobs 3");
     let (text, starts) = play(&challenges, stalled);
     assert_eq!(starts[2..], [vec!["3b", "3d", "3d-partition"], vec!["3d"]]);

@@ -30,7 +30,7 @@ const NEMESIS_REJECTED: &str = "this version of Maelstrom can only inject partit
 --nemesis kill or pause need a version newer than 0.2.4, such as a build of its main branch. Add \
 --nemesis partition, or run on the built-in testbed: drop --maelstrom and unset MAELSTROM";
 
-/// Rejects the options that a run on Maelstrom cannot honour.
+/// Rejects options that Maelstrom does not support.
 ///
 /// # Errors
 ///
@@ -95,7 +95,7 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
         option("--availability", options.availability_name());
     }
     if let Some(models) = options.consistency() {
-        // Maelstrom splits the names only at commas between spaces.
+        // Maelstrom only splits on commas surrounded by spaces.
         option("--consistency-models", models.names().join(" , "));
     }
     let (drawn, usual) = (options.draws, plain.draws);
@@ -141,17 +141,17 @@ pub fn results_path(options: &Options, dir: &Path) -> PathBuf {
     dir.join(store).join("results.edn")
 }
 
-/// Runs Maelstrom in `dir`, where its `store` will be, and reads its results.
+/// Runs Maelstrom in `dir`, where it creates its `store`, and reads the results.
 ///
 /// # Errors
 ///
-/// [`Failure`] with [`HOW_TO_GET`] if there is no Maelstrom, and with the end of its own output if
-/// it crashed.
+/// [`Failure`] with [`HOW_TO_GET`] if Maelstrom is missing, or with the tail of its output if it
+/// crashed.
 pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, Failure> {
     let maelstrom = find_maelstrom()?;
     let files = |error: std::io::Error| Failure::new(format!("{}: {error}", dir.display()));
     fs::create_dir_all(dir).map_err(files)?;
-    // If this run crashes, the testbed must not read the results of an earlier one.
+    // Avoid picking up stale results if this run crashes.
     let latest = dir.join("store/latest");
     let _ = fs::remove_file(&latest);
     let output = dir.join("maelstrom.log");
@@ -159,7 +159,8 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
     let status = Command::new(&maelstrom)
         .args(arguments(options, program))
         .current_dir(dir)
-        // If this is a script that calls hubcast again, that one must do the run itself.
+        // If this is a script that calls back into hubcast, the inner hubcast must not delegate
+        // again.
         .env_remove(VARIABLE)
         .stdin(Stdio::null())
         .stderr(log.try_clone().map_err(files)?)
@@ -184,7 +185,7 @@ pub fn run(options: &Options, program: &Path, dir: &Path) -> Result<RunResult, F
 
 /// The failure for a run without usable results, quoting the end of Maelstrom's output.
 fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
-    // Maelstrom lists the nemeses that it knows when it rejects one.
+    // When Maelstrom rejects a nemesis, it lists the ones it supports.
     if let Some(line) = text
         .lines()
         .find(|line| line.ends_with("Must be one of partition"))
@@ -201,10 +202,10 @@ fn describe_crash(what: &str, status: ExitStatus, text: &str) -> Failure {
     Failure::new(parts.join("\n"))
 }
 
-/// Whether the variable `MAELSTROM` asks for the real Maelstrom.
+/// Whether the `MAELSTROM` variable selects the real Maelstrom.
 ///
-/// Scripts also point it at hubcast as a drop-in replacement, which must not start itself in a
-/// loop.
+/// Scripts may also point it at hubcast as a drop-in replacement. In that case hubcast must not
+/// keep launching itself.
 pub fn is_set() -> bool {
     named_program().is_some_and(|path| !is_own_program(&path))
 }
@@ -240,7 +241,7 @@ fn find_maelstrom() -> Result<PathBuf, Failure> {
                 "MAELSTROM={path} is hubcast itself. {HOW_TO_GET}"
             )));
         }
-        // Maelstrom runs in a directory of its own, so the path must not be relative.
+        // Maelstrom runs in a different directory, so the path must be absolute.
         return fs::canonicalize(&path).map_err(|error| {
             Failure::new(format!(
                 "cannot use MAELSTROM={}: {error}",

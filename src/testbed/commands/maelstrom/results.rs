@@ -43,7 +43,7 @@ pub fn read_results(options: &Options, edn: &str) -> Option<RunResult> {
     })
 }
 
-/// The members of Maelstrom's `:workload` that say what is wrong.
+/// The keys in Maelstrom's `:workload` map that explain a failure.
 const REASONS: [&str; 9] = [
     ":lost",
     ":duplicated",
@@ -56,7 +56,7 @@ const REASONS: [&str; 9] = [
     ":acceptable",
 ];
 
-/// What Maelstrom found to be wrong, one sentence for each part of its results.
+/// The problems Maelstrom found, one sentence per section of its results.
 fn problems(results: Map<'_>) -> Vec<String> {
     let mut problems = Vec::new();
     if let Some(workload) = results.invalid_part(":workload") {
@@ -138,7 +138,7 @@ impl<'a> Map<'a> {
         }
     }
 
-    /// Each key with the tokens of its value, up to the first malformed one.
+    /// Yields each key and its value's tokens, stopping at the first malformed entry.
     fn entries(self) -> impl Iterator<Item = (&'a str, &'a [&'a str])> {
         let mut rest = self.0;
         std::iter::from_fn(move || {
@@ -157,7 +157,7 @@ impl<'a> Map<'a> {
         Map::new(self.value(key)?)
     }
 
-    /// The map at `key` if it is not valid.
+    /// The map at `key`, unless it is marked valid.
     fn invalid_part(&self, key: &str) -> Option<Map<'a>> {
         let part = self.get(key)?;
         (part.word(":valid?") != Some("true")).then_some(part)
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_without_operations_has_results_too() {
+    fn reads_results_from_a_run_with_no_operations() {
         let edn = RESULTS.replace(":msgs-per-op 1.7200606", "");
         let result = read(&edn).expect("readable");
         assert_eq!(result.validity, Validity::Valid);
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn kafkas_crash_operations_are_not_blamed() {
+    fn kafka_crash_operations_are_not_reported_as_problems() {
         let stats = ":stats {:valid? false, :by-f {:crash {:valid? false, :count 4}, \
                      :poll {:valid? false, :count 9}, :send {:valid? true, :count 7}}} :workload {";
         let edn = RESULTS.replace(":workload {", &format!("{stats}:valid? true, "));

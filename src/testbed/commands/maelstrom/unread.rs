@@ -1,7 +1,7 @@
-//! Finds the nodes that Maelstrom stopped reading, in its log.
+//! Scans Maelstrom's log for nodes whose output it stopped reading.
 //!
-//! One thread reads each node's output, and the first exception ends it. The run goes on and
-//! `results.edn` does not mention it, so the node seems to have hung or lost data:
+//! Each node has a reader thread, which dies on its first exception. The run continues and
+//! `results.edn` says nothing about it, so the node appears to have hung or lost data:
 //!
 //! ```text
 //! WARN [2026-12-26 09:51:12,778] n1 stdout - maelstrom.process Error!
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use hubcast::message::clip;
 
-/// How many nodes a warning names. It counts the others.
+/// The maximum number of nodes named in a warning. The rest are only counted.
 const MAX_NAMED: usize = 5;
 
 /// Why Maelstrom stopped reading a node.
@@ -20,7 +20,7 @@ const MAX_NAMED: usize = 5;
 enum Reason<'a> {
     /// A message to a client that no longer exists.
     LateReply,
-    /// A message to this name, which is not a client's.
+    /// A message to this unknown non-client destination.
     UnknownDestination(&'a str),
     /// A line that is not JSON, or not a message.
     MalformedLine,
@@ -61,14 +61,15 @@ impl<'a> Reason<'a> {
     }
 }
 
-/// A string field of the message in an `Invalid dest` error. `start` is the text before its value.
+/// Extracts a string field from the message in an `Invalid dest` error. `start` is the text that
+/// precedes the value.
 fn undeliverable_field<'a>(line: &'a str, start: &str) -> Option<&'a str> {
     let (_, message) = line.split_once("Invalid dest")?;
     let (_, rest) = message.split_once(start)?;
     Some(rest.split_once('"')?.0)
 }
 
-/// The node whose reading thread logged this line, if it announces an exception.
+/// If this line reports an exception in a reader thread, returns that thread's node.
 fn failed_reader(line: &str) -> Option<&str> {
     Some(
         line.strip_suffix(" stdout - maelstrom.process Error!")?
@@ -83,7 +84,7 @@ pub fn describe_unread_nodes(log: &str) -> Vec<String> {
     let mut is_shutting_down = false;
     let mut previous = "";
     for line in log.lines() {
-        // Nodes are removed one by one at the end, so messages to them fail without harm.
+        // Nodes are removed one by one at the end, so failed deliveries are harmless.
         if line.contains(" - maelstrom.db Tearing down ") {
             is_shutting_down = true;
         } else if line.contains(" - maelstrom.process launching ") {
@@ -160,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_list_of_nodes_is_counted() {
+    fn long_node_lists_are_truncated_with_a_count() {
         let log: String = (0..25)
             .map(|i| invalid_dest(&format!("n{i}"), "c1"))
             .collect();
@@ -172,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn errors_during_the_shutdown_are_not_reported() {
+    fn errors_during_shutdown_are_ignored() {
         let teardown =
             "INFO [2026-12-26 09:51:12,770] jepsen node n0 - maelstrom.db Tearing down n0\n";
         let launch =

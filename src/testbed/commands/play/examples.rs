@@ -5,8 +5,8 @@ use hubcast::workload::Name;
 use crate::nodes::program::{Kind, Program};
 use crate::show::page::string;
 
-/// Pairs a title with the text of a story file, whose path is relative to the repository's root.
-/// The page explains a story with its opening comment, so a file without one needs an `about`.
+/// Pairs a title with the contents of a story file, given by its path from the repository root. The
+/// playground shows a story's opening comment, so a file without one needs an `about`.
 macro_rules! example {
     ($title:literal, $path:literal $(, $about:literal)?) => {
         ($title, concat!($("# ", $about, "\n",)? include_str!(concat!("../../../../", $path))))
@@ -96,7 +96,7 @@ pub fn as_json(program: Option<&Program>, workload: Name) -> String {
         (_, Name::Kafka) => FOR_LOG,
         _ => &[],
     };
-    // Increments alone would make it a story for `g-counter`.
+    // With only increments, the story would be taken for `g-counter`.
     let setting = if workload == Name::PnCounter && examples == FOR_COUNTER {
         "workload pn-counter\n"
     } else {

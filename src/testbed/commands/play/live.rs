@@ -1,4 +1,4 @@
-//! A live session: a run with real processes, whose steps arrive while it is running.
+//! A live session: a run with real processes that accepts steps as it goes.
 
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -29,14 +29,15 @@ const MAX_TIME: Duration = Duration::from_secs(24 * 3600);
 /// How long a healthy node may take to reply to a read. It may ask a service first.
 const READ_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// How many requests may wait for one node, unless the story needs more. One further client reads
-/// for "why?", which the page recognises by this number (`CLIENTS` in `clients.js`).
+/// The maximum number of pending requests per node, unless the story needs more. One extra client
+/// does the reads for "why?"; the playground identifies it by this number (`CLIENTS` in
+/// `clients.js`).
 const CLIENTS: usize = 100;
 
 /// How long a step may take, given that the nodes may still be starting.
 const STEP_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// What the server and the run share.
+/// State shared between the server and the run.
 #[derive(Debug, Default)]
 struct Shared {
     /// When the run began, in real time.
@@ -85,7 +86,7 @@ impl Live {
             .last()
             .map(|(at, _)| *at)
             .map_or(Duration::ZERO, |at| at - Instant::ZERO);
-        // What a step means, and whether it makes sense, depends on the earlier ones.
+        // A step's meaning and validity depend on the steps before it.
         let parsed = parse_story(&story::add_step(&text, last, step))?;
         let (_, action) = parsed.actions.last().ok_or("there is no step")?;
         let time = self.order(InteractiveStep::Step(action.clone()))?;
@@ -142,14 +143,14 @@ impl Live {
         Ok(())
     }
 
-    /// The recording from a byte offset, and the nodes' logs after a time. `700/1200000/2` gives
-    /// the offset, the time and the run. An offset into another run's recording is meaningless, and
-    /// gets no lines.
+    /// Returns the recording from a byte offset and the node logs from a given time. The cursor is
+    /// offset/time/run, as in `700/1200000/2`. A cursor from another run is meaningless and gets no
+    /// lines.
     pub fn lines(&self, cursor: &str) -> String {
         let mut numbers = cursor.split('/').map(|number| number.parse::<u64>().ok());
         let [first, time, run] = [(); 3].map(|()| numbers.next().flatten());
         let (first, time) = (first.unwrap_or(0), time.unwrap_or(0));
-        // The lock keeps the next run from replacing the recording meanwhile.
+        // Hold the lock so that the next run cannot replace the recording.
         let shared = locked(&self.shared);
         let now = shared
             .started
@@ -169,7 +170,7 @@ impl Live {
         )
     }
 
-    /// Returns the complete lines from byte `first` on, preceded by the offset at which they end.
+    /// Returns the end offset and the complete lines starting at byte `first`.
     fn read_recording(&self, first: u64) -> (u64, Vec<String>) {
         let (mut next, mut lines) = (first, Vec::new());
         if let Ok(files) = Files::read(&self.dir) {
@@ -228,7 +229,7 @@ impl Live {
         }
     }
 
-    /// Drops the steps that the run has not executed.
+    /// Discards any steps the run did not get to.
     fn end_run(&self, failure: Failure, orders: &InteractiveSteps) {
         let mut shared = locked(&self.shared);
         shared.has_ended = true;

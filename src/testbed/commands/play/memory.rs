@@ -12,8 +12,8 @@ use crate::run::run_virtual;
 use crate::story::Story;
 use crate::transcript;
 
-/// Runs a story with hubcast's nodes, or with this node of the lesson. Returns the recording and
-/// the transcript's sentences, which only hubcast's nodes have.
+/// Runs a story against hubcast or one of the lesson's nodes. Returns the recording and, for
+/// hubcast only, the transcript's sentences.
 ///
 /// # Errors
 ///

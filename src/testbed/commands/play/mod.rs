@@ -1,9 +1,9 @@
 //! `play`: the playground, where the user sends requests to a small cluster and injects faults.
 //!
-//! Each action becomes a line of a [story](crate::story). With built-in nodes, the page sends the
-//! whole story with each step and gets the recording of its run, so any moment can be revisited and
+//! Each action becomes a line in a [story](crate::story). With built-in nodes, the browser sends
+//! the whole story on every step and gets back a recording, so any moment can be revisited and
 //! changed. With processes, the run continues while the user acts ([`live`]). The server keeps the
-//! latest story, so that it survives a reload.
+//! latest story, so it survives a reload.
 //!
 //! | request | response |
 //! |---|---|
@@ -14,10 +14,10 @@
 //! | `GET /why/12` | what became of the value 12 by the end of the recording |
 //! | `GET /lines/700/1200000/2` | with processes: run 2's recording from byte 700, and the logs after 1.2 s |
 //!
-//! The first line of a `/step` has its time in microseconds, or `now`, and the step, such as
-//! `cut n3`. `lose 17` drops the message with that `id` in the recording. The story follows. The
-//! response has the new story, both as text and parsed, and with built-in nodes the recording of
-//! its run.
+//! A `/step` body starts with a line giving the time (in microseconds, or `now`) and the step, such
+//! as `cut n3`. `lose 17` drops the message with that `id` in the recording. The story follows. The
+//! response contains the new story, both as text and parsed, plus the recording if the nodes are
+//! built in.
 
 mod examples;
 mod live;
@@ -52,14 +52,14 @@ pub use page::saved_page;
 /// The initial story of a session.
 const NEW_STORY: &str = "nodes 5\n";
 
-/// The same for processes. Messages are as slow as they can be while a round trip still fits into
-/// the common timeout of one second.
+/// The initial story for processes. Latency is as high as it can be while a round trip still fits
+/// within the usual one-second timeout.
 const NEW_LIVE_STORY: &str = "nodes 5\nlatency 400\n";
 
-/// The options of `play`.
+/// Options for `play`.
 #[derive(Clone, Debug, Default)]
 pub struct Play {
-    /// The node's program. `None` means hubcast.
+    /// The node program. `None` means hubcast.
     pub bin: Option<Program>,
     /// A file with the initial story.
     pub file: Option<PathBuf>,
@@ -144,7 +144,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
 fn serve(listener: &TcpListener, site: &Arc<Site>) {
     for mut stream in http::connections(listener) {
         let site = Arc::clone(site);
-        // A client that has disconnected affects nobody else.
+        // Errors are ignored: a disconnected client affects no one else.
         let respond = move || http::respond(&mut stream, |request| site.respond(request));
         if let Err(error) = thread::Builder::new().spawn(respond) {
             print_error(&Failure::no_thread(error).text);
@@ -214,7 +214,7 @@ impl Site {
         page::fill(&locked(&self.current), program, &self.command(), &fields)
     }
 
-    /// Makes a story the current one, and returns it as members of a JSON object.
+    /// Makes `story` the current story and returns it as JSON object members.
     fn keep(&self, story: &str) -> Result<String, String> {
         let parsed = parse_story(story)?;
         let (text, json) = (string(story), page::story_as_json(&parsed));
@@ -256,7 +256,7 @@ impl Site {
         };
         let sent = match &self.live {
             Some(live) => live.read_sent(),
-            // Another page may have run another story meanwhile.
+            // Another tab may have run a different story in the meantime.
             None => {
                 let (files, _) = memory::run(&parse_story(&story)?, self.program.as_ref())?;
                 story::read_sent(&files.parse())
@@ -281,7 +281,7 @@ impl Site {
     }
 }
 
-/// The `id` of the message that a step such as `lose 17` names. `None` for other steps.
+/// Parses the message `id` from a step such as `lose 17`. `None` for other steps.
 fn read_loss(step: &str) -> Option<u64> {
     step.strip_prefix("lose ")?.parse().ok()
 }

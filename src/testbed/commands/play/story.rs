@@ -6,8 +6,8 @@ use hubcast::time::Instant;
 
 use crate::recording::reader::Recorded;
 
-/// Messages on one link that are closer together than this form a group. Another run may send each
-/// of them a little earlier or later.
+/// Messages on a link that are closer together than this form a group. Their exact timing can vary
+/// from run to run.
 const GROUP_GAP: Duration = Duration::from_millis(40);
 
 /// How long before a message its `lose` step may be placed.
@@ -18,7 +18,7 @@ const MAX_LEAD: Duration = Duration::from_millis(300);
 pub struct Sent {
     /// Its `id` in the recording.
     pub id: u64,
-    /// When it was sent, since the beginning of the story.
+    /// The send time, relative to the start of the story.
     pub at: Duration,
     pub src: usize,
     pub dest: usize,
@@ -43,13 +43,13 @@ pub fn cut_off(story: &str, at: Duration) -> String {
         .collect()
 }
 
-/// Adds a step after all others at the same time, rounded up to a millisecond.
+/// Adds a step at `at`, rounded up to a millisecond, after any other steps at that time.
 pub fn add_step(story: &str, at: Duration, step: &str) -> String {
     let at = at.as_micros().div_ceil(1000) as u64;
     insert(story, &format!("{at} {step}"), |time| time > at)
 }
 
-/// Adds a step that drops message `id`. Returns `None` if it is not among those `sent` so far.
+/// Adds a step that drops message `id`. Returns `None` if `sent` does not contain it.
 pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
     let message = sent.iter().find(|message| message.id == id)?;
     let is_same = |other: &&Sent| (other.src, other.dest) == (message.src, message.dest);
@@ -68,8 +68,8 @@ pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
         }
         (first, number) = (earlier, number + 1);
     }
-    // The link's first message may result from the preceding step, and another run may send it
-    // sooner.
+    // The link's first message may be triggered by the preceding step, and could be sent sooner in
+    // another run.
     let last_step = story
         .lines()
         .filter_map(time_of)
@@ -91,7 +91,7 @@ pub fn add_loss(story: &str, sent: &[Sent], id: u64) -> Option<String> {
     Some(insert(story, &line, |time| time >= at))
 }
 
-/// Inserts a line before the first step whose time is late enough, or at the end.
+/// Inserts a line before the first step whose time satisfies `is_later`, or at the end.
 fn insert(story: &str, line: &str, is_later: impl Fn(u64) -> bool) -> String {
     let mut lines: Vec<&str> = story.trim_end().lines().collect();
     let index = lines
@@ -120,7 +120,7 @@ mod tests {
     const STORY: &str = "# A story.\nnodes 3\n0 broadcast n1 11\n700 kill n1\n900 end\n";
 
     #[test]
-    fn a_step_at_an_earlier_moment_replaces_all_later_ones() {
+    fn adding_a_step_in_the_past_discards_later_steps() {
         let at = Duration::from_micros(699_100);
         let story = add_step(&cut_off(STORY, at), at, "cut n2");
         assert_eq!(

@@ -6,7 +6,7 @@ use std::{env, io, thread};
 
 use crate::terminal::is_interactive;
 
-/// Opens `url` with the first opener that starts. If none does, the user opens the printed address.
+/// Opens `url` with the first command that starts. If none does, the user can open the printed URL.
 pub fn open(url: &str) {
     let variable = |name: &str| env::var(name).ok().filter(|value| !value.is_empty());
     for words in openers(url, variable, is_interactive(&io::stdout())) {
@@ -22,11 +22,11 @@ pub fn open(url: &str) {
     }
 }
 
-/// The command lines that may open `url`, best first. None is empty.
+/// Candidate commands for opening `url`, best first. Each has at least one word.
 ///
-/// `$BROWSER` is a colon-separated list of commands, in which `%s` stands for the URL. It also
-/// applies over SSH, where editors set it to reach the local browser. The system's own opener needs
-/// a user at a terminal of this machine.
+/// `$BROWSER` is a colon-separated list of commands, with `%s` standing for the URL. It applies
+/// even over SSH, where editors set it to reach the local browser. The system opener is only used
+/// from a local terminal.
 fn openers(
     url: &str,
     variable: impl Fn(&str) -> Option<String>,

@@ -25,7 +25,7 @@ const TYPES: [(&str, &str); 12] = [
 
 const TEXT: &str = "text/plain; charset=utf-8";
 
-/// The file or directory at a path below `store/`; `None` if there is nothing to read.
+/// Serves a file or directory under `store/`; `None` if there is nothing to read.
 pub fn respond(store: &Path, path: &str) -> Option<Response> {
     let found = find(store, path)?;
     if found.is_dir() {
@@ -43,7 +43,7 @@ pub fn respond(store: &Path, path: &str) -> Option<Response> {
     })
 }
 
-/// The page that lists a directory. `path` is the part of its URL after `/files/`.
+/// Renders a directory listing. `path` is the part of the URL after `/files/`.
 fn list_directory(directory: &Path, path: &str) -> String {
     // Relative links work under a proxy's path prefix, with or without a trailing slash.
     let root = "../".repeat(1 + path.matches('/').count());

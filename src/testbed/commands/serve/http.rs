@@ -91,7 +91,7 @@ pub struct Request {
     pub wants_body: bool,
     /// The `Origin` header, or empty.
     pub origin: String,
-    /// Whether the browser says that the requesting page has the origin of the URL it asked for.
+    /// Whether the browser marked the request as same-origin.
     pub is_from_own_page: bool,
     /// The body of a `POST`.
     pub body: Option<String>,
@@ -137,8 +137,8 @@ impl Request {
         Ok(Ok(request))
     }
 
-    /// The `Host` header without its port or brackets. The port proves nothing, and a tunnel such
-    /// as `ssh -L` changes it.
+    /// The `Host` header without its port or brackets. The port proves nothing, and tunnels such as
+    /// `ssh -L` change it.
     pub fn host_name(&self) -> &str {
         let name = match self.host.rsplit_once(':') {
             Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
@@ -147,8 +147,8 @@ impl Request {
         name.trim_matches(['[', ']'])
     }
 
-    /// Whether the request is addressed to `localhost` or a loopback address. Any other name may be
-    /// a foreign site's that resolves to this machine (DNS rebinding).
+    /// Whether the request is addressed to `localhost` or a loopback address. Any other name could
+    /// belong to another site that resolves it to this machine (DNS rebinding).
     pub fn is_for_loopback(&self) -> bool {
         let name = self.host_name();
         name.eq_ignore_ascii_case("localhost")
@@ -157,8 +157,8 @@ impl Request {
 
     /// Whether the request comes from one of this server's pages, or from no page at all.
     ///
-    /// A proxy may rewrite `Host`, so that it no longer matches `Origin`. Then `Sec-Fetch-Site`
-    /// decides, which pages cannot forge.
+    /// A proxy may rewrite `Host` so that it no longer matches `Origin`. In that case we rely on
+    /// `Sec-Fetch-Site`, which pages cannot forge.
     pub fn is_same_origin(&self) -> bool {
         let authority = self
             .origin
@@ -208,7 +208,6 @@ fn header<'a>(head: &'a str, name: &str) -> &'a str {
 #[derive(Debug)]
 pub struct Response {
     pub status: Status,
-    /// The MIME type.
     pub content_type: &'static str,
     pub body: Body,
 }
@@ -216,7 +215,7 @@ pub struct Response {
 #[derive(Debug)]
 pub enum Body {
     Text(String),
-    /// A file, with its length when it was opened. A run may still write to it.
+    /// A file and its length at the time it was opened. A run may still be writing to it.
     File(File, u64),
 }
 
@@ -237,7 +236,7 @@ impl Response {
         }
     }
 
-    /// Writes the response, which announces that the connection will close.
+    /// Writes the response with `Connection: close`.
     ///
     /// # Errors
     ///

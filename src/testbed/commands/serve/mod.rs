@@ -1,4 +1,4 @@
-//! `serve`: shows the runs in `store/` to a browser, as Maelstrom's command does.
+//! `serve`: makes the runs in `store/` browsable, like Maelstrom's command of the same name.
 //!
 //! | path | response |
 //! |---|---|
@@ -26,10 +26,10 @@ use crate::nodes::Failure;
 use crate::store::index;
 use http::{Request, Response, Status};
 
-/// The most concurrent requests. A browser makes six.
+/// The maximum number of concurrent requests. Browsers make up to six.
 const MAX_REQUESTS: usize = 64;
 
-/// The options of `serve`.
+/// Options for `serve`.
 #[derive(Clone, Debug)]
 pub struct Serve {
     /// The name or address to listen on.
@@ -85,7 +85,7 @@ pub fn main(options: &Serve) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The address at which a browser on this machine reaches a server that listens on `address`.
+/// The address a local browser should use to reach a server listening on `address`.
 fn local_address(address: SocketAddr) -> SocketAddr {
     if address.ip().is_unspecified() {
         (Ipv4Addr::LOCALHOST, address.port()).into()
@@ -105,7 +105,7 @@ fn serve(listener: &TcpListener, site: &Site) {
             }
             running.fetch_add(1, Ordering::Relaxed);
             let respond = move || {
-                // A client that has disconnected affects nobody else.
+                // Errors are ignored: a disconnected client affects no one else.
                 let _ = site.handle_stream(&mut stream);
                 running.fetch_sub(1, Ordering::Relaxed);
             };
@@ -116,7 +116,6 @@ fn serve(listener: &TcpListener, site: &Site) {
     });
 }
 
-/// What the server shows.
 struct Site {
     store: PathBuf,
     /// The value of `--host`.

@@ -70,7 +70,7 @@ fn logs_are_plain_text_and_head_omits_the_body() {
 }
 
 #[test]
-fn only_regular_files_inside_the_store_are_found() {
+fn serves_only_regular_files_inside_the_store() {
     for path in [
         "/files/../secret.txt",
         "/files/%2e%2e/secret.txt",

@@ -17,32 +17,33 @@ use crate::store;
 use crate::terminal::{self, Style, paint};
 use crate::torture::stories::{self, BuiltIn, SILENCE};
 
-/// The silence before the final reads of a replay, if the first play's reads were incomplete. The
-/// nodes are not polled meanwhile, because that would refresh their view of `seq-kv`.
+/// How long a replay stays silent before its final reads, if the first attempt's reads were
+/// incomplete. The nodes are not polled in the meantime, since that would refresh their view of
+/// `seq-kv`.
 const LONG_SILENCE: Duration = Duration::from_secs(60);
 
-/// The most replays of a failed story. A bug that shows in every third play slips through eight
-/// replays 4% of the time, and would then be mistaken for slowness.
+/// The maximum number of replays of a failed story. A bug that shows up one time in three slips
+/// through eight replays 4% of the time, and would then be mistaken for slowness.
 const MAX_REPLAYS: usize = 8;
 
 /// How many `torture` commands can test one workload in the same directory at once.
 const MAX_COMMANDS: usize = 32;
 
-/// What the replays of a failed story showed. The worst verdict comes first.
+/// The outcome of replaying a failed story, from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
-    /// It gave a wrong reply, or failed again in this many replays.
+    /// The node gave a wrong reply, or failed again in this many replays.
     Broken(usize),
-    /// It did not fail again, and time does not explain why.
+    /// The failure did not recur, and timing does not explain it.
     Unconfirmed,
-    /// The final reads were right after a longer silence.
+    /// The final reads were correct after a longer silence.
     Late,
-    /// Its requests only timed out, and did not without latency.
+    /// The only failures were timeouts, and they went away without latency.
     Impatient,
 }
 
-/// Tortures `program`, and prints the report. Returns whether it held up; a late or impatient
-/// node does.
+/// Tortures `program` and prints the report. Returns whether it held up; late and impatient nodes
+/// count as passing.
 ///
 /// # Errors
 ///
@@ -179,12 +180,12 @@ fn torture<'a>(
     Ok(results.into_iter().min_by_key(|(verdict, ..)| *verdict))
 }
 
-/// How often a failed story is replayed: as often as fits side by side, up to [`MAX_REPLAYS`].
+/// How many times to replay a failed story: as many as can run in parallel, up to [`MAX_REPLAYS`].
 fn count_replays(story: &BuiltIn) -> usize {
     (MAX_NODES / story.parsed.nodes).min(MAX_REPLAYS)
 }
 
-/// The story, what happened in it, and the commands that play its saved `file` again.
+/// Lists the story, what happened, and the commands to replay it from `file`.
 fn describe_story(story: &BuiltIn, finding: &Finding, file: &Path, bin: &str) -> String {
     let listing: String = story
         .parsed
@@ -256,7 +257,7 @@ fn describe_verdict(verdict: Verdict, story: &BuiltIn, finding: &Finding) -> Str
     }
 }
 
-/// The verdict line, after a blank one.
+/// The verdict line, preceded by a blank line.
 fn labeled(style: Style, label: &str, text: &str) -> String {
     let layout = Layout {
         width: terminal::width(),
@@ -278,8 +279,8 @@ fn choose_story_file(dir: &Path, name: &str, stories: &[BuiltIn]) -> PathBuf {
     file
 }
 
-/// Locks a directory that no other `torture` is using: `torture/<workload>`, or else one with a
-/// number. It is not in the store's list of runs, so it never evicts one.
+/// Locks a directory that no other `torture` is using: `torture/<workload>`, with a numeric suffix
+/// if needed. It is not listed in the store, so it never evicts a run.
 fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
     let parent = caller::runs_dir().join("torture");
     let claim = |name: &str| Ok((parent.join(name), store::lock(&parent, name)?));

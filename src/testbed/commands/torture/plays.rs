@@ -1,4 +1,4 @@
-//! Plays stories against a user's node, side by side.
+//! Plays stories against a user's node in parallel.
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -27,12 +27,12 @@ use crate::transcript::findings;
 use crate::workloads::errors::find_error;
 use crate::workloads::{AnomalyKind, Rule};
 
-/// The most nodes that run at once. Each needs four open files, and macOS allows 256.
+/// The maximum number of nodes running at once. Each needs four open files, and macOS allows 256.
 pub const MAX_NODES: usize = 45;
 
-/// How often a story is started before a node that fails during setup is given up on. A busy
-/// machine can delay the reply to `init`, which says nothing about the node. Neither does a story
-/// that fails after the testbed was suspended.
+/// How many times to start a story before giving up on a node that fails during setup. A busy
+/// machine can delay the reply to `init`, which is not the node's fault. The same goes for a
+/// failure after the testbed was suspended.
 const MAX_STARTS: usize = 3;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -49,10 +49,10 @@ pub struct Finding {
     pub had_fault: bool,
 }
 
-/// The most serious problem that a play showed.
+/// The most serious problem seen in a play.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Symptom {
-    /// A reply that no amount of time can make right.
+    /// A wrong reply that waiting longer could not fix.
     WrongAnswer,
     /// A final read was incomplete, which more time might fix.
     Incomplete,
@@ -81,7 +81,7 @@ struct Running<'scope> {
 }
 
 impl Player<'_> {
-    /// Deletes the plays of an earlier command, so that they are not mistaken for new ones.
+    /// Deletes plays left by an earlier invocation, so they are not mistaken for new ones.
     pub fn delete_old_plays(&self, stories: &[BuiltIn]) {
         for play in cleanup::subdirectories(&self.dir) {
             let name = play.file_name().unwrap_or_default().to_string_lossy();
@@ -96,11 +96,11 @@ impl Player<'_> {
         }
     }
 
-    /// Plays all `stories`, and returns what each one found. `label` names the round in the
-    /// progress line and in the directories.
+    /// Plays all `stories` and returns each one's finding. `label` identifies the round in the
+    /// progress line and in directory names.
     ///
-    /// Nodes mostly sleep, but not while they start. So a story only starts once the nodes of the
-    /// previous one are set up.
+    /// Nodes mostly sleep, except at startup, so each story waits until the previous story's nodes
+    /// are set up.
     ///
     /// # Errors
     ///
@@ -208,7 +208,7 @@ impl Player<'_> {
 }
 
 impl Finding {
-    /// A node has ended the story early, for example by crashing.
+    /// The finding for a node that ended the story early, for example by crashing.
     pub fn abort(failure: &Failure) -> Finding {
         // Indented lines are the node's stderr.
         let wrap = |line: &str| {

@@ -10,8 +10,8 @@
 //! ```
 //!
 //! Only [stalls](Cluster::set_stalls) are random, and they are seeded, so the same calls produce
-//! the same steps. Among simultaneous steps, sent lines come first, then timers in node order, then
-//! events in queue order.
+//! the same steps. Ties go to sent lines first, then timers in node order, then events in queue
+//! order.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
@@ -35,10 +35,10 @@ use crate::world::stalls::Processor;
 /// One second in epoch units (microseconds).
 const SECOND: u64 = 1_000_000;
 
-/// The most bytes that a node may send in one turn.
+/// The maximum number of bytes a node may send per turn.
 ///
-/// A reply with a million values takes 20 MB. A node that exceeds the limit is in a loop, and would
-/// exhaust memory.
+/// A reply with a million values takes 20 MB. A node that exceeds the limit is stuck in a loop and
+/// would exhaust memory.
 const MAX_OUTPUT: usize = 1 << 30;
 
 /// A step of the simulation.
@@ -62,15 +62,15 @@ pub struct Cluster<E> {
     timers: BTreeSet<(Instant, usize)>,
     /// Each node's entry in `timers`.
     timer_of: Vec<Option<Instant>>,
-    /// Lines that nodes sent and the owner has not received yet.
+    /// Sent lines that the owner has not received yet.
     sent: VecDeque<(usize, Vec<u8>)>,
     paused: BTreeSet<usize>,
-    /// The stalls of each node; empty if there are none.
+    /// Each node's stalls; empty if stalls are disabled.
     processors: Vec<Processor>,
     /// Input queued for each paused or stalled node, as in a pipe.
     waiting: BTreeMap<usize, Vec<Vec<u8>>>,
     down: BTreeSet<usize>,
-    /// The most bytes that each node has had ready at once.
+    /// Each node's peak output size, in bytes.
     largest_outputs: Vec<usize>,
     config: Config,
     limits: Limits,
@@ -84,7 +84,7 @@ pub struct Cluster<E> {
     skipped_compactions: u64,
     /// How many disk operations have failed, not counting crashes.
     disk_errors: u64,
-    /// Why a node rejected its journal. No crash should cause that.
+    /// Why a node rejected its journal. A crash should never cause this.
     journal_error: Option<String>,
 }
 
@@ -105,7 +105,7 @@ pub fn line(src: &str, dest: &str, body: impl FnOnce(&mut Object<'_>)) -> Vec<u8
     line
 }
 
-/// Writes the fields of an `init` for this node: its own name, and all `names`.
+/// Writes the `node_id` and `node_ids` fields of this node's `init`.
 pub fn write_names(body: &mut Object<'_>, node: usize, names: &[String]) {
     body.text("node_id", &names[node]);
     body.list("node_ids", names, |name, out| encode_str(name, out));
@@ -154,8 +154,8 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Sets the length at which journals are compacted. `room` limits the bytes that each disk has
-    /// free for the compacted copy.
+    /// Sets the length at which journals are compacted. `room` caps each disk's free space for the
+    /// compacted copy, in bytes.
     pub fn set_compaction(&mut self, length: u64, room: Option<usize>) {
         self.min_compaction_length = length;
         for disk in &self.disks {
@@ -187,12 +187,12 @@ impl<E> Cluster<E> {
         self.disks.get(node).map_or(0, Disk::journal_length)
     }
 
-    /// The most bytes of output that a node has produced at once.
+    /// A node's peak output size, in bytes.
     pub fn largest_output(&self, node: usize) -> usize {
         self.largest_outputs[node]
     }
 
-    /// Sends `init` to all nodes, without a `msg_id`, so that there is no reply.
+    /// Sends `init` to all nodes. It has no `msg_id`, so they do not reply.
     pub fn init(&mut self) {
         (0..self.nodes.len()).for_each(|node| self.init_one(node));
     }
@@ -266,8 +266,8 @@ impl<E> Cluster<E> {
         self.start_at(node, self.config.epoch);
     }
 
-    /// Like [`start`](Cluster::start), with this epoch on the node's clock. Other nodes' clocks are
-    /// unaffected.
+    /// Like [`start`](Cluster::start), but sets the node's clock to `epoch`. Other nodes' clocks
+    /// are unaffected.
     pub fn start_at(&mut self, index: usize, epoch: u64) {
         self.down.remove(&index);
         if let Some(processor) = self.processors.get_mut(index) {
@@ -287,8 +287,8 @@ impl<E> Cluster<E> {
     pub fn lose_journal(&mut self, node: usize) {
         if let Some(disk) = self.disks.get_mut(node) {
             *disk = Disk::default();
-            // The journal advanced the epoch while the clock stood still, so the node could
-            // otherwise reuse an old one.
+            // The journal advanced the epoch while the clock stood still, so without this the node
+            // could reuse an epoch.
             self.config.epoch += SECOND;
         }
     }
@@ -328,7 +328,7 @@ impl<E> Cluster<E> {
         self.processors.get_mut(node)?.stall_end(self.now)
     }
 
-    /// Whether a node is down: killed or crashed, and not started again.
+    /// Whether a node was killed or crashed and has not restarted.
     pub fn is_down(&self, node: usize) -> bool {
         self.down.contains(&node)
     }
@@ -346,17 +346,17 @@ impl<E> Cluster<E> {
         downcast(&*self.nodes[node])
     }
 
-    /// The next event that a node logs.
+    /// Takes a node's next log event.
     pub fn poll_event(&mut self, node: usize) -> Option<event::Event> {
         self.nodes[node].poll_event()
     }
 
-    /// The latest error that a node logs about its cluster.
+    /// Takes a node's latest cluster error.
     pub fn poll_cluster_error(&mut self, node: usize) -> Option<ClusterError> {
         self.nodes[node].poll_cluster_error()
     }
 
-    /// Queues an event. One in the past is due immediately.
+    /// Queues an event. If `time` has passed, it is due immediately.
     pub fn schedule(&mut self, time: Instant, event: E) {
         self.queue.schedule(time, event);
     }
@@ -415,8 +415,7 @@ impl<E> Cluster<E> {
         self.run_waiting(node);
     }
 
-    /// Has a node handle its queued input in one turn, or defers that while it is stalled or
-    /// paused.
+    /// Runs a node's queued input in one turn, unless it is still stalled or paused.
     fn run_waiting(&mut self, node: usize) {
         if self.down.contains(&node) || self.paused.contains(&node) {
             return;
@@ -460,7 +459,7 @@ impl<E> Cluster<E> {
         self.now = self.now.max(until);
     }
 
-    /// Ends a node's turn, and takes the lines that it sends.
+    /// Ends a node's turn and collects its output.
     fn end_turn(&mut self, node: usize) {
         if self.down.contains(&node) {
             return;
@@ -498,7 +497,7 @@ impl<E> Cluster<E> {
         }
     }
 
-    /// Stores the records on which the node's replies and acks depend. Returns whether the node
+    /// Persists the records that the node's replies and acks depend on. Returns whether the node
     /// survived the write.
     ///
     /// This happens every turn, even without output, so that the owner always knows what would

@@ -3,7 +3,7 @@ use hubcast::json::Json;
 use hubcast::message::Message;
 use hubcast::workload::broadcast::Broadcast;
 
-/// A client's `broadcast` of a value to a node, without a `msg_id`, so that there is no reply.
+/// A client's `broadcast` request. It has no `msg_id`, so the node does not reply.
 pub fn broadcast(node: usize, value: i64) -> Vec<u8> {
     line("c0", &name(node), |body| {
         body.word("type", "broadcast");
@@ -17,8 +17,8 @@ fn cluster(nodes: usize) -> Cluster<(usize, Vec<u8>)> {
     cluster
 }
 
-/// Delivers messages with a latency of 100 ms until no step is left. Returns how many messages
-/// there were between nodes, when the last one was sent, and the last reply to a client.
+/// Delivers messages with 100 ms latency until the cluster is idle. Returns the number of
+/// inter-node messages, when the last one was sent, and the last reply to a client.
 fn deliver_all(cluster: &mut Cluster<(usize, Vec<u8>)>) -> (usize, Instant, String) {
     let (mut sent, mut last, mut reply) = (0, Instant::ZERO, String::new());
     while let Some(step) = cluster.next() {
@@ -76,7 +76,7 @@ fn one_value_takes_24_deltas_24_acks_and_4_monitoring_messages() {
     assert!(links.all(|(_, link)| link.is_quiet));
 }
 
-/// A two-node cluster in which node 0 is stalled with two values queued, and the end of the stall.
+/// Returns a two-node cluster with node 0 stalled and two values queued, and when the stall ends.
 fn cluster_with_a_stall() -> (Cluster<()>, Instant) {
     let mut cluster = Cluster::new(2, &Config::default());
     cluster.init();
@@ -173,7 +173,7 @@ fn a_journal_error_is_fatal_but_a_compaction_error_is_not() {
     assert!(create_and_write.eq([false; 3]));
 }
 
-/// Sends a request to a node. Returns the last reply to a client when all is quiet.
+/// Sends a request, runs until idle, and returns the last reply to a client.
 fn ask(cluster: &mut Cluster<(usize, Vec<u8>)>, node: usize, body: &str) -> String {
     let request =
         format!("{{\"src\":\"c1\",\"dest\":\"n{node}\",\"body\":{{\"msg_id\":1,{body}}}}}");

@@ -1,7 +1,7 @@
-//! A node's log: what the node wrote to stderr, and an index of when it did.
+//! A node's log: its stderr output, plus an index of timestamps.
 //!
-//! `n0.log` has only the node's own text, so `jq` can read a log in JSON. The exception is a log
-//! that outgrows [`MAX_LOG`]: it keeps its start and its end, and one line says how much was omitted.
+//! `n0.log` contains only the node's own output, so `jq` can read JSON logs. The exception is a log
+//! that outgrows [`MAX_LOG`]: its middle is replaced by a line saying how much was omitted.
 //!
 //! Each line of `n0.times` is an [`Entry`].
 
@@ -15,13 +15,13 @@ use std::path::{Path, PathBuf};
 use hubcast::time::Instant;
 pub use reader::{log_warnings, read_log, read_log_since};
 
-/// The size limit of a log and its index together, in bytes.
+/// The maximum combined size of a log and its index, in bytes.
 const MAX_LOG: u64 = 16 << 20;
 
-/// A line gets another entry after this many bytes, so that it can be read and truncated in parts.
+/// Long lines get a new entry every this many bytes, so they can be read and truncated in parts.
 const MAX_LINE: u64 = 64 << 10;
 
-/// Whether a log line merely repeats a message, as Maelstrom's libraries do for every one.
+/// Whether a log line merely echoes a message. Maelstrom's libraries log every message.
 pub fn is_echo(line: &str) -> bool {
     const VERBS: &str = "received receiving recv got sent sending send message msg in out info debug \
                          request reply replying response handling to from n c t z";
@@ -55,7 +55,7 @@ struct Entry {
     start: u64,
     /// The time since the run began, written in microseconds.
     at: Instant,
-    /// How many bytes the line here stands for, if it marks a gap. Otherwise 0, and not written.
+    /// The number of bytes omitted, if this entry marks a gap. Otherwise 0, which is not written.
     omitted: u64,
 }
 
@@ -80,7 +80,7 @@ impl fmt::Display for Entry {
     }
 }
 
-/// The entries of the log at this path, each with its own position in the index.
+/// Reads a log's index entries, along with their offsets in the index.
 fn read_entries(log: &Path) -> impl Iterator<Item = (u64, Entry)> + use<> {
     let mut next = 0;
     File::open(log.with_extension("times"))
@@ -93,7 +93,7 @@ fn read_entries(log: &Path) -> impl Iterator<Item = (u64, Entry)> + use<> {
         })
 }
 
-/// A log that is being written.
+/// A log open for writing.
 #[derive(Debug)]
 pub struct NodeLog {
     path: PathBuf,
@@ -128,7 +128,7 @@ impl NodeLog {
         })
     }
 
-    /// Appends a piece of the node's text. `is_new` is whether it starts a line.
+    /// Appends a chunk of output. `is_new` is true if it starts a line.
     ///
     /// # Errors
     ///
@@ -173,13 +173,13 @@ impl NodeLog {
         self.text.flush()
     }
 
-    /// Removes all but the first and the last quarter of the limit. This happens in place, so the
-    /// node's latest lines are on disk however the run ends.
+    /// Keeps a quarter of the limit at each end and removes the rest. This is done in place, so the
+    /// node's latest lines are on disk no matter how the run ends.
     fn truncate(&mut self) -> io::Result<()> {
         self.flush()?;
         let (kept, total) = (self.limit / 4, self.text_length + self.times_length);
         let mut entries = read_entries(&self.path).peekable();
-        // An earlier gap is where the new one starts.
+        // If there is already a gap, extend it.
         let is_gap =
             |(position, entry): &(u64, Entry)| entry.omitted > 0 || position + entry.start >= kept;
         let Some((position, gap)) = entries.find(is_gap) else {

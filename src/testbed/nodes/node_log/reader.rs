@@ -16,20 +16,20 @@ const MAX_LOADED: usize = 16 << 20;
 /// The smallest share in bytes, enough for a stack trace.
 const MIN_SHARE: usize = 16 << 10;
 
-/// Bytes per line in addition to its text.
+/// The per-line overhead, in bytes.
 const LINE_OVERHEAD: usize = 48;
 
-/// The start and the end of a log.
+/// The head and tail of a log.
 #[derive(Debug, Default)]
 pub(super) struct Excerpt {
     head: Vec<(Instant, String)>,
     tail: VecDeque<(Instant, String)>,
-    /// How many lines are missing between the two.
+    /// How many lines were skipped in between.
     skipped: usize,
 }
 
 impl Excerpt {
-    /// Reads as many of the lines written from `since` on as fit into `room` bytes.
+    /// Reads the lines written at or after `since`, up to `room` bytes.
     pub fn read(log: &Path, since: Instant, room: usize) -> Excerpt {
         let cost = |line: &str| line.len() + LINE_OVERHEAD;
         let mut excerpt = Excerpt::default();
@@ -51,7 +51,7 @@ impl Excerpt {
         excerpt
     }
 
-    /// The lines without control codes, and a note in place of the missing ones.
+    /// Returns the lines with control codes stripped and a note marking any gap.
     pub fn into_lines(mut self) -> Vec<(Instant, String)> {
         if self.skipped > 0
             && let Some(&(at, _)) = self.tail.front()
@@ -68,7 +68,7 @@ impl Excerpt {
     }
 }
 
-/// Calls `handle` with each line that was written from `since` on. An unreadable log has none.
+/// Calls `handle` for each line written at or after `since`. An unreadable log counts as empty.
 fn for_each_line(
     log: &Path,
     since: Instant,
@@ -95,7 +95,7 @@ fn for_each_line(
 
 /// This log's share of the budget, in bytes.
 fn share_of(log: &Path) -> usize {
-    // Counting the logs is slow in a large cluster, and makes no difference to a short one.
+    // Counting the logs is slow in a large cluster, so skip it if this log is short.
     let length = fs::metadata(log).map_or(0, |file| file.len()) as usize;
     if length * (1 + LINE_OVERHEAD) <= MIN_SHARE {
         return MIN_SHARE;
@@ -107,19 +107,19 @@ fn share_of(log: &Path) -> usize {
     (MAX_LOADED / (files / 2).max(1)).max(MIN_SHARE)
 }
 
-/// Reads a node's log lines with their times. A node that never started has none. A long log has a
-/// note in place of its middle.
+/// Reads a node's timestamped log lines; empty if it never started. The middle of a long log is
+/// replaced with a note.
 pub fn read_log(dir: &Path, node: &str) -> Vec<(Instant, String)> {
     let log = log_path(dir, node);
     Excerpt::read(&log, Instant::ZERO, share_of(&log)).into_lines()
 }
 
-/// Like [`read_log`], but only the lines from `since` on, and few enough for a page that polls.
+/// Like [`read_log`], but starts at `since` and returns few enough lines to suit polling.
 pub fn read_log_since(dir: &Path, node: &str, since: Instant) -> Vec<(Instant, String)> {
     Excerpt::read(&log_path(dir, node), since, 16 * MIN_SHARE).into_lines()
 }
 
-/// Warnings about the logs of these nodes that are incomplete on disk.
+/// Warns if any of these nodes' logs were truncated on disk.
 pub fn log_warnings(dir: &Path, nodes: &[String]) -> Vec<String> {
     let (mut truncated, mut omitted) = (Vec::new(), 0);
     for node in nodes {

@@ -37,7 +37,7 @@ fn a_log_keeps_raw_text_and_timestamps_across_restarts() {
     });
 }
 
-/// Writes each piece a microsecond after the last, and restarts the node now and then.
+/// Writes the pieces a microsecond apart, with occasional node restarts.
 fn write_pieces(dir: &Path, limit: u64, pieces: &[String]) {
     fs::create_dir_all(dir.join("node-logs")).expect("a directory");
     let mut times = (0..).map(Instant::from_micros);
@@ -103,7 +103,7 @@ fn an_unterminated_line_is_truncated_too() {
 }
 
 #[test]
-fn an_excerpt_has_the_first_and_the_last_lines_since_a_time() {
+fn excerpts_keep_the_first_and_last_lines_after_a_given_time() {
     in_scratch_folder(|dir| {
         write_pieces(dir, MAX_LOG, &numbered_lines(100));
         let excerpt = Excerpt::read(&log_path(dir, "n0"), Instant::from_micros(10), 200);
@@ -127,7 +127,7 @@ fn an_excerpt_has_the_first_and_the_last_lines_since_a_time() {
 }
 
 #[test]
-fn only_lines_that_just_repeat_a_message_are_echoes() {
+fn detects_log_lines_that_only_echo_a_message() {
     for (line, expected) in [
         (
             r#"2026/12/25 09:00:00 Received {c1 n1 {"type":"read"}}"#,

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::nodes::memory_limit;
 
-/// How many bytes to read when looking for a broken script. Few first lines are longer.
+/// How many bytes to read when diagnosing a script; enough for most first lines.
 const MAX_START: u64 = 200;
 
 /// The program's first bytes; empty if it is unreadable, though it may still be executable.
@@ -48,8 +48,8 @@ pub fn build_hint(program: &Path) -> Option<String> {
     })
 }
 
-/// A clause to append to a failure: why a script cannot run as it was saved, or why sh ran it. Empty
-/// if nothing is wrong with the file.
+/// A failure suffix explaining why a script cannot run as saved, or why sh ran it. Empty if the
+/// file is fine.
 pub fn script_hint(program: &Path) -> String {
     if let Some(hint) = build_hint(program) {
         return format!("; {hint}");
@@ -79,7 +79,7 @@ pub fn error_hint(error: &io::Error) -> String {
         Some(EACCES) => {
             "; run chmod +x on it, and check that its file system is not mounted noexec"
         }
-        // EMFILE is the limit of this process, ENFILE that of the whole system.
+        // EMFILE is the per-process limit; ENFILE is the system-wide one.
         Some(EMFILE | ENFILE) => "; each node needs 4 open files: see ulimit -n",
         // Failing to allocate a thread's stack gives the same error as having too many threads.
         Some(EAGAIN) => match memory_limit::describe() {

@@ -10,8 +10,7 @@ use hubcast::time::Instant;
 /// Bytes per read: the capacity of a Linux pipe.
 const READ_SIZE: usize = 64 << 10;
 
-/// How many trailing bytes of stderr are kept for error reports. Ten lines of a stack trace take 1
-/// kB.
+/// How many trailing bytes of stderr to keep for error reports. A ten-line stack trace is 1 kB.
 pub const MAX_LAST: usize = 16 << 10;
 
 /// Lines longer than this many bytes are split on the testbed's stderr.
@@ -26,8 +25,8 @@ pub struct Log {
 }
 
 impl Log {
-    /// Copies a node's stderr to the log until it is closed.
-    /// `stderr_end` always has the last [`MAX_LAST`] bytes.
+    /// Copies a node's stderr to the log until EOF, keeping the last [`MAX_LAST`] bytes in
+    /// `stderr_end`.
     pub fn copy_from(&mut self, mut stderr: impl Read, stderr_end: &Mutex<Vec<u8>>) {
         let mut chunk = vec![0; READ_SIZE];
         let mut is_new = true;
@@ -39,8 +38,7 @@ impl Log {
                 Ok(count) => count,
             };
             let text = &chunk[..count];
-            // Errors are ignored: a full disk, or the testbed's closed stderr, must not stop the
-            // node.
+            // Ignore errors: a full disk or a closed stderr must not stop the node.
             let now = Instant::ZERO + self.run_start.elapsed();
             let _ = self.file.write(now, text, is_new);
             let _ = self.file.flush();
@@ -110,7 +108,7 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     #[test]
-    fn a_flood_keeps_its_end_on_disk_and_in_memory() {
+    fn the_tail_of_a_huge_log_is_kept_on_disk_and_in_memory() {
         in_scratch_folder(|dir| {
             fs::create_dir_all(dir.join("node-logs")).expect("a directory");
             let mut log = Log {

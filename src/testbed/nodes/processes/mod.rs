@@ -39,7 +39,7 @@ use hubcast::time::Instant;
 use log::Log;
 use process::{End, Event, EventKind, OpenLine, Process};
 
-/// How many lines from all nodes may be queued for the engine.
+/// How many lines may be queued for the engine, across all nodes.
 const MAX_EVENTS: usize = 256;
 
 /// How many bytes may be queued for one node. A healthy node reads immediately, so one this far
@@ -50,7 +50,7 @@ const MAX_UNREAD: usize = 64 << 20;
 /// needs a few hundred milliseconds.
 const EXIT_TIME: Duration = Duration::from_secs(2);
 
-/// How many lines to keep of those that nodes write after EOF.
+/// How many lines of output to keep after closing the nodes' stdin.
 const MAX_LATE_LINES: usize = 10_000;
 
 /// How long a node that has closed its outputs may take to exit. The OS closes a process's files
@@ -80,14 +80,14 @@ pub struct Processes {
     /// The run's directory, which is the nodes' working directory.
     dir: PathBuf,
     names: Vec<String>,
-    /// The paths of the nodes' logs, as the user sees them.
+    /// The nodes' log paths, as shown to the user.
     logs: Vec<PathBuf>,
     log_stderr: bool,
 }
 
 impl Processes {
-    /// Starts one process for each node. Its stderr is written to a log in the run's directory, and
-    /// with `log_stderr` also to the testbed's stderr.
+    /// Starts one process per node. Each node's stderr is logged in the run's directory and, if
+    /// `log_stderr` is set, forwarded to the testbed's stderr.
     ///
     /// The nodes run in that directory (Maelstrom's run in /tmp), so relative path arguments are
     /// made absolute.
@@ -315,7 +315,7 @@ impl Host for Processes {
 }
 
 impl Processes {
-    /// A suffix that points to the node's log; empty if the log is.
+    /// A suffix that points to the node's log, unless it is empty.
     fn log_hint(&self, index: usize) -> String {
         let log = &self.logs[index];
         let has_lines = std::fs::metadata(log).is_ok_and(|file| file.len() > 0);
@@ -344,8 +344,8 @@ impl Processes {
             })
     }
 
-    /// Closes these nodes' stdin and waits for them to exit. Returns the lines that any node writes
-    /// in the meantime, each with its node.
+    /// Closes these nodes' stdin and waits for them to exit. Returns all output written in the
+    /// meantime, as (node, line) pairs.
     fn close_stdin_of(&mut self, nodes: Range<usize>) -> Vec<(usize, Vec<u8>)> {
         let mut lines = Vec::new();
         for node in &mut self.nodes[nodes.clone()] {
@@ -377,8 +377,9 @@ fn wait_for(time: Duration, mut has_happened: impl FnMut() -> bool) {
 
 /// Makes path arguments absolute, for a node that runs in another directory.
 ///
-/// An argument is a path if it exists and contains a dot or a slash. So is hubcast's data
-/// directory, which may not exist yet. A plain word is not, even if a directory has that name.
+/// An argument counts as a path if it exists and contains a dot or a slash. hubcast's data
+/// directory always counts, even if it does not exist yet. A plain word never does, even if it
+/// names a directory.
 pub fn with_absolute_paths(args: Vec<String>) -> Vec<String> {
     let absolute = |text: &str, is_data_dir: bool| {
         let is_path = is_data_dir || text.contains(['.', '/']) && Path::new(text).exists();

@@ -20,7 +20,7 @@ use crate::terminal::strip_controls;
 use hubcast::message::clip;
 use hubcast::stdio::{self, Line, Lines};
 
-/// How many of the last stderr lines of a failed node are shown.
+/// How many trailing stderr lines to show for a failed node.
 const LAST_LINES: usize = 10;
 
 /// How many bytes of an unterminated line are shown; enough to recognise it.
@@ -48,18 +48,18 @@ pub struct Process {
 pub struct OpenLine {
     /// In bytes; 0 if the last line is complete.
     pub length: usize,
-    /// Its start, or a later part if it is long.
+    /// The start of the line, or a later part if it is long.
     pub text: String,
 }
 
-/// The state of a node's pipes, which their threads keep up to date.
+/// The state of a node's pipes, updated by the pipe threads.
 #[derive(Debug, Default)]
 pub struct Pipes {
     /// How many bytes were written to stdin.
     written: AtomicUsize,
     /// How many bytes are queued for stdin.
     pub unread: AtomicUsize,
-    /// The end of stderr.
+    /// The tail of stderr.
     stderr_end: Mutex<Vec<u8>>,
     /// The unfinished line on stdout; `None` if the node has written nothing at all.
     pub open_line: Mutex<Option<OpenLine>>,
@@ -93,7 +93,7 @@ pub struct Event {
 #[derive(Debug)]
 pub enum EventKind {
     Line(Vec<u8>),
-    /// A line is longer than [`stdio::MAX_LINE`].
+    /// A line exceeded [`stdio::MAX_LINE`].
     TooLong,
     Closed,
 }
@@ -113,7 +113,7 @@ impl Process {
         mut log: Log,
         events: SyncSender<Event>,
     ) -> io::Result<Process> {
-        // From here on, dropping the group ends the process if a later step fails.
+        // From here on, any error drops the group, which kills the process.
         let mut group = Group::start(
             command
                 .stdin(Stdio::piped())
@@ -271,9 +271,9 @@ fn read_lines(
                 return;
             }
         }
-        // If a line takes many reads, this is a later part of it, which is just as useful.
+        // If a line spans many reads, this is a later part of it, which is just as useful.
         let start = lines.partial_line();
-        // The next line may have begun in the same read in which the last one ended.
+        // A single read may end one line and start the next.
         open = open.max(start.len());
         let start = String::from_utf8_lossy(&start[..start.len().min(MAX_SHOWN)]);
         *locked(open_line) = Some(OpenLine {
@@ -294,7 +294,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_complete_before_the_engine_sees_it() {
+    fn open_line_is_cleared_before_the_engine_is_notified() {
         // An unbuffered program writes the newline separately.
         let pieces = b"Starting".chain(&b"\n"[..]);
         let open_line = Mutex::default();

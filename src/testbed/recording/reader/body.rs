@@ -10,8 +10,8 @@ use hubcast::json::Json;
 use crate::recording::encoded;
 use crate::recording::stream::{Span, Stream};
 
-/// A message's body. Its type and its ids are in memory. Any other access loads the body and keeps
-/// it, so code that reads every body of a run should use [`Body::load`].
+/// A message body. Only its type and IDs are held in memory. Any other access loads and caches the
+/// body, so code that scans every body in a run should use [`Body::load`].
 #[derive(Debug)]
 pub struct Body<'a> {
     kind: Rc<str>,
@@ -25,7 +25,7 @@ pub struct Body<'a> {
 }
 
 impl<'a> Body<'a> {
-    /// Refers to `body`, which is in the line at `span` and has the type `kind`.
+    /// Creates a handle to `body`, of type `kind`, on the line at `span`.
     pub(super) fn new(
         body: &Json<'_>,
         kind: Rc<str>,
@@ -62,7 +62,7 @@ impl<'a> Body<'a> {
         }
     }
 
-    /// Reads the body from disk, without keeping it. Returns `null` if it can no longer be read.
+    /// Reads the body from disk without caching it. Returns `null` if it is no longer readable.
     pub fn load(&self) -> Json<'static> {
         let read = || {
             let line = self.stream.line_at(self.span).ok()?;

@@ -1,4 +1,4 @@
-//! Opens the recording of a run, and indexes it in one pass.
+//! Opens a run's recording and indexes it in one pass.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,10 +22,10 @@ use crate::workloads::Mark;
 /// Lines longer than this many bytes are skipped when searching for [`Event::Begin`].
 const MAX_BEGIN_LINE: usize = 40;
 
-/// The open files of a run.
+/// A run's open files.
 #[derive(Debug)]
 pub struct Files {
-    /// The run's directory, which also has the nodes' logs.
+    /// The run's directory, which also holds the node logs.
     pub folder: PathBuf,
     pub messages: Stream,
     pub history: Stream,
@@ -36,7 +36,7 @@ impl Files {
     ///
     /// # Errors
     ///
-    /// If there is no recording, or if it cannot be read. The error names the file.
+    /// If the recording is missing or unreadable. The error names the file.
     pub fn read(dir: &Path) -> Result<Files, String> {
         let open = |name: &str| {
             let path = dir.join(name);
@@ -52,7 +52,7 @@ impl Files {
         })
     }
 
-    /// The size of both files, in bytes.
+    /// The combined size of both files, in bytes.
     pub fn size(&self) -> u64 {
         self.messages.size() + self.history.size()
     }
@@ -71,8 +71,8 @@ impl Files {
             .unwrap_or(Instant::ZERO)
     }
 
-    /// The events in the first `max` bytes of `messages.jsonl` as a JSON array, with times counted
-    /// from the beginning of the story.
+    /// The events in the first `max` bytes of `messages.jsonl` as a JSON array, with times relative
+    /// to the story's start.
     pub fn events_as_json(&self, max: u64) -> String {
         let begin = self.find_begin();
         let lines: Vec<String> = self
@@ -86,8 +86,8 @@ impl Files {
         format!("[{}]", lines.join(","))
     }
 
-    /// Indexes the recording, with times counted from the beginning of the story. If a file cannot
-    /// be read to its end, the result [is truncated](Recorded::is_truncated).
+    /// Indexes the recording, with times relative to the story's start. If a file cannot be read in
+    /// full, the result [is truncated](Recorded::is_truncated).
     pub fn parse(&self) -> Recorded<'_> {
         let mut run = Recorded {
             folder: self.folder.clone(),
@@ -101,12 +101,12 @@ impl Files {
     }
 }
 
-/// The string in this field, or an empty one.
+/// A string field, or `""` if it is missing.
 fn text_of<'a>(json: &'a Json<'_>, name: &str) -> &'a str {
     json.get(name).and_then(Json::as_str).unwrap_or_default()
 }
 
-/// Copies the details of an operation, without the members that [`Operation`] has fields for.
+/// Copies an operation's details, omitting fields already stored in [`Operation`].
 fn copy_details(line: &Json<'_>) -> Json<'static> {
     let mut members: Vec<_> = line
         .as_object()
@@ -121,7 +121,7 @@ fn copy_details(line: &Json<'_>) -> Json<'static> {
 
 impl<'a> Recorded<'a> {
     fn read_messages(&mut self, stream: &'a Stream) -> io::Result<()> {
-        // There are few message types, so all messages of a type share its name.
+        // There are only a few message types, so intern their names.
         let mut kinds = BTreeSet::new();
         let mut by_id: BTreeMap<u64, usize> = BTreeMap::new();
         stream.for_each(|entry| {
@@ -186,7 +186,7 @@ impl<'a> Recorded<'a> {
         })
     }
 
-    /// Begins or ends an outage. A kill ends an open pause, and a resume does not end a kill.
+    /// Begins or ends an outage. A kill ends a pause, but a resume does not undo a kill.
     fn change_node(&mut self, now: Mark, node: usize, change: NodeChange) {
         let Some(outages) = self.outages.get_mut(node) else {
             return;
@@ -213,7 +213,7 @@ impl<'a> Recorded<'a> {
         }
     }
 
-    /// Indexes a message. Returns `None` if its sender or its receiver is unknown.
+    /// Indexes a message. Returns `None` if its sender or receiver is unknown.
     fn read_message(
         &mut self,
         id: u64,
@@ -257,7 +257,7 @@ impl<'a> Recorded<'a> {
     }
 
     fn read_history(&mut self, stream: &Stream) -> io::Result<()> {
-        // The open operation of each client.
+        // Each client's pending operation.
         let mut open = BTreeMap::new();
         let mut reads = ReadDecoder::default();
         stream.for_each(|entry| {
@@ -316,7 +316,7 @@ impl<'a> Recorded<'a> {
         for message in &self.messages {
             let Mark { index, time } = message.sent;
             match (message.src, message.dest) {
-                // In a story, these have the same time as the first operations.
+                // In a story, these share a timestamp with the first operations.
                 _ if ["init", "topology"].contains(&message.kind()) => {}
                 (Party::Client(client), Party::Node(node)) => {
                     let Some(waiting) = waiting.get_mut(&client) else {

@@ -47,19 +47,19 @@ pub struct Recorded<'a> {
     pub operations: Vec<Operation<'a>>,
     /// In chronological order.
     pub partitions: Vec<Partition>,
-    /// For each node, when it was killed or paused.
+    /// When each node was down or paused.
     pub outages: Vec<Vec<Outage>>,
     /// When the testbed stopped reading a node's output, in chronological order.
     pub unread: Vec<Unread>,
     /// When the machine starved a node or the testbed.
     pub stalls: Vec<Stall>,
-    /// The entries of [`Recorded::operations`] in which the testbed replaced a client.
+    /// Indices into [`Recorded::operations`] where the testbed replaced a client.
     pub replaced_clients: Vec<usize>,
     /// When the nodes' stdin was closed. Any later output had been stuck in a buffer.
     pub input_ended: Option<Mark>,
     /// The consistency models for transactions, if the caller knows them.
     pub consistency: Option<Consistency>,
-    /// The line budget for a timeline, if space is short.
+    /// The maximum number of timeline lines, if space is limited.
     pub timeline_lines: Option<usize>,
     /// Whether the end is missing because a file reached its size limit.
     pub is_truncated: bool,
@@ -69,7 +69,7 @@ pub struct Recorded<'a> {
     logs: Vec<OnceCell<Vec<LogLine>>>,
 }
 
-/// A message, with its fate.
+/// A message and what happened to it.
 #[derive(Debug)]
 pub struct Message<'a> {
     /// Its `id` in the recording.
@@ -80,7 +80,7 @@ pub struct Message<'a> {
     /// When it was sent. Each [`Mark`]'s index is a line number in `messages.jsonl`, which orders
     /// simultaneous events.
     pub sent: Mark,
-    /// When it first arrived. Client messages take no time.
+    /// When it first arrived. Client messages arrive instantly.
     pub arrived: Option<Mark>,
     /// When and why the network dropped it.
     pub dropped: Option<(Mark, DropReason)>,
@@ -92,7 +92,7 @@ pub struct Message<'a> {
 #[derive(Debug)]
 pub struct Operation<'a> {
     pub client: usize,
-    /// The type of its request, such as `broadcast`.
+    /// The request type, such as `broadcast`.
     pub kind: String,
     /// The node that got the request; `None` if there was no request.
     pub node: Option<usize>,
@@ -100,11 +100,11 @@ pub struct Operation<'a> {
     /// When the client got the reply, or gave up; `None` if the recording ends first.
     pub ended: Option<Mark>,
     pub outcome: Outcome,
-    /// The details of the request, from `history.jsonl`.
+    /// The request details, from `history.jsonl`.
     pub request: Json<'a>,
-    /// The details of the reply; `null` if there is none.
+    /// The reply details; `null` if there was no reply.
     pub answer: Json<'a>,
-    /// The values that a successful read of a set returned.
+    /// The values returned by a successful set read.
     pub shown: Option<Shown>,
 }
 
@@ -125,18 +125,18 @@ pub struct Partition {
     pub end: Option<Instant>,
 }
 
-/// A period in which a node did not run.
+/// A period when a node was not running.
 #[derive(Clone, Copy, Debug)]
 pub struct Outage {
     pub start: Mark,
     /// When it was started or resumed, or killed while paused; `None` if it never was.
     pub end: Option<Mark>,
-    /// Whether it was killed, and lost its memory. Otherwise it was paused.
+    /// Whether the node was killed (losing its memory) rather than paused.
     pub is_kill: bool,
 }
 
-/// A period in which the testbed ignored a node's output, as Maelstrom would. The node's silence
-/// during that time says nothing about the node.
+/// A period when the testbed ignored a node's output, as Maelstrom would. The node is not to blame
+/// for seeming silent during that time.
 #[derive(Clone, Debug)]
 pub struct Unread {
     pub node: usize,
@@ -153,19 +153,19 @@ pub struct LogLine {
 }
 
 impl Operation<'_> {
-    /// The time until its client got the reply, or gave up.
+    /// How long the client waited before getting a reply or giving up.
     pub fn duration(&self) -> Option<Duration> {
         Some(self.ended?.time - self.begun.time)
     }
 }
 
 impl Message<'_> {
-    /// The type of its body; empty if it has none.
+    /// The body's type; empty if it has none.
     pub fn kind(&self) -> &str {
         self.body.kind()
     }
 
-    /// The node that it reached and when, unless it was not for a node or never arrived.
+    /// The receiving node and arrival time; `None` if the message never reached a node.
     pub fn delivery(&self) -> Option<(usize, Mark)> {
         match self.dest {
             Party::Node(node) => Some((node, self.arrived?)),
@@ -173,7 +173,7 @@ impl Message<'_> {
         }
     }
 
-    /// Its sender and its receiver, if both are nodes.
+    /// The sender and receiver, if both are nodes.
     pub fn link(&self) -> Option<(usize, usize)> {
         match (self.src, self.dest) {
             (Party::Node(src), Party::Node(dest)) => Some((src, dest)),
@@ -188,7 +188,7 @@ impl Message<'_> {
     }
 }
 
-/// The members of a body, without its type and its ids.
+/// A body's fields, excluding its type and IDs.
 pub fn content<'a, 'b>(body: &'a Json<'b>) -> impl Iterator<Item = &'a (Cow<'b, str>, Json<'b>)> {
     body.as_object()
         .unwrap_or_default()
@@ -197,7 +197,7 @@ pub fn content<'a, 'b>(body: &'a Json<'b>) -> impl Iterator<Item = &'a (Cow<'b, 
 }
 
 impl<'a> Recorded<'a> {
-    /// The messages that were sent after this moment.
+    /// The messages sent after `at`.
     pub fn messages_after(&self, at: Mark) -> &[Message<'a>] {
         &self.messages[self.messages.partition_point(|message| message.sent <= at)..]
     }
@@ -222,7 +222,7 @@ impl<'a> Recorded<'a> {
             })
     }
 
-    /// When the node was first killed after this moment.
+    /// When the node was next killed after `after`.
     pub fn next_kill(&self, node: usize, after: Mark) -> Option<Mark> {
         self.outages[node]
             .iter()
@@ -230,8 +230,8 @@ impl<'a> Recorded<'a> {
             .map(|kill| kill.start)
     }
 
-    /// Infers the workload from its write requests. Both counters look the same, and count as
-    /// `g-counter`.
+    /// Infers the workload from its write requests. The two counters are indistinguishable, so both
+    /// are reported as `g-counter`.
     pub fn workload(&self) -> Option<Name> {
         self.operations.iter().find_map(|operation| {
             let request = &operation.request;
@@ -273,12 +273,12 @@ impl<'a> Recorded<'a> {
             .or_else(|| client_number(name).map(Party::Client))
     }
 
-    /// Converts a time since the run began to one since the story began.
+    /// Converts a run-relative time to a story-relative one.
     fn since_begin(&self, time: Instant) -> Instant {
         Instant::ZERO + (time - Instant::ZERO).saturating_sub(self.begin)
     }
 
-    /// The lines of a node's log. A node that did not start has none.
+    /// A node's log lines. Empty if the node never started.
     pub fn read_log(&self, node: usize) -> &[LogLine] {
         self.logs[node].get_or_init(|| {
             let line = |(at, text)| LogLine {

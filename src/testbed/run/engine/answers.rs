@@ -81,7 +81,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Notes a reply that the client cannot match with its request.
+    /// Notes a reply that the client cannot match to its request.
     #[track_caller]
     fn note_unmatched_reply(&mut self, client: usize, text: String) {
         if client < self.clients.len() {
@@ -92,8 +92,8 @@ impl Engine<'_> {
 
     /// Notes a reply that was sent to a server instead of the waiting client.
     ///
-    /// Nodes may send each other requests of the same types, with any `msg_id`. So only a reply to
-    /// the node itself is certainly a bug, as is an `init_ok` or `topology_ok` to any server.
+    /// Nodes may send each other the same request types, with any `msg_id`. So the only definite
+    /// bugs are a node replying to itself, and an `init_ok` or `topology_ok` sent to any server.
     pub(super) fn note_misdirected_reply(&mut self, src: usize, dest: usize, body: &Json<'_>) {
         let kind = body.get("type").and_then(Json::as_str);
         let Some(kind) = kind.and_then(|kind| kind.strip_suffix("_ok")) else {
@@ -120,7 +120,7 @@ impl Engine<'_> {
     }
 
     /// Handles a reply to a client that Maelstrom has closed. This kills Maelstrom's reader thread
-    /// for the node, so all its later messages are dropped.
+    /// for the node, so the node's later messages are all dropped.
     fn handle_late_reply(
         &mut self,
         now: Instant,
@@ -262,7 +262,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Handles the ok to an operation's first request by sending the next one, if there is one.
+    /// Handles a successful reply to an operation's first request, and sends any follow-up.
     fn handle_first_reply(
         &mut self,
         now: Instant,

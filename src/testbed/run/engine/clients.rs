@@ -1,4 +1,4 @@
-//! The state of the clients: who is waiting for a reply, and who starts the next operation.
+//! Client state: who is waiting for a reply, and who starts the next operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Index, IndexMut};
@@ -16,9 +16,9 @@ pub enum Request {
     Topology,
     /// A workload operation, or its first request.
     Operation(Operation),
-    /// A follow-up request, with the operation it belongs to and the reply to its first request.
+    /// A follow-up request, its parent operation, and the reply to the first request.
     FollowUp(Operation, Operation, Json<'static>),
-    /// A request that only the testbed's own checks need. Maelstrom does not send it.
+    /// A request for the testbed's own checks. Maelstrom does not send it.
     Extra(Operation),
     /// Fetches link counters for the report. It is not part of any workload.
     Stats,
@@ -33,7 +33,7 @@ pub struct Client {
     pub final_requests: usize,
     /// The last reply that did not match the pending request, with the reason.
     pub unmatched: Option<String>,
-    /// The send time of each request that Maelstrom's client would have abandoned, by `msg_id`.
+    /// When each request that Maelstrom's client would have abandoned was sent, by `msg_id`.
     pub abandoned: BTreeMap<i64, Instant>,
 }
 
@@ -45,7 +45,7 @@ pub struct Client {
 pub struct Clients {
     all: Vec<Client>,
     nodes: usize,
-    /// How many of the clients run operations: `--concurrency`.
+    /// How many clients run operations (`--concurrency`).
     workers: usize,
     /// Each client's request, until it completes or is abandoned.
     pending: BTreeMap<usize, Request>,
@@ -53,7 +53,7 @@ pub struct Clients {
     paused: BTreeSet<usize>,
     /// Whose turn it is to start an operation. The nemesis comes after the last worker.
     turn: usize,
-    /// How many times an operation has started or ended.
+    /// The number of operation starts and ends so far.
     marks: u64,
     pub rng: Rng,
     /// When the next client crashes; `None` if the load has no crashes.
@@ -91,7 +91,7 @@ impl Clients {
         client % self.nodes
     }
 
-    /// The client through which the observer reads from this node.
+    /// The client that the observer uses to read from this node.
     pub fn observer_of(&self, node: usize) -> usize {
         self.len() + node
     }
@@ -130,7 +130,7 @@ impl Clients {
         self.pending.remove(&client)
     }
 
-    /// Stops waiting for the replies to the `selected` clients.
+    /// Cancels the `selected` clients' pending requests.
     pub fn cancel_requests(&mut self, selected: impl Fn(usize) -> bool) {
         self.pending.retain(|&client, _| !selected(client));
     }
@@ -142,7 +142,7 @@ impl Clients {
             .filter(move |&(client, _)| self.node_of(client) == node)
     }
 
-    /// The first client of this node that has no pending request.
+    /// This node's first client with no pending request.
     pub fn free_client_of(&self, node: usize) -> Option<usize> {
         (node..self.len())
             .step_by(self.nodes)
@@ -153,13 +153,13 @@ impl Clients {
         !self.pending.contains_key(&client)
     }
 
-    /// Whether no client is waiting for a reply, or to retry its final request.
+    /// Whether all clients are idle: none is awaiting a reply or a retry of its final request.
     pub fn is_idle(&self) -> bool {
         self.pending.is_empty() && self.paused.is_empty()
     }
 
-    /// Pauses the client of a final request, and returns when it may retry. Returns `None` if that
-    /// would be past the limit.
+    /// Pauses a client after a final request and returns when it may retry, or `None` if that would
+    /// be past the limit.
     pub fn pause(
         &mut self,
         request: &Operation,
@@ -180,7 +180,7 @@ impl Clients {
         self.paused.remove(&client);
     }
 
-    /// Whether an operation is due and a worker is free for it. If so, it is no longer due.
+    /// Claims the due operation, if there is one and a worker is free. Returns whether it did.
     pub fn take_due_operation(&mut self) -> bool {
         let can_start =
             self.is_operation_due && (0..self.workers).any(|client| self.is_free(client));
@@ -188,7 +188,7 @@ impl Clients {
         can_start
     }
 
-    /// If a client crashes now, returns the kind of that operation and draws the next crash.
+    /// If a client crash is due, returns its operation kind and schedules the next crash.
     pub fn take_due_crash(&mut self, load: &dyn Load, now: Instant) -> Option<usize> {
         let crashes = load.crashes()?;
         self.next_crash.filter(|next| *next <= now)?;
@@ -217,7 +217,7 @@ impl Clients {
         if job != Job::Test {
             return free[self.rng.below(free.len() as u64) as usize];
         }
-        // The next operation belongs to a group of clients that has a free member.
+        // Pick the next operation from a client group that has a free member.
         let eligible: Vec<usize> = (0..self.workers)
             .filter(|&client| {
                 free.iter()

@@ -7,20 +7,20 @@ use crate::story::Action;
 /// A `lose` or `cut` event that has not dropped a message yet.
 #[derive(Debug)]
 struct Pending {
-    /// The event as a story would spell it.
+    /// The event in story syntax.
     line: String,
     /// The directions it still applies to, as (source, destination).
     links: Vec<(usize, usize)>,
-    /// For a `lose`, which message from now it drops; 1 is the next.
+    /// For a `lose`, which upcoming message to drop; 1 is the next.
     countdown: Option<u64>,
 }
 
-/// The network faults of a story that have had no effect so far.
+/// A story's network faults that have had no effect yet.
 #[derive(Debug, Default)]
 pub struct Effects(Vec<Pending>);
 
 impl Effects {
-    /// Registers an event that happens `at` this time in a story with this many nodes.
+    /// Registers a story event scheduled for time `at`. `nodes` is the cluster size.
     pub fn add(&mut self, at: Duration, action: &Action, nodes: usize) {
         let mut links = action.directions(nodes);
         let mut countdown = None;
@@ -39,7 +39,7 @@ impl Effects {
             Action::Isolate(node) => format!("cut n{node}"),
             Action::Cut(src, dest) => format!("cut n{src} n{dest}"),
             Action::CutLink(one, other) => format!("cut n{one} n{other} both"),
-            // Only a heal has any directions.
+            // Of the remaining actions, only heals have directions.
             _ => {
                 for cut in self.0.iter_mut().filter(|event| event.countdown.is_none()) {
                     cut.links.retain(|link| !links.contains(link));
@@ -54,7 +54,7 @@ impl Effects {
         });
     }
 
-    /// Counts a message that is being sent. Returns whether a `lose` drops it.
+    /// Counts an outgoing message. Returns whether a `lose` drops it.
     pub fn loses(&mut self, src: usize, dest: usize) -> bool {
         let applies = |event: &Pending| event.links.contains(&(src, dest));
         let is_due = |event: &Pending| applies(event) && event.countdown == Some(1);
@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_gets_no_credit_for_messages_after_its_heal() {
+    fn a_healed_cut_gets_no_credit_for_later_drops() {
         let mut effects = effects(&[Action::Isolate(1), Action::Heal, Action::Cut(1, 0)]);
         effects.handle_arrival(1, 0);
         let expected = "'7 cut n1' had no effect: no message tried to cross the cut";

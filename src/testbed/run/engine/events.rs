@@ -1,4 +1,4 @@
-//! The events of a run, and how each is handled.
+//! Engine events and their handlers.
 
 use super::{Engine, PROGRESS_INTERVAL, Phase};
 use crate::nodes::Failure;
@@ -9,7 +9,7 @@ use hubcast::time::Instant;
 pub enum Event {
     /// A packet reaches its destination.
     Deliver(Packet),
-    /// The node's inbox has handled the packets before this one.
+    /// A packet reaches the front of the node's inbox.
     LeaveInbox(Packet),
     /// This server's inbox delivers the message it was sleeping on.
     WakeInbox(usize),
@@ -25,7 +25,7 @@ pub enum Event {
     Step(Action),
     /// `play` polls the nodes.
     Poll,
-    /// The observer reads from the nodes once this fault has ended.
+    /// The observer polls the nodes after this fault has ended.
     ObserveRecovery { fault: usize },
     /// The observer reads from the nodes during this fault.
     ObserveSpread { fault: usize },

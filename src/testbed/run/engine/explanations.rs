@@ -94,8 +94,8 @@ impl Engine<'_> {
         }
     }
 
-    /// If any request timed out, closes the nodes' stdin and records the buffered replies that this
-    /// flushes out.
+    /// If any request timed out, closes the nodes' stdin and records any buffered replies they then
+    /// flush.
     pub(super) fn record_late_replies(&mut self) -> io::Result<()> {
         if self.counts.timeouts == 0 {
             return Ok(());

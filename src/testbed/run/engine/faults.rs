@@ -2,8 +2,8 @@
 //!
 //! As in Maelstrom, a killed node is restarted with the same arguments and gets `init` again, but
 //! no `topology`. While a node is down or paused, its oldest incoming messages are buffered until
-//! it runs again. A client's request may arrive before `init`, and the reply to it counts. If a
-//! node is killed before it replies, the client times out.
+//! it runs again. A client request may arrive before `init`, and its reply counts. If a node is
+//! killed before it replies, the client times out.
 
 use std::time::Duration;
 
@@ -58,9 +58,9 @@ pub struct NodeSlot {
     pub longest_line: usize,
     /// Messages buffered while the node is not up.
     buffered: Vec<BufferedLine>,
-    /// The type of the node's last message to a peer that had no `msg_id`.
+    /// The type of the last message the node sent to a peer without a `msg_id`.
     pub kind_without_id: String,
-    /// The type of the first reply to such a message, and a sentence about it.
+    /// The type of the first reply to such a message, and an explanation.
     pub unrequested_reply: Option<(String, String)>,
 }
 
@@ -263,7 +263,7 @@ impl Engine<'_> {
 
     pub(super) fn restart(&mut self, now: Instant, node: usize) -> Result<(), Failure> {
         self.host.start(node)?;
-        // Maelstrom reads the output of a new process with a new thread.
+        // Maelstrom starts a new reader thread for each new process.
         self.outputs.ignored.remove(&node);
         let incarnation = self.faults.slots[node].restart(now);
         if self.is_described {

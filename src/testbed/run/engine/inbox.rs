@@ -41,7 +41,7 @@ impl Engine<'_> {
         self.take_next(now, server)
     }
 
-    /// If the inbox's thread is idle, has it take the next message.
+    /// Takes the next message if the inbox's thread is idle.
     fn take_next(&mut self, now: Instant, server: usize) -> Result<(), Failure> {
         while self.transport.inboxes[server].next.is_none()
             && let Some((due, arrival)) = self.transport.inboxes[server].waiting.pop()

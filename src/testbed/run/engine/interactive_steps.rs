@@ -24,7 +24,7 @@ pub enum InteractiveStep {
     End,
 }
 
-/// Receives a step's time in the story, or the reason why it had no effect.
+/// Carries a step's time in the story, or why it had no effect.
 pub type StepReply = Sender<Result<Duration, String>>;
 
 pub type InteractiveSteps = Receiver<(InteractiveStep, StepReply)>;

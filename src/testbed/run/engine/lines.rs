@@ -27,7 +27,7 @@ pub struct Outputs {
     blank: BTreeSet<usize>,
     /// The nodes that have written two messages on one line.
     doubled: BTreeSet<usize>,
-    /// The nodes whose output Maelstrom would no longer read, each with the reason.
+    /// The nodes whose output Maelstrom would no longer read, and why.
     pub ignored: BTreeMap<usize, String>,
 }
 
@@ -36,7 +36,7 @@ fn quote(line: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(&line[..line.len().min(200)])
 }
 
-/// The failure for a line that is not a message. The offending line is quoted on a line of its own.
+/// Builds the failure for a malformed line, quoting it on a separate line.
 pub fn malformed(node: usize, what: &str, line: &[u8]) -> Failure {
     let start = quote(line);
     let mut text = format!("wrote a malformed line: {what}");
@@ -73,7 +73,7 @@ impl Engine<'_> {
         is_malformed && has_begun && self.options.job == Job::Test && self.options.has_quirks()
     }
 
-    /// Ignores all further output of a node, as Maelstrom would. `reason` is a sentence.
+    /// Ignores all further output from a node, as Maelstrom would. `reason` is a sentence.
     pub(super) fn ignore_node(
         &mut self,
         now: Instant,
@@ -154,7 +154,7 @@ impl Engine<'_> {
     }
 }
 
-/// What is wrong with a line that is not JSON, and the likely cause.
+/// Explains why a line is not valid JSON, and the likely cause.
 fn explain(line: &[u8], error: &JsonError) -> String {
     let is_log = !line.trim_ascii_start().starts_with(b"{");
     let cause = likely_cause(line, error)

@@ -1,4 +1,4 @@
-//! The event loop of a run. It connects the nodes with the network, the clients and the nemesis.
+//! The event loop, which connects the nodes to the network, the clients and the nemesis.
 //!
 //! **Nodes and clock.** A [`Host`] owns both. The nodes are real processes on the real clock, or
 //! [`Node`](hubcast::node::Node)s in memory on a virtual clock. The loop sees only lines and a
@@ -91,7 +91,7 @@ pub struct Engine<'a> {
     load_start: Instant,
     /// When the engine last checked for a [`suspension`].
     awake_at: Instant,
-    /// How far suspensions have moved the schedule back since the load began.
+    /// The total delay caused by suspensions since the load began.
     postponed: Duration,
     clients: Clients,
     transport: Transport,
@@ -103,8 +103,8 @@ pub struct Engine<'a> {
     pub interactive_steps: Option<&'a InteractiveSteps>,
     /// Whether the story's clock waits for the user's first step.
     waits_for_input: bool,
-    /// Whether the nodes [describe](crate::transcript) each event. If so, events happen one by one,
-    /// and the run ends with the load.
+    /// Whether the nodes [describe](crate::transcript) each event. If so, events are handled one at
+    /// a time, and the run ends when the load does.
     pub is_described: bool,
     progress: Progress,
 }
@@ -238,7 +238,7 @@ impl<'a> Engine<'a> {
             self.allow_for_suspension();
             let handled = received.and_then(|received| match received {
                 Some((node, line)) => self.handle_line(node, &line),
-                // A node may have received values before the wait, and sent nothing.
+                // A node may have received values before the wait without sending anything.
                 None if self.is_described => self
                     .record_known_values(before)
                     .and_then(|()| self.handle_next_event()),
@@ -251,7 +251,7 @@ impl<'a> Engine<'a> {
         Ok(())
     }
 
-    /// Whether the run follows a story. Its clients send only its requests and the final reads.
+    /// Whether this is a story, in which clients send only scripted requests and the final reads.
     fn is_story(&self) -> bool {
         self.recording.has_values
     }

@@ -51,7 +51,7 @@ impl Engine<'_> {
         }
         if let Some(dest) = self.transport.find(dest) {
             self.log_send(now, line);
-            // As in Maelstrom, partitions go by the message's `src`, whoever wrote it.
+            // As in Maelstrom, partitions apply to `src`, not to the actual sender.
             let (writer, src) = (src, sender_index.unwrap_or(src));
             self.count_message(now, src, dest, body);
             self.note_misdirected_reply(src, dest, body);
@@ -103,7 +103,8 @@ impl Engine<'_> {
         self.read_built_in(node)
     }
 
-    /// Sends a message from one server to another. `node` wrote it, or the request it replies to.
+    /// Sends a message between servers. `node` wrote either the message or the request it replies
+    /// to.
     fn transmit(
         &mut self,
         now: Instant,
@@ -141,7 +142,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Has a service handle a request and reply immediately.
+    /// Handles a service request and replies immediately.
     pub(super) fn reply_as_service(
         &mut self,
         now: Instant,

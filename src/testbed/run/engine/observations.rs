@@ -17,13 +17,13 @@ use hubcast::time::Instant;
 #[derive(Debug)]
 pub struct Observations {
     pub observer: Observer,
-    /// The spread of values during the last fault, until a fault begins or ends.
+    /// Tracks how values spread during the latest fault, until any fault begins or ends.
     pub spread: Option<Spread>,
     /// When each node was sent its outstanding poll.
     pub open_polls: BTreeMap<usize, Instant>,
     /// Whether a story's values are recorded only when the story itself reads them.
     pub is_unpolled: bool,
-    /// The last fault, while the nodes recover from it.
+    /// The fault that the nodes are recovering from, if any.
     recovering: Option<usize>,
 }
 
@@ -50,13 +50,13 @@ impl Observations {
         }
     }
 
-    /// Starts measuring the recovery from a fault. It ends when every node has `required` values.
+    /// Starts measuring recovery from a fault, until every node has `required` values.
     pub fn begin_recovery(&mut self, fault: usize, required: usize) {
         self.observer.begin(required);
         self.recovering = Some(fault);
     }
 
-    /// Ends all measurements, complete or not, because another fault begins.
+    /// Ends all measurements, complete or not, when a new fault begins.
     pub fn interrupt(&mut self, now: Instant, faults: &mut [Fault]) {
         if let Some(fault) = self.recovering.take() {
             faults[fault].was_interrupted = true;
@@ -65,7 +65,7 @@ impl Observations {
         self.end_spread(now, faults);
     }
 
-    /// Gives up measuring the spread during this fault, and the recovery from it.
+    /// Abandons the spread and recovery measurements for this fault.
     pub fn give_up(&mut self, fault: usize, faults: &mut [Fault]) {
         self.observer.stop();
         self.spread = None;
@@ -75,8 +75,8 @@ impl Observations {
 }
 
 impl Engine<'_> {
-    /// Whether the observer may poll the nodes. It may not in a story, nor once a node has used
-    /// `seq-kv`: polling would refresh a stale view, and so hide it from the checker.
+    /// Whether the observer may poll the nodes. Polling is off in stories and once a node has used
+    /// `seq-kv`, because it would refresh a stale view and hide it from the checker.
     pub(super) fn may_observe(&self) -> bool {
         !self.is_story() && !self.transport.was_used("seq-kv")
     }
@@ -128,7 +128,7 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// A request from the observer to a node.
+    /// Builds an observer request for a node.
     pub(super) fn observer_line(
         &self,
         node: usize,
@@ -180,7 +180,7 @@ mod tests {
     use crate::tests::in_scratch_folder;
     use crate::world::nemesis::Tool;
 
-    /// Broadcast nodes that keep nothing, and read from a service when they start.
+    /// Broadcast nodes that store nothing and read from a service on startup.
     struct Forgetful {
         service: &'static str,
         now: Instant,

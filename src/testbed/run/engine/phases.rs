@@ -86,7 +86,7 @@ impl Engine<'_> {
         self.phase == Phase::Load && self.host.is_idle() && !self.queue.iter().any(is_awaited)
     }
 
-    /// Ends a described run. Its verdict needs a last read from each running node.
+    /// Ends a described run. The checker needs a final read from each running node.
     pub(super) fn end_story(&mut self) -> Result<(), Failure> {
         self.phase = Phase::Final;
         self.recording.record_end(self.host.now())?;
@@ -133,8 +133,8 @@ impl Engine<'_> {
         self.phase = Phase::Extra;
         match self.load.extra_request() {
             Some(operation) => {
-                // A node without a client made no final requests, and has had no time to learn of
-                // those that the others have just made.
+                // A node without a client made no final requests, and has had no time to hear about
+                // the other nodes'.
                 let nodes = self.options.nodes.min(self.options.clients());
                 self.ask_nodes(nodes, &Request::Extra(operation))
             }
@@ -142,7 +142,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Sends this request to each of the first `nodes` nodes, from its first client.
+    /// Sends `request` to the first `nodes` nodes, using each node's first client.
     pub(super) fn ask_nodes(&mut self, nodes: usize, request: &Request) -> Result<(), Failure> {
         (0..nodes).try_for_each(|client| {
             self.send_request(client, request.clone())
@@ -150,8 +150,8 @@ impl Engine<'_> {
         })
     }
 
-    /// Returns the failure if it is fatal. Once the checker has all its data, a node's failure is
-    /// not.
+    /// Returns the failure if it is fatal. Node failures are ignored once the checker has all its
+    /// data.
     pub(super) fn check_failure(&mut self, failure: Failure) -> Result<(), Failure> {
         match failure.node {
             Some(node) if matches!(self.phase, Phase::Extra | Phase::Stats) => {
@@ -162,8 +162,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Whether a quiet period and final requests follow the load. The testbed's own rules need
-    /// them.
+    /// Whether a quiet period and final requests follow the load. Strict runs always need them.
     fn has_final_phase(&self) -> bool {
         self.load.has_final_phase() || self.options.is_strict()
     }

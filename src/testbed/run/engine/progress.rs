@@ -8,8 +8,7 @@ use crate::workloads::plural;
 #[derive(Debug)]
 pub struct Progress {
     pub is_shown: bool,
-    /// When it was last drawn. This is the machine's clock, because a virtual clock may stand still
-    /// for minutes.
+    /// When it was last drawn, in real time, because a virtual clock may stand still for minutes.
     drawn: Option<std::time::Instant>,
 }
 

@@ -31,8 +31,8 @@ impl Engine<'_> {
         Ok(())
     }
 
-    /// Handles the end of a final request. If the load retries final requests, the client sends the
-    /// next one after a pause. Otherwise it does so at once, but only if this one succeeded.
+    /// Handles a finished final request. If the load retries final requests, the client sends the
+    /// next one after a pause. Otherwise it continues immediately, but only on success.
     pub(super) fn end_final_request(
         &mut self,
         request: &Operation,
@@ -82,7 +82,7 @@ impl Engine<'_> {
 
     /// Begins the operation that is `due`, if there is one and a client is free.
     ///
-    /// While all clients are busy, one operation waits, and no further ones become due. A slow node
+    /// While all clients are busy, one operation waits and no more are scheduled. A slow node
     /// therefore gets fewer operations rather than a backlog.
     pub(super) fn begin_due_operation(&mut self, due: Instant) -> Result<(), Failure> {
         if !self.clients.take_due_operation() {
@@ -195,7 +195,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Writes the recommended neighbours of all nodes. hubcast does not use them.
+    /// Writes each node's suggested neighbours. hubcast ignores them.
     fn write_topology(&self, body: &mut Object<'_>) {
         let (nodes, topology) = (self.node_ids.len(), self.options.topology);
         body.object("topology", |object| {
@@ -283,7 +283,7 @@ impl Engine<'_> {
     }
 }
 
-/// The failure of a node that did not reply to `what` in time, with the likely reason.
+/// Builds the failure for a node that did not reply to `what` in time, with the likely reason.
 pub(super) fn no_reply(
     node: usize,
     what: &str,

@@ -22,12 +22,12 @@ use hubcast::time::Instant;
 /// How often `play` polls an external node.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The most values that a node may hold and still be read after every message. Each snapshot lists
-/// them all, so without a limit the cost of a story would be quadratic in its length.
+/// Snapshots after every message stop once a node holds more than this many values. Each snapshot
+/// lists them all, so without a limit a story's cost would be quadratic in its length.
 const MAX_WATCHED: usize = 250;
 
 impl Engine<'_> {
-    /// Takes the first snapshot of each node, and starts the polling in `play`.
+    /// Takes each node's first snapshot and, in `play`, starts polling.
     pub(super) fn begin_snapshots(&mut self) -> Result<(), Failure> {
         if self.interactive_steps.is_some() {
             self.queue.schedule(self.host.now(), Event::Poll);
@@ -69,7 +69,7 @@ impl Engine<'_> {
         Ok(self.recording.record_values(now, node, values)?)
     }
 
-    /// Polls each running node, unless it may still reply to the previous poll.
+    /// Polls each running node, unless its previous poll is still outstanding.
     pub(super) fn poll(&mut self, now: Instant) -> Result<(), Failure> {
         self.queue.schedule(now + POLL_INTERVAL, Event::Poll);
         for node in 0..self.node_ids.len() {
@@ -111,7 +111,7 @@ impl Engine<'_> {
         self.record_values(now, node, values)
     }
 
-    /// Records the values of nodes whose host can look inside them, as held since `at`.
+    /// Records each node's values at time `at`, if the host can inspect them.
     pub(super) fn record_known_values(&mut self, at: Instant) -> Result<(), Failure> {
         if self.is_described && self.phase == Phase::Load && self.is_watching() {
             for node in 0..self.node_ids.len() {

@@ -11,7 +11,7 @@ use crate::world::nemesis::{FaultStart, Kind, Tool, Victims};
 use hubcast::time::Instant;
 
 impl Engine<'_> {
-    /// Performs the step scheduled `at` this time in the story. `say` and `end` do nothing here.
+    /// Performs the step scheduled for story time `at`. `say` and `end` do nothing here.
     pub(super) fn perform(
         &mut self,
         now: Instant,
@@ -42,7 +42,7 @@ impl Engine<'_> {
         }
     }
 
-    /// Returns a client that can send a request to this node, or the reason why there is none.
+    /// Returns a free client for this node, or explains why there is none.
     pub(super) fn find_free_client(&self, node: usize) -> Result<usize, String> {
         self.clients.free_client_of(node).ok_or_else(|| {
             let count = self.clients.pending_at(node).count();

@@ -1,8 +1,8 @@
-//! What a run does after the testbed was [suspended](SUSPENSION), as by Ctrl-Z.
+//! Handles testbed [suspensions](SUSPENSION), such as Ctrl-Z.
 //!
-//! The testbed is the network and the clients, so nothing reached the nodes in that time. If
-//! everything overdue happened at once, requests would time out with their replies waiting in a
-//! pipe, and the final reads would overtake the values. So the whole schedule moves back instead.
+//! The testbed plays the network and the clients, so nothing reaches the nodes while it is stopped.
+//! If all overdue events fired at once, requests would time out with their replies still in a pipe,
+//! and the final reads would overtake the values. So the whole schedule is postponed instead.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::nodes::stalls::{SUSPENSION, suspended_time};
 use hubcast::time::Instant;
 
 impl Engine<'_> {
-    /// Postpones all events by the time for which the testbed was suspended since the last call.
+    /// Postpones all events by however long the testbed was suspended since the last call.
     pub(super) fn allow_for_suspension(&mut self) {
         let before = std::mem::replace(&mut self.awake_at, self.host.now());
         if self.awake_at - before < SUSPENSION {
@@ -28,7 +28,7 @@ impl Engine<'_> {
         }
     }
 
-    /// How far into the load's schedule this time is.
+    /// Converts a time to an offset in the load's schedule.
     pub(super) fn load_time(&self, time: Instant) -> Duration {
         (time - self.load_start).saturating_sub(self.postponed)
     }

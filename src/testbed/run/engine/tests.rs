@@ -65,7 +65,7 @@ impl Host for ServiceClients {
     }
 }
 
-/// The reply to a request: the same body, with `_ok` after the type.
+/// Builds a reply by echoing the body with `_ok` appended to the type.
 fn reply(name: &str, request: &Json<'_>) -> Vec<u8> {
     let text = |json: &Json<'_>, name| json.get(name).and_then(Json::as_str).map(String::from);
     let body = request.get("body").expect("a body");
@@ -138,7 +138,7 @@ fn clients_accept_a_reply_from_any_node() {
 fn operations_are_skipped_while_no_client_is_free() {
     let busy = "--node-count 1 --concurrency 1 --latency 100 --rate 100 --time-limit 5";
     let result = run_echo("lin-tso", busy).expect("a run");
-    // One client, 200 ms for each operation.
+    // One client at 200 ms per operation.
     let begun = result.counts.kinds[0].begun;
     assert!((20..=25).contains(&begun), "{begun}");
 }
@@ -156,7 +156,7 @@ fn rate_0_runs_to_the_time_limit_without_operations() {
 }
 
 #[test]
-fn with_quirks_a_request_waits_behind_a_delayed_message() {
+fn quirks_make_requests_wait_behind_delayed_messages() {
     let slowest = |accidents: &str| {
         let words = format!("--node-count 2 --concurrency 4n --latency 100 {accidents}");
         let result = run_echo("lin-tso", &words).expect("a run");

@@ -13,10 +13,10 @@ use crate::world::network::Network;
 use crate::world::services::{self, Services};
 use hubcast::json::Json;
 
-/// The most bytes that may be in flight between servers.
+/// The maximum number of bytes in flight between servers.
 ///
-/// A thousand nodes with a latency of one second need a few MB. A node that exceeds the limit is in
-/// a loop, and the run ends before it fills the machine's memory.
+/// A thousand nodes with one second of latency need a few MB. A node that exceeds the limit is
+/// stuck in a loop, so the run ends before memory runs out.
 pub const MAX_IN_FLIGHT: usize = 256 << 20;
 
 /// The servers' addresses, the links between them, and the messages on those links.
@@ -24,9 +24,9 @@ pub const MAX_IN_FLIGHT: usize = 256 << 20;
 pub struct Transport {
     pub network: Network,
     pub services: Services,
-    /// The faults of a story that have not dropped a message yet.
+    /// The story's faults that have not dropped a message yet.
     pub effects: Effects,
-    /// One for each server. They are used only with Maelstrom's quirks.
+    /// One per server. Only used with Maelstrom's quirks.
     pub inboxes: Vec<Inbox>,
     nodes: usize,
     names: Vec<String>,
@@ -127,8 +127,8 @@ impl Transport {
         self.network.heal(&std::mem::take(&mut self.partition));
     }
 
-    /// Puts a packet in flight, and draws the delay of each copy: none if it is dropped, two if it is
-    /// duplicated.
+    /// Puts a packet in flight and returns a random delay per copy: none if it is dropped, two if
+    /// it is duplicated.
     pub fn send(&mut self, packet: &Packet) -> [Option<Duration>; 2] {
         let delays = self.network.send();
         if self.effects.loses(packet.src, packet.dest) {
@@ -147,7 +147,7 @@ impl Transport {
         self.bytes_in_flight > MAX_IN_FLIGHT
     }
 
-    /// Forgets the streams of a killed node. Those of its next incarnation start at offset 0.
+    /// Forgets a killed node's streams, since its next incarnation starts at offset 0.
     pub fn reset_streams(&mut self, node: usize) {
         self.stream_ends.retain(|(src, _), _| *src != node);
     }

@@ -7,7 +7,7 @@ use super::{Concurrency, HELP, Options, WORKLOAD, accepted, node_config};
 use crate::args::{self, caller};
 use crate::workloads::{self, Group};
 
-/// The most nodes that can run as processes. Each needs three pipes and three threads.
+/// The maximum number of node processes. Each needs three pipes and three threads.
 const MAX_PROCESSES: usize = 500;
 
 /// The error if `--virtual` is combined with another program or with `--maelstrom`.
@@ -48,7 +48,7 @@ impl Options {
                 .map(String::from)
                 .collect();
         } else {
-            // Another program may not know them, so the user is told where they went.
+            // Another program may not recognise these, so tell the user they were passed on.
             words.extend(node_options);
         }
         self.words = words;

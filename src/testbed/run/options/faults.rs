@@ -25,15 +25,15 @@ impl Options {
         }
     }
 
-    /// Whether to use only Jepsen's kinds of partition. That is the case if the run stands in for
-    /// Maelstrom or tests a node written for it. `--nemesis-kind` can select the others.
+    /// Whether to use only Jepsen's partition kinds. True if the run stands in for Maelstrom or
+    /// tests a node written for it. `--nemesis-kind` can select the others.
     pub fn has_jepsens_partitions(&self) -> bool {
         let is_maelstroms = matches!(self.job, Job::Test | Job::Challenge(_));
         self.nemesis_kind.is_none() && (is_maelstroms || self.has_other_processes())
     }
 
-    /// Whether the seed is chosen so that a partition separates nodes: in `test` without `--seed`,
-    /// if any partition can.
+    /// Whether to pick a seed whose partitions separate nodes. `test` does this, where possible,
+    /// unless `--seed` is given.
     pub fn chooses_seed(&self) -> bool {
         let can_separate = |kind: Kind| {
             let cut = kind.directions(self.nodes, &mut Rng::new(self.seed, "nemesis"));

@@ -12,20 +12,20 @@ use crate::world::network::Distribution;
 /// hubcast's latency target, and the limits that follow from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LatencyTarget {
-    /// The time within which a value must reach all nodes.
+    /// How long a value may take to reach all nodes.
     pub within: Duration,
     /// The network's share of that time, from leaf to leaf.
     pub network: Duration,
     /// The highest latency that passes; `None` if it is not checked. The target holds only on a
     /// fast enough network with constant latency and no faults or stalls.
     pub allowed: Option<Duration>,
-    /// The same for the values of the first round trip. The hub has not measured the network yet,
-    /// and may batch them for a sixth of the target however little time the network leaves.
+    /// The same limit for values in the first round trip. The hub has not measured the network yet,
+    /// so it may batch for a sixth of the target even if the network leaves less time than that.
     pub allowed_at_first: Option<Duration>,
 }
 
 impl Options {
-    /// Whether the network differs from the challenges', so that their limits do not apply.
+    /// Whether the network differs from the one in the challenges, so their limits do not apply.
     pub fn has_other_network(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
         !self.nemesis.is_empty()
@@ -68,7 +68,7 @@ impl Options {
             return None;
         }
         let config = node_config(&self.node_args).ok()?;
-        // The path from leaf to leaf crosses the root, and two more hubs if there are several.
+        // A leaf-to-leaf path crosses the root, plus two more hubs if there are several.
         let hops = match self.hubs().min(self.nodes) {
             1 => self.nodes.min(3) as u32 - 1,
             _ => 4,
@@ -82,7 +82,7 @@ impl Options {
         // Even two nodes expect a reply within the target, although a value takes only one hop.
         let is_fast = within >= network && (hops != 1 || within >= network * 2);
         let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
-        // The messages of all other nodes may arrive at an inbox at the same time.
+        // Messages from all other nodes may hit one inbox at the same time.
         let inbox = self.network.service * (self.nodes as u32 - 1);
         // Real processes run a little late. (Maelstrom's threads can be later still.)
         let machine = if self.virtual_time {

@@ -1,4 +1,4 @@
-//! The options of a run, with Maelstrom's names and definitions.
+//! Run options, named and defined as in Maelstrom.
 
 mod checks;
 mod concurrency;
@@ -32,7 +32,7 @@ pub use concurrency::Concurrency;
 /// Help text for the run options. It also tells the parser which options exist.
 pub const HELP: &str = include_str!("../../cli/run-options.txt");
 
-/// The text that lists every option that a run accepts: its own, then the node's.
+/// Help text for every option a run accepts: its own, then the node's.
 pub fn accepted() -> String {
     HELP.to_owned() + &args::node_options()
 }
@@ -56,8 +56,7 @@ const CRASH_INTERVAL: Duration = Duration::from_millis(1500);
 
 /// The mean gap between a node's stalls.
 ///
-/// Each of 25 nodes has about ten stalls in a run of 20 s, and two nodes rarely stall at the same
-/// time.
+/// With 25 nodes and a 20 s run, each node stalls about ten times, and stalls rarely overlap.
 const STALL_EVERY: Duration = Duration::from_secs(2);
 
 const WORKLOAD: &str = "--workload";
@@ -65,15 +64,15 @@ const WORKLOAD: &str = "--workload";
 /// A kind of run, with its own defaults and limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Job {
-    /// Compares messages per operation and latencies with the limits of the challenges 3d and 3e.
+    /// Checks messages per operation and latency against the limits of challenges 3d and 3e.
     Efficient,
-    /// The same with partitions.
+    /// Like `Efficient`, with partitions.
     Partition,
-    /// The same with partitions, and with nodes that are killed and paused.
+    /// Like `Efficient`, with partitions, kills and pauses.
     Crash,
     /// Any workload, without limits.
     Workload,
-    /// Any workload, with the command line and the defaults of Maelstrom.
+    /// Any workload, with Maelstrom's command line and defaults.
     Test,
     /// The Gossip Glomers challenge with this number, and its limits.
     Challenge(&'static str),
@@ -101,27 +100,27 @@ pub struct Options {
     pub nodes: usize,
     /// Node names; `None` means n0, n1 and so on.
     pub names: Option<Vec<String>>,
-    /// How long new operations are started.
+    /// How long to keep starting new operations.
     pub time_limit: Duration,
-    /// How many runs to do at most.
+    /// The maximum number of runs.
     pub test_count: u64,
     /// Operations per second.
     pub rate: f64,
     pub concurrency: Concurrency,
     /// Whether `--concurrency` was given.
     pub has_concurrency: bool,
-    /// The share of operations that must succeed, from 0 to 1.
+    /// The fraction of operations that must succeed, from 0 to 1.
     pub availability: f64,
     /// The limits for random keys and transactions.
     pub draws: workloads::KeyDistribution,
-    /// The models that transactions must follow; `None`: the workload's default.
+    /// The consistency models to check; `None` for the workload's default.
     pub consistency: Option<Consistency>,
     pub network: NetworkConfig,
-    /// The neighbours that the nodes are advised to use.
+    /// The topology suggested to the nodes.
     pub topology: Topology,
     /// The faults, in the order of [`Tool::ALL`].
     pub nemesis: Vec<Tool>,
-    /// The kind of all faults; `None`: random kinds.
+    /// The kind to use for every fault; `None` picks at random.
     pub nemesis_kind: Option<&'static str>,
     /// The mean time between nemesis steps.
     pub nemesis_interval: Duration,
@@ -142,14 +141,13 @@ pub struct Options {
     pub seed: u64,
     /// Whether `--seed` was given.
     pub has_seed: bool,
-    /// The node's program; `None`: hubcast, next to the testbed.
+    /// The node program; `None` for the hubcast binary next to the testbed.
     pub bin: Option<Program>,
     /// Whether the nodes are in memory, on a virtual clock.
     pub virtual_time: bool,
-    /// Whether a program other than hubcast must follow the rules that are stricter than
-    /// Maelstrom's.
+    /// Whether to hold programs other than hubcast to the rules that go beyond Maelstrom's.
     pub strict: bool,
-    /// Whether to imitate Maelstrom's quirks. By default, only other programs' processes get them.
+    /// Whether to imitate Maelstrom's quirks. By default, only for external programs.
     pub accidents: Option<bool>,
     /// Whether to use the real Maelstrom.
     pub maelstrom: bool,
@@ -165,18 +163,18 @@ pub struct Options {
     pub without_effect: Vec<&'static str>,
     /// The options as the user typed them, without `--seed`, `--test-count` and `--verbose`.
     pub typed: Vec<String>,
-    /// The arguments for the nodes: `words`, and those after `--`.
+    /// Node arguments: `words`, plus everything after `--`.
     pub node_args: Vec<String>,
     /// Positional arguments. As in Maelstrom, they go to the `--bin` program.
     pub words: Vec<String>,
-    /// Whether nodes keep no journals, even if they are killed.
+    /// Whether to run without journals, even if nodes get killed.
     pub volatile: bool,
     /// The journal directory, if the run has chosen one.
     pub data_dir: Option<String>,
 }
 
 impl Options {
-    /// Maelstrom's defaults for [`Job::Test`], and those of challenges 3d and 3e otherwise.
+    /// Uses Maelstrom's defaults for [`Job::Test`], and the 3d and 3e settings otherwise.
     pub fn new(job: Job) -> Options {
         let is_test = job == Job::Test;
         Options {
@@ -278,7 +276,7 @@ impl Options {
         }
     }
 
-    /// The models that transactions must follow. `None`: the workload has no transactions.
+    /// The consistency models to check; `None` if the workload has no transactions.
     pub fn consistency(&self) -> Option<Consistency> {
         let usual = workloads::entry(self.workload).consistency?;
         Some(self.consistency.unwrap_or(usual))
@@ -294,8 +292,8 @@ impl Options {
         self.workload == Name::Broadcast
     }
 
-    /// Whether a run is invalid if it breaks a rule that is stricter than Maelstrom's. If not, the
-    /// report only notes it.
+    /// Whether breaking a rule that goes beyond Maelstrom's invalidates the run. If not, the report
+    /// only notes it.
     pub fn is_strict(&self) -> bool {
         self.strict || self.bin.is_none()
     }
@@ -313,7 +311,7 @@ impl Options {
         self.accidents == Some(true)
     }
 
-    /// Whether the nodes are processes of a program other than hubcast.
+    /// Whether the nodes are external processes rather than hubcast.
     fn has_other_processes(&self) -> bool {
         self.bin.is_some() && !self.virtual_time
     }

@@ -1,4 +1,4 @@
-//! The options that name the nodes, combined as Maelstrom combines them.
+//! Node naming options, combined as in Maelstrom.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -68,8 +68,8 @@ impl NodeOptions {
         Ok(())
     }
 
-    /// Sets the nodes of a run: those of `--nodes-file`, then those of `--node-count` or else
-    /// `--nodes`, then each `--node`. Without any of these options the run keeps its default.
+    /// Sets the run's nodes: first `--nodes-file`, then `--node-count` (or else `--nodes`), then
+    /// each `--node`. If none is given, the run keeps its default.
     pub fn apply(self, options: &mut Options) -> Result<(), UsageError> {
         let list = match self.count {
             Some(count) if self.file.is_empty() && self.singles.is_empty() => {
@@ -143,7 +143,7 @@ fn parse_names<'a>(
     Ok(names)
 }
 
-/// Why a node cannot have this name, if it cannot.
+/// Why this is not a valid node name, if it isn't.
 fn find_flaw(name: &str) -> Option<String> {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     Some(if name.strip_prefix('c').is_some_and(is_number) {
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn a_nodes_file_is_read_however_an_editor_saved_it() {
+    fn nodes_file_tolerates_boms_crlf_utf16_and_comments() {
         in_scratch_folder(|dir| {
             std::fs::create_dir_all(dir).expect("a directory");
             let path = dir.join("nodes");

@@ -16,7 +16,7 @@ use crate::world::network::Distribution;
 use crate::world::topology::Topology;
 
 impl Options {
-    /// Sets one option. Those that name nodes are collected in `nodes`.
+    /// Sets one option. Node naming options are collected in `nodes`.
     pub(super) fn set(&mut self, arg: Arg<'_>, nodes: &mut NodeOptions) -> Result<(), UsageError> {
         match arg.name {
             "-w" => self.workload = arg.one_of(Name::ALL)?,

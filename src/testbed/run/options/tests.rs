@@ -132,7 +132,7 @@ fn test_uses_maelstroms_options_and_defaults() {
 }
 
 #[test]
-fn each_run_of_a_test_count_has_its_own_seed_and_command_line() {
+fn test_count_gives_each_run_its_own_seed_and_command_line() {
     let five = options("partition --seed 7 --test-count 5");
     let lines = [0, 4].map(|index| five.nth_run(index).command_line());
     assert_eq!(
@@ -164,7 +164,7 @@ fn a_workload_needs_journals_only_if_its_nodes_are_killed() {
 }
 
 #[test]
-fn faults_change_the_network_and_node_options_tune_the_run() {
+fn detects_non_default_network_and_node_settings() {
     assert!(!options("efficient").has_other_network());
     assert!(!options("efficient --seed 3 --time-limit 60").is_tuned());
     assert!(options("efficient -- --within-ms 350").is_tuned());

@@ -34,8 +34,8 @@ const LIMITS_3E: Limits = Limits {
     maximum: 2000,
 };
 
-/// The limits that apply to this run. A challenge has its own. The standard run has the settings of
-/// 3d and 3e, so the limits of both apply.
+/// The limits that apply to this run. Each challenge has its own. The standard run uses the same
+/// settings as 3d and 3e, so both sets apply.
 pub fn limits(options: &Options) -> &'static [Limits] {
     match options.job {
         Job::Challenge("3d") => &[LIMITS_3D],
@@ -66,15 +66,15 @@ pub fn deciding(options: &Options) -> &'static [Limits] {
     }
 }
 
-/// Up to this many messages per operation are normal in any cluster. Waiting for peers or services
-/// can take dozens, and so can periodic full-state exchange among a few nodes.
+/// Up to this many messages per operation is normal for any cluster size. Waiting for peers or
+/// services can take dozens, and so can periodic full-state exchange among a few nodes.
 const MANY_MESSAGES: f64 = 100.0;
 
 /// Warn if clients reach less than this share of the requested rate.
 const FEW_OPERATIONS: f64 = 0.5;
 
 impl RunResult {
-    /// What the user should know even if the run passes, one sentence each.
+    /// Warnings to show even if the run passes, one sentence each.
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings: Vec<String> = self.describe_excess_messages().into_iter().collect();
         let causes = self.causes.iter().filter(|_| !self.fails());
@@ -104,7 +104,7 @@ impl RunResult {
         })
     }
 
-    /// Describes a run that asked for partitions, but in which none separated any nodes.
+    /// Warns if partitions were requested but none separated any nodes.
     fn describe_harmless_partitions(&self) -> Option<String> {
         let options = &self.options;
         // The real Maelstrom's faults are not counted.

@@ -1,4 +1,4 @@
-//! The counts and measurements of a run.
+//! Counters and measurements for a run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,7 +27,7 @@ pub struct ServerMessages {
     pub duplicated: u64,
 }
 
-/// The results of all operations of one kind.
+/// Outcome counts for one kind of operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Outcomes {
     pub ok: u64,
@@ -44,7 +44,7 @@ impl Outcomes {
     }
 }
 
-/// The counts and latencies of the operations of one kind.
+/// Counts and latencies for one kind of operation.
 #[derive(Clone, Debug, Default)]
 pub struct KindCounts {
     pub name: &'static str,
@@ -53,12 +53,12 @@ pub struct KindCounts {
     /// How many operations began.
     pub begun: u64,
     pub outcomes: Outcomes,
-    /// How many of the successful ones sent no request. Maelstrom counts them, but they show nothing
+    /// How many succeeded without sending a request. Maelstrom counts these, but they say nothing
     /// about the node.
     pub local: u64,
     /// The first reply that Maelstrom would reject, with the reason.
     pub refused: Option<String>,
-    /// The first reply that its client could not match with its request, with the reason.
+    /// The first reply that could not be matched to a request, with the reason.
     pub unmatched: Option<String>,
     /// The first error reply.
     pub error: Option<String>,
@@ -69,7 +69,7 @@ pub struct KindCounts {
 }
 
 impl KindCounts {
-    /// The results of the operations that a node saw.
+    /// Outcomes for the operations that reached a node.
     pub fn sent(&self) -> Outcomes {
         Outcomes {
             ok: self.outcomes.ok - self.local,
@@ -77,14 +77,14 @@ impl KindCounts {
         }
     }
 
-    /// The latencies of the successful operations, ascending.
+    /// Latencies of successful operations, in ascending order.
     pub fn sorted_latency(&self) -> Vec<Duration> {
         let mut sorted = self.latency.clone();
         sorted.sort_unstable();
         sorted
     }
 
-    /// Why none of these operations succeeded. Of several reasons, picks the easiest to fix.
+    /// Why none of these operations succeeded. Prefers the reason that is easiest to fix.
     pub fn cause(&self) -> String {
         let causes = [&self.refused, &self.unmatched, &self.error];
         let timeout = || format!("no reply came within {} s", self.timeout.as_secs_f64());
@@ -93,7 +93,7 @@ impl KindCounts {
     }
 }
 
-/// A fault of a run, with its measurements.
+/// A fault and its measurements.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fault {
     pub tool: Tool,
@@ -104,31 +104,31 @@ pub struct Fault {
     pub start: Instant,
     /// When the partition was healed, or the nodes were started or resumed.
     pub end: Option<Instant>,
-    /// How long after the end every node returned all values accepted before it; `None` if that
-    /// never happened.
+    /// How long after the fault ended it took every node to return all values accepted by then;
+    /// `None` if they never did.
     pub recovery: Option<Duration>,
-    /// Whether another fault prevented measuring the recovery, by overlapping it.
+    /// Whether an overlapping fault prevented measuring recovery.
     pub was_interrupted: bool,
     /// How many values were accepted during the fault, excluding those that do not
     /// [count](crate::run::spread). The field in `results.json` is `given`.
     pub accepted: usize,
-    /// How long those values took to reach their whole component, if they did, in ascending order.
+    /// Sorted spread times for the values that reached their whole component.
     pub spread_times: Vec<Duration>,
     /// Whether this workload's replies cannot reveal the recovery.
     pub is_unobservable: bool,
 }
 
-/// The counts and measurements of a run.
+/// Counters and measurements for a run.
 #[derive(Clone, Debug, Default)]
 pub struct Counts {
-    /// How many client operations began, the final requests included.
+    /// How many client operations began, including final requests.
     pub ops: u64,
     pub timeouts: u64,
-    /// When each final request that timed out began and ended.
+    /// The start and end time of each final request that timed out.
     pub final_timeouts: Vec<[Instant; 2]>,
     /// The operations by kind, in the load's order.
     pub kinds: Vec<KindCounts>,
-    /// Messages from and to the clients of the load, `init` and `topology` included.
+    /// Messages to and from the load's clients, including `init` and `topology`.
     pub client_messages: u64,
     pub server: ServerMessages,
     /// How many server messages the busiest node sent and received.
@@ -139,9 +139,9 @@ pub struct Counts {
     pub faults: Vec<Fault>,
     /// How many of the partitions [separated nodes](crate::world::nemesis::separates_nodes).
     pub separations: usize,
-    /// When the machine starved the run of CPU.
+    /// The periods when the run was starved of CPU.
     pub stalls: Vec<Stall>,
-    /// When the last operation of the load began.
+    /// When the load's last operation began.
     pub last_op: Option<Instant>,
     /// When the last message between servers was sent.
     pub last_message: Option<Instant>,

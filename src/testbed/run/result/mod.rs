@@ -45,7 +45,7 @@ pub struct RunResult {
     pub validity: Validity,
     /// Why the run is invalid, one sentence each.
     pub problems: Vec<String>,
-    /// What caused the problems with items, most frequent first. Empty if the run is valid or no
+    /// The causes of item-level problems, most frequent first. Empty if the run is valid or no
     /// cause was found.
     pub causes: Vec<Cause>,
     /// The command that traces the slowest value, if a latency is over its limit.
@@ -57,10 +57,10 @@ pub struct RunResult {
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
     pub stable_latency: Option<[u64; 5]>,
-    /// What the machine's stalls may have done; `None` if they cannot have delayed any value.
+    /// The possible impact of stalls; `None` if they could not have delayed any value.
     pub stall_effect: Option<StallEffect>,
-    /// The share of successful operations; `None` if there was none, or if Maelstrom itself has
-    /// checked it.
+    /// The fraction of operations that succeeded; `None` if there were no operations, or if
+    /// Maelstrom checked this itself.
     pub availability: Option<f64>,
     /// The checker's findings. Maelstrom keeps its own.
     pub verdict: Verdict,
@@ -117,7 +117,7 @@ impl RunResult {
         list(&self.verdict.problems.without_items())
     }
 
-    /// The checker's first problem, if that is the first reason why the run is invalid.
+    /// The checker's first problem, if it is the main reason the run is invalid.
     pub fn leading_violation(&self) -> Option<(CheckId, &str)> {
         let rules = Rule::deciding(self.options.is_strict());
         let problems = &self.verdict.problems;
@@ -127,9 +127,9 @@ impl RunResult {
             .filter(|_| is_first && self.validity == Validity::NotValid)
     }
 
-    /// Whether the required share of operations succeeded. In `efficient` no node is cut off, so
-    /// all operations should succeed. But that is the testbed's own rule, and applies only with
-    /// `is_strict`. Maelstrom requires only the share in `--availability`.
+    /// Whether enough operations succeeded. In `efficient` no node is cut off, so all of them
+    /// should. But that is the testbed's own rule, and applies only with `is_strict`. Maelstrom
+    /// requires only the fraction given in `--availability`.
     fn is_available_by(&self, is_strict: bool) -> bool {
         let is_own = self.options.job == Job::Efficient && self.options.availability == 1.0;
         let is_required = !is_own || (is_strict && !self.counts.has_crashes());
@@ -148,7 +148,7 @@ impl RunResult {
             || (has_few && has_no_witness && self.verdict.problems.items().is_empty())
     }
 
-    /// Whether the required share of operations succeeded.
+    /// Whether enough operations succeeded.
     pub fn is_available(&self) -> bool {
         self.is_available_by(self.options.is_strict())
     }
@@ -181,7 +181,7 @@ impl RunResult {
         Some([quantile(&sorted, 0.5)?, quantile(&sorted, 1.0)?])
     }
 
-    /// The median of all measured recoveries.
+    /// The median recovery time.
     pub fn median_recovery(&self) -> Option<Duration> {
         let mut times: Vec<Duration> = self
             .counts
@@ -191,11 +191,11 @@ impl RunResult {
             .collect();
         times.sort_unstable();
         let upper = quantile(&times, 0.5)?;
-        // There are few faults, so with an even number the two middle ones can be far apart.
+        // With so few faults, the two middle values can be far apart, so average them.
         Some((times[(times.len() - 1) / 2] + upper) / 2)
     }
 
-    /// The time from the last operation of the load to the last message between nodes.
+    /// How long the nodes kept sending messages after the load's last operation.
     pub fn quiet_after(&self) -> Option<Duration> {
         Some(self.counts.last_message? - self.counts.last_op?)
     }

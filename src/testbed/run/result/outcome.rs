@@ -1,13 +1,13 @@
-//! The verdict on a run, and the comparisons with limits that lead to it.
+//! A run's verdict and the limit checks behind it.
 
 use super::{Limits, RunResult, Validity, deciding};
 
-/// The verdict on a run or on one of its figures, ordered from best to worst.
+/// The verdict for a run or a single metric, ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Outcome {
     /// Valid and within the limits, whether or not the machine stalled.
     Pass,
-    /// Over a limit or without its final polls, and the machine's stalls may be the reason.
+    /// Over a limit or missing its final polls, possibly because of stalls.
     Inconclusive,
     /// Invalid, or over a limit by more than stalls can explain.
     Fail,
@@ -24,7 +24,7 @@ impl Outcome {
     }
 }
 
-/// A figure that has a limit. Latencies are in milliseconds.
+/// A metric with a limit. Latencies are in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Metric {
     /// Messages between nodes per operation.
@@ -35,23 +35,23 @@ pub enum Metric {
     Maximum,
     /// The maximum stable latency, compared with hubcast's own latency target.
     Target,
-    /// The same for the values of the first round trip, where they have a higher limit.
+    /// Like `Target`, for values in the first round trip when they have a higher limit.
     FirstRoundTrip,
 }
 
-/// A measured figure, compared with its limit.
+/// A measurement checked against its limit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Check {
     pub metric: Metric,
-    /// The figure over the whole run, stalls included.
+    /// The value for the whole run, including stalls.
     pub measured: f64,
-    /// The figure must stay below this. It may also equal a latency target.
+    /// The upper bound: exclusive, except for latency targets.
     pub limit: f64,
     pub outcome: Outcome,
 }
 
 impl Check {
-    /// Compares a figure with its limit. `best_case` is what it might have been without stalls.
+    /// Checks a measurement against its limit. `best_case` estimates its value without stalls.
     pub(super) fn new(metric: Metric, measured: f64, best_case: f64, limit: f64) -> Check {
         let may_equal = matches!(metric, Metric::Target | Metric::FirstRoundTrip);
         let is_within = |figure| figure < limit || (may_equal && figure == limit);
@@ -86,13 +86,13 @@ impl RunResult {
         self.outcome() == Outcome::Pass
     }
 
-    /// Whether the verdict is [`Outcome::Fail`], or the run is invalid even though stalls may be to blame.
+    /// Whether the verdict is [`Outcome::Fail`] or the run is invalid, even if due to stalls.
     pub fn fails(&self) -> bool {
         self.outcome() == Outcome::Fail || self.validity != Validity::Valid
     }
 
-    /// Whether a single run exits with status 0. An inconclusive latency does, so that a busy
-    /// machine breaks nobody's CI. Too many messages never do.
+    /// Whether a single run exits with 0. A run with inconclusive latency does, so that a busy
+    /// machine cannot break CI. A run over the message limit never does.
     pub fn exits_successfully(&self) -> bool {
         !self.fails() && !self.sends_too_much()
     }
@@ -109,8 +109,8 @@ impl RunResult {
         self.stable_latency.is_none() && !deciding(&self.options).is_empty()
     }
 
-    /// The comparisons that decide the verdict: each figure with its strictest limit. hubcast's own
-    /// target is not held against a run if stalls can explain why it was missed.
+    /// The checks that decide the verdict, using the strictest limit for each metric. Missing
+    /// hubcast's own target is excused if stalls can explain it.
     pub fn checks(&self) -> Vec<Check> {
         let mut checks = self.check_limits(deciding(&self.options));
         checks.extend(
@@ -129,7 +129,7 @@ impl RunResult {
         }
     }
 
-    /// Compares each measured figure with the strictest of these limits.
+    /// Checks each metric against the strictest of these limits.
     pub fn check_limits(&self, limits: &[Limits]) -> Vec<Check> {
         let check = |metric, measured: Option<f64>, limit: fn(&Limits) -> f64| {
             let strictest = limits.iter().map(limit).reduce(f64::min)?;
@@ -149,7 +149,7 @@ impl RunResult {
         .collect()
     }
 
-    /// Compares a figure over all values with its limit.
+    /// Checks a whole-run measurement against its limit.
     pub(super) fn check(&self, metric: Metric, measured: f64, limit: f64) -> Check {
         let best_case = self
             .stall_effect

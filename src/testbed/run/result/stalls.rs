@@ -1,4 +1,4 @@
-//! How much of a run's figures the machine's stalls can explain.
+//! Estimates how much stalls affected a run's measurements.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use crate::nodes::stalls::Stall;
 use crate::run::options::Options;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 
-/// The minimum time after a stall in which values can still be late because of it.
+/// The minimum time a stall can keep delaying values after it ends.
 ///
-/// A value that has missed its batch goes with the next one, up to a latency target later. A message
-/// that seemed lost is retransmitted after a second.
+/// A value that misses its batch goes out with the next one, up to one latency target later. A
+/// message presumed lost is retransmitted after a second.
 const MIN_AFTERMATH: Duration = Duration::from_secs(1);
 
 /// How many stalls can delay the median value: it crosses two links and is read once.
@@ -21,18 +21,18 @@ const MAX_MEDIAN_STALLS: f64 = 3.0;
 /// How often an eager node is assumed to retransmit to a stalled peer, in milliseconds.
 const RETRY_INTERVAL: f64 = 100.0;
 
-/// The effect that the machine's stalls may have had on a run.
+/// How stalls may have affected a run.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct StallEffect {
     pub longest: Duration,
-    /// The share of the values that a stall may have delayed, above 0 and at most 1.
+    /// The fraction of values that a stall may have delayed, in (0, 1].
     pub share: f64,
-    /// The latency quantiles of the other values; `None` if they are too few to stand for the run.
+    /// Latency quantiles for the other values; `None` if there are too few to be representative.
     pub unaffected: Option<[u64; 5]>,
 }
 
 impl StallEffect {
-    /// Returns `None` if no stall can have delayed a value.
+    /// Returns `None` if no stall could have delayed a value.
     pub fn new(options: &Options, stalls: &[Stall], verdict: &Verdict) -> Option<StallEffect> {
         let mut unaffected: Vec<u64> = verdict
             .stable
@@ -51,8 +51,8 @@ impl StallEffect {
         })
     }
 
-    /// The lowest figure that the nodes might have reached on an idle machine, given the `measured`
-    /// one.
+    /// Estimates the best result the nodes could have achieved on an idle machine, given the
+    /// `measured` one.
     pub(super) fn best_case(&self, metric: Metric, measured: f64) -> f64 {
         let longest = self.longest.as_millis() as f64;
         match (metric, self.unaffected) {
@@ -69,8 +69,8 @@ impl StallEffect {
 }
 
 impl RunResult {
-    /// Whether the run is invalid only because final polls timed out, each while the machine stalled
-    /// for at least [`MIN_AFTERMATH`] in total.
+    /// Whether the run is invalid only because final polls timed out, each overlapping at least
+    /// [`MIN_AFTERMATH`] of stalls in total.
     pub(super) fn lacks_polls_after_stalls(&self) -> bool {
         let has_stalled = |&[begun, ended]: &[Instant; 2]| {
             self.counts
@@ -89,7 +89,7 @@ impl RunResult {
             && timeouts.iter().all(has_stalled)
     }
 
-    /// Whether stalls can explain any latency of this value.
+    /// Whether stalls can explain this value's latency, however high.
     pub(super) fn may_have_stalled(&self, value: &StableItem) -> bool {
         self.stall_effect.is_some_and(|effect| {
             effect.unaffected.is_none() || is_affected(&self.options, &self.counts.stalls, value)
@@ -97,8 +97,8 @@ impl RunResult {
     }
 }
 
-/// Whether a stall may have delayed this value: it happened while the value spread, or so shortly
-/// before that the nodes had not recovered.
+/// Whether a stall may have delayed this value, either while it spread or so soon beforehand that
+/// the nodes had not recovered.
 fn is_affected(options: &Options, stalls: &[Stall], value: &StableItem) -> bool {
     let &StableItem { known, latency, .. } = value;
     let aftermath = options

@@ -1,8 +1,8 @@
 //! Checks hubcast's own latency target.
 //!
-//! Until the hub has measured a round trip, it has to guess how long it may batch. Where the
-//! network takes nearly all of the target, the guess is too long, so the values of the first round
-//! trip have a limit of their own, `LatencyTarget::allowed_at_first`.
+//! Until the hub has measured a round trip, it has to guess how long it may batch. If the network
+//! uses up nearly all of the target, the guess is too long, so values in the first round trip get
+//! their own limit, `LatencyTarget::allowed_at_first`.
 
 use std::time::Duration;
 
@@ -39,7 +39,7 @@ impl RunResult {
         self.check_target().iter().map(|check| check.outcome).max()
     }
 
-    /// The values that became known within a round trip of the first one, and the others.
+    /// Splits the values into those known within one round trip of the first, and the rest.
     fn split_at_first_round_trip(&self) -> (Vec<&StableItem>, Vec<&StableItem>) {
         let values = &self.verdict.stable;
         let start = values.iter().map(|value| value.known).min();
@@ -56,7 +56,7 @@ impl RunResult {
     }
 }
 
-/// The longest latency of these values in milliseconds, or 0 if there are none.
+/// The highest latency among these values in milliseconds, or 0 if there are none.
 fn slowest<'a>(values: impl Iterator<Item = &'a StableItem>) -> f64 {
     values.map(StableItem::latency_ms).max().unwrap_or(0) as f64
 }

@@ -15,7 +15,7 @@ fn result(max: u64, options: &Options) -> RunResult {
     }
 }
 
-/// The options of `efficient` in virtual time, with these node arguments.
+/// Options for a virtual `efficient` run with these node arguments.
 fn options(args: &str) -> Options {
     Options {
         virtual_time: true,
@@ -41,7 +41,7 @@ fn missing_the_target_fails_and_reports_both_times() {
 }
 
 #[test]
-fn a_run_is_undecided_and_fails_if_a_checker_gives_up() {
+fn a_run_fails_as_undecided_if_a_checker_gives_up() {
     let outputs = |problems: &[&str]| {
         let mut verdict = Verdict {
             undecided: vec!["key 3 has too many orders".into()],
@@ -127,7 +127,7 @@ fn stalled(options: &Options, stalls: &[(u64, u64)]) -> RunResult {
     RunResult::new(options, counts, verdict)
 }
 
-/// The layout of a terminal without `--verbose`.
+/// The terminal layout without `--verbose`.
 const BRIEF: Layout = Layout {
     is_verbose: false,
     ..Layout::FILE
@@ -156,7 +156,7 @@ fn harmless_stalls_are_shown_only_with_verbose() {
 }
 
 #[test]
-fn a_long_stall_is_a_warning_if_values_were_lost() {
+fn warns_about_a_long_stall_if_values_were_lost() {
     for (length, is_warning) in [(999, false), (1000, true)] {
         let mut result = stalled(&Options::new(Job::Partition), &[(9300, length)]);
         (result.validity, result.verdict.lost) = (Validity::NotValid, vec![10]);
@@ -167,7 +167,7 @@ fn a_long_stall_is_a_warning_if_values_were_lost() {
 }
 
 #[test]
-fn a_run_passes_if_stalls_explain_why_it_missed_only_the_target() {
+fn a_missed_target_is_excused_if_stalls_explain_it() {
     let with_maximum = |max, stalls: &[(u64, u64)]| RunResult {
         messages_per_op: Some(2.0),
         stable_latency: Some([0, 300, max, max, max]),
@@ -192,8 +192,8 @@ fn a_run_passes_if_stalls_explain_why_it_missed_only_the_target() {
     }
 }
 
-/// The result of `efficient` with this one-way latency, in which the value at `late_at` took `took`
-/// and all others 390 ms. The first value is known at 1000 ms. All times are in milliseconds.
+/// An `efficient` result with this one-way latency. The value at `late_at` takes `took`; all others
+/// take 390 ms. The first value is known at 1000 ms. All times are in milliseconds.
 fn with_late_value(latency: u64, late_at: u64, took: u64) -> RunResult {
     let mut options = options("");
     options.network.latency = Duration::from_millis(latency);
@@ -275,7 +275,7 @@ fn a_late_value_is_inconclusive_only_near_a_stall() {
 }
 
 #[test]
-fn frequent_stalls_explain_only_so_much() {
+fn frequent_stalls_do_not_excuse_large_overruns() {
     let outcome = |messages, median, max| {
         let result = RunResult {
             messages_per_op: Some(messages),

@@ -2,7 +2,7 @@
 //!
 //! People read `results.edn` with `grep -A 9`, `awk` and even `sed -n 30p`, so each value must be
 //! on the same line as in Maelstrom's output. One rule achieves that: a value that ends before
-//! column [`WIDTH`] stays on one line, and any other has one element per line.
+//! column [`WIDTH`] stays on one line, and anything longer gets one element per line.
 
 /// The column limit for a single-line value, not counting the closing brackets after it.
 const WIDTH: usize = 70;
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn breaks_a_value_that_ends_after_column_70() {
+    fn wraps_values_that_run_past_column_70() {
         let value = Edn::vector([Edn::word("a".repeat(34)), Edn::word("b".repeat(33))]);
         assert_eq!(value.pretty().len(), 71, "with the line break");
         assert_eq!(value.pretty().lines().count(), 1);

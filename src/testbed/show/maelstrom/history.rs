@@ -31,7 +31,7 @@ use hubcast::time::Instant;
 /// takes 3 MB.
 const MAX_LENGTH: usize = 256 << 20;
 
-/// What `history.txt` says instead if it would be too large.
+/// The placeholder for a `history.txt` that would be too large.
 const TOO_LONG: &str = "The history is too long for this form. history.jsonl has all of it.\n";
 
 /// Converts the run's `history.jsonl` to both files. `clients` is the number of clients, and
@@ -179,7 +179,7 @@ impl Processes {
             Step::Invoke => ("invoke", None),
             Step::Ok => ("ok", None),
             Step::Fail => ("fail", Some(error(line))),
-            // A read that times out has certainly changed nothing.
+            // A timed-out read cannot have changed anything.
             Step::Timeout if is_read => ("fail", Some(Edn::word(":net-timeout"))),
             Step::Timeout => ("info", Some(Edn::word(":net-timeout"))),
             Step::Info | Step::Replaced => ("info", line.get("code").map(|_| error(line))),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn records_values_as_maelstroms_clients_do() {
+    fn values_are_recorded_in_maelstrom_format() {
         let history = r#"{"t":5,"client":"c0","event":"invoke","op":"read"}
 {"t":5,"client":"c0","event":"ok","op":"read","ranges":[[0,2],[5,5]]}
 {"t":5,"client":"c1","event":"invoke","op":"cas","key":0,"from":1,"to":2}

@@ -23,7 +23,7 @@ use statistics::Statistics;
 const VALID: &str = "Everything looks good! ヽ(‘ー`)ノ";
 /// The last line of an invalid run.
 pub const INVALID: &str = "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻";
-/// The last line of a run that no checker could decide.
+/// The last line when the checkers reach no verdict.
 const UNDECIDED: &str = "Errors occurred during analysis, but no anomalies found. ಠ~ಠ";
 
 /// The line that Maelstrom would print last for this result.

@@ -11,7 +11,7 @@ use crate::workloads::{PossibleSums, Role, Rule};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-/// The results, with Maelstrom's keys in Maelstrom's order. `statistics` cover the history.
+/// The results, with Maelstrom's keys in Maelstrom's order. `statistics` summarises the history.
 pub fn results(result: &RunResult, statistics: &Statistics) -> Edn {
     let valid = || Edn::map([(":valid?", Edn::word(true))]);
     let perf = [
@@ -86,7 +86,7 @@ fn stats(result: &RunResult) -> Edn {
     Edn::map(stats)
 }
 
-/// Maelstrom's name for a kind of operation, or `None` if it is not an operation there.
+/// Maelstrom's name for a kind of operation, or `None` if Maelstrom does not count it as one.
 fn maelstrom_name(kind: &KindCounts) -> Option<&'static str> {
     match (kind.role, kind.name) {
         (Role::SubRequest, _) => None,
@@ -128,7 +128,7 @@ fn net(result: &RunResult) -> Edn {
 /// How many duplicated ids are listed.
 const MAX_DUPLICATED: usize = 48;
 
-/// The most often duplicated ids, ascending, with their counts.
+/// The most frequently duplicated ids and their counts, sorted by id.
 fn duplicated(ids: &BTreeMap<String, u64>) -> Edn {
     let mut ids: Vec<(Json<'_>, u64)> = ids
         .iter()
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn common_keys_match_maelstroms_names_and_order() {
+    fn common_keys_match_maelstrom_in_name_and_order() {
         let counts = ":valid? :count :ok-count :fail-count :info-count";
         let messages = ":send-count :recv-count :msg-count";
         let expected = format!(
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn each_workload_has_maelstroms_keys_plus_errors_if_invalid() {
+    fn workload_keys_match_maelstrom_and_invalid_runs_add_errors() {
         let set = ":worst-stale :duplicated-count :valid? :lost-count :lost :stable-count \
                    :stale-count :stale :never-read-count :attempt-count :never-read :duplicated{}";
         let ids =
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_counter_has_its_final_reads_and_the_acceptable_sums() {
+    fn counter_results_list_final_reads_and_acceptable_sums() {
         let mut result = run(Name::GCounter, &[]);
         result.verdict.sums = Some(PossibleSums {
             final_reads: vec![20, 25],
@@ -343,7 +343,7 @@ mod tests {
     }
 
     #[test]
-    fn transaction_anomalies_use_elles_names() {
+    fn transaction_anomalies_are_named_as_in_elle() {
         let error = "no txn succeeded, of 3: n0 replied with cannot call get(key)";
         let mut result = run(Name::TxnListAppend, &[error]);
         let problems = &mut result.verdict.problems;

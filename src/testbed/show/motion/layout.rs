@@ -17,7 +17,7 @@ pub type Point = (f64, f64);
 #[derive(Clone, Debug, PartialEq)]
 pub struct Layout {
     pub points: Vec<Point>,
-    /// The pairs of neighbours, the lower node first.
+    /// Neighbouring pairs, lower index first.
     pub edges: BTreeSet<(usize, usize)>,
 }
 
@@ -59,7 +59,7 @@ pub fn layout(nodes: usize, messages: &[(usize, usize)]) -> Layout {
     }
 }
 
-/// The undirected edges of these links, without loops.
+/// The undirected edges of these links, without self-loops.
 fn edges(links: impl IntoIterator<Item = (usize, usize)>) -> BTreeSet<(usize, usize)> {
     links
         .into_iter()
@@ -100,14 +100,14 @@ fn circle(nodes: usize) -> Vec<Point> {
         .collect()
 }
 
-/// The hub in the centre, with the leaves in order around it.
+/// Puts the hub in the centre, with the leaves in order around it.
 fn star(nodes: usize, hub: usize) -> Vec<Point> {
     let mut points = circle(nodes - 1);
     points.insert(hub, (0.5, 0.5));
     points
 }
 
-/// The root at the top, and each node centred above its children.
+/// Puts the root at the top, and centres each node above its children.
 fn tree(nodes: usize, fan: usize) -> Vec<Point> {
     let mut points = vec![(0.0, 0.0); nodes];
     let mut leaves = 0.0;

@@ -33,7 +33,7 @@ const PLAY_TIME: f64 = 6.0;
 /// The pause before the animation loops, in seconds.
 const PAUSE: f64 = 1.5;
 
-/// The number of frames at which a node or a count can change.
+/// The number of keyframes at which a node or count can change.
 const FRAMES: f64 = 50.0;
 
 /// One run to animate.
@@ -58,11 +58,11 @@ const REDUCED_MOTION: &str = "@media(prefers-reduced-motion:reduce){*{animation:
 
 /// Maps run time to animation time.
 struct Clock {
-    /// How many times slower than the run it plays.
+    /// The slowdown factor.
     slower: f64,
     /// The length of one loop, in seconds.
     round: f64,
-    /// The run time that is shown, in seconds.
+    /// How much of the run is shown, in seconds.
     length: f64,
 }
 
@@ -93,7 +93,7 @@ impl Clock {
         (time.as_secs_f64() / self.length * FRAMES).round() as usize
     }
 
-    /// The percentage of a loop that this much run time takes.
+    /// Converts seconds of run time to a percentage of the loop.
     fn percent(&self, seconds: f64) -> f64 {
         seconds * self.slower / self.round * 100.0
     }
@@ -367,7 +367,7 @@ impl<'a> Panel<'a> {
 mod tests {
     use super::*;
 
-    /// Two nodes, the second of which gets only one of two values.
+    /// A two-node scene in which n1 gets only one of the two values.
     fn scene(title: &str) -> Scene {
         let at = |ms: u64| Instant::from_micros(ms * 1000);
         let flight = |sent, end| Flight {

@@ -65,7 +65,7 @@ pub fn data(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<S
     Ok(format!("{{\n{}\n}}", members.join(",\n")))
 }
 
-/// The members about the run as a whole: options, results and verdict.
+/// The members that describe the whole run: options, results and verdict.
 fn run_members(result: &RunResult) -> Vec<Member> {
     let options = &result.options;
     let bounds = compared(options).iter().map(|limits| {
@@ -118,7 +118,7 @@ pub fn strings(items: &[String]) -> String {
     list(items.iter().map(|item| string(item)))
 }
 
-/// An array of members that are already JSON.
+/// Joins already-encoded values into a JSON array.
 pub fn list(members: impl IntoIterator<Item = String>) -> String {
     format!("[{}]", Vec::from_iter(members).join(","))
 }

@@ -11,18 +11,18 @@ use crate::causes::{self, Explainer};
 use crate::recording::reader::{Files, Recorded};
 use crate::run::result::RunResult;
 
-/// The most bytes of explanations before packing. All of the standard run's fit.
+/// The size limit for explanations before packing, in bytes. The standard run fits in full.
 const MAX_EXPLANATIONS: usize = 400_000;
 
 /// The largest recording that gets explanations, in bytes. A larger one takes seconds to read.
 const MAX_RECORDING: u64 = 30_000_000;
 
-/// The most bytes of carrier lists before packing.
+/// The size limit for carrier lists before packing, in bytes.
 const MAX_CARRIERS: usize = 12_000_000;
 
 /// The suffix that turns a node's name into the item for its last read. The name alone is
-/// ambiguous: if the node has left requests unanswered, it leads to those. `recording.js` uses the
-/// same suffix.
+/// ambiguous: if the node has left requests unanswered, it selects those instead. `recording.js`
+/// uses the same suffix.
 const LAST_READ: &str = ":read";
 
 /// The explanations and each item's messages; empty if the recording is too long or the workload
@@ -134,7 +134,7 @@ fn sentence_json(run: &Recorded<'_>, sentence: &Sentence) -> String {
     )
 }
 
-/// Each item, with the report's messages that carry it. Also returns whether all items fit.
+/// Lists each item with the messages that carry it. Also returns whether all items fit.
 fn carriers(all: &dyn Explainer, run: &Recorded<'_>) -> (String, bool) {
     let (mut entries, mut length) = (Vec::new(), 0);
     for (index, item) in all.items().into_iter().enumerate() {

@@ -15,18 +15,18 @@ use crate::recording::MESSAGES;
 use crate::recording::stream::Stream;
 use crate::terminal::strip_controls;
 
-/// The most bytes of lines in a report.
+/// The size limit for the lines in a report, in bytes.
 ///
 /// This fits 21,000 hubcast messages, or 200 s of the standard run. Such a report takes a browser
 /// about a second longer to load than a short one.
 pub const MAX_LINES: usize = 12_000_000;
 
-/// The most bytes of packed lines.
+/// The size limit for the packed lines, in bytes.
 ///
 /// Only incompressible lines reach it, such as messages with random strings.
 const MAX_PACKED: usize = 4_000_000;
 
-/// Packs as many of the run's first lines as fit, and says whether that is all of them.
+/// Packs as much of the start of the run as fits, and returns whether everything fit.
 ///
 /// # Errors
 ///

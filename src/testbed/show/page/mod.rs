@@ -1,14 +1,14 @@
 //! The HTML report, which replays a run.
 //!
 //! After each run, [`fn@write`] writes `report.html` beside `results.json`. The file has a replay,
-//! a space-time diagram, metrics and charts, and needs no network. The key T shows only the
-//! sentence, the tree and the diagram on one screen, for a talk.
+//! a space-time diagram, metrics and charts, and needs no network. Pressing T switches to a
+//! one-screen view for talks, with just the sentence, tree and diagram.
 //!
 //! The report consists of a template (`page.html`), a stylesheet (`page.css`), a script
 //! (`script/`), the run's results, and its [`lines`]: the raw recording and log events,
 //! [compressed](pack). The script reads them in order (`recording.js`) and derives everything else,
-//! such as links, batches and the backlog. For a long run, the report has only the start, and says
-//! so.
+//! such as links, batches and the backlog. For a long run, the report covers only the start, and
+//! says so.
 //!
 //! **Traces.** The report shows what happened to an item, for any node. The reader picks the item
 //! in a chart or below the problems, and a failed run opens with the trace of its first cause. The
@@ -73,7 +73,7 @@ pub fn write(result: &RunResult, dir: &Path) -> io::Result<()> {
     fs::write(dir.join("report.html"), page(result, dir, traces)?)
 }
 
-/// Writes `report.html` for a run that ended with a `failure`, with all events up to it.
+/// Writes `report.html` for a run that ended in `failure`, covering the events up to that point.
 ///
 /// # Errors
 ///

@@ -23,8 +23,8 @@
 //!
 //! These numbers are in base 26, with letters as digits and a capital as the last: `bD` is 29.
 
-/// The most digits that a delta-encoded number may have. JavaScript represents such numbers
-/// exactly, and twice their difference too.
+/// The maximum number of digits in a delta-encoded number. JavaScript can represent such numbers,
+/// and twice their difference, exactly.
 const MAX_DIGITS: usize = 15;
 
 /// The shortest repetition worth replacing, in bytes.
@@ -189,7 +189,7 @@ mod tests {
     use crate::world::rng::Rng;
 
     #[test]
-    fn repeated_text_becomes_a_distance_and_a_length() {
+    fn repeated_text_becomes_a_back_reference() {
         let text = "n3 event=suspect peer=n0, n4 event=suspect peer=n0";
         let packed = "bYbCn3 event=suspect peer=n0, n4bAWAAA";
         assert_eq!(replace_repetitions(text), packed);

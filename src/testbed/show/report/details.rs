@@ -11,7 +11,7 @@ impl RunResult {
         [self.operations_table(), self.counters(layout)]
     }
 
-    /// The outcomes and reply times of each kind of operation.
+    /// Outcomes and reply times for each kind of operation.
     fn operations_table(&self) -> String {
         let row = |[name, ok, failed, unknown, median, max]: [&str; 6]| {
             format!("{name:<23}{ok:>8}{failed:>8}{unknown:>9}{median:>15}{max:>15}\n")

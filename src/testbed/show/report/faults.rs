@@ -8,7 +8,7 @@ use crate::workloads::quantile;
 impl RunResult {
     /// One row per fault. `--verbose` adds the median, and how values spread during each fault.
     pub(super) fn faults_table(&self, layout: Layout) -> String {
-        // A single type of fault is named in the header instead of in every row.
+        // If there is only one type of fault, name it in the header instead of in every row.
         let only = match self.options.nemesis[..] {
             [only] => Some(only.name()),
             _ => None,
@@ -80,7 +80,7 @@ fn recovery(fault: &Fault) -> String {
     }
 }
 
-/// How many of the values that count reached their component during the fault.
+/// How many of the eligible values reached their whole component during the fault.
 fn reached(fault: &Fault) -> String {
     match fault.accepted {
         0 => "-".into(),
@@ -88,7 +88,7 @@ fn reached(fault: &Fault) -> String {
     }
 }
 
-/// The median and maximum time that these values took.
+/// The median and maximum time for those values to spread.
 fn took(fault: &Fault) -> String {
     let part = |p| quantile(&fault.spread_times, p).map(|time| time.as_millis());
     match (part(0.5), part(1.0)) {

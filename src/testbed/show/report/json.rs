@@ -186,7 +186,7 @@ impl RunResult {
         ])
     }
 
-    /// All faults, or only those of one tool. Other programs read the list of partitions.
+    /// All faults, or just one tool's. Other programs rely on the list of partitions.
     /// [`spread`](crate::run::spread) defines `given`, `reached` and the two times.
     fn faults_json(&self, only: Option<Tool>) -> Json<'static> {
         let faults = self
@@ -218,7 +218,7 @@ impl RunResult {
     }
 }
 
-/// The most stalls that `results.json` lists.
+/// The maximum number of stalls listed in `results.json`.
 const MAX_STALLS: usize = 20;
 
 /// Whether a limit is met, or `null` if that is inconclusive.
@@ -254,7 +254,7 @@ fn strings(items: &[String]) -> Json<'static> {
     Json::Array(items.iter().map(|item| string(item)).collect())
 }
 
-/// A kind of operation, with the quantiles of its latency.
+/// An operation kind's name and latency quantiles.
 fn latency(kind: &KindCounts) -> (&str, Json<'static>) {
     let sorted = kind.sorted_latency();
     let quantiles = QUANTILES.map(|(name, p)| (name, ms(quantile(&sorted, p))));

@@ -59,8 +59,8 @@ impl Layout {
         text
     }
 
-    /// Indents one line, and breaks it where it is too long. JSON breaks after a comma if it has
-    /// one, and other text only at spaces, so that paths stay whole.
+    /// Indents and wraps one line. JSON breaks after a comma where possible. Other text breaks only
+    /// at spaces, so that paths stay intact.
     fn indent(self, first: usize, rest: usize, mut line: &str) -> String {
         let (mut text, mut indent) = (String::new(), first);
         while let Some((limit, _)) = line
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_wraps_only_between_its_parts() {
+    fn lists_wrap_only_between_items() {
         let parts = ["976 broadcasts", "31 reads", "9 dropped"].map(String::from);
         assert_eq!(
             NARROW.list(&parts),

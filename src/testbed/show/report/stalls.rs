@@ -1,11 +1,11 @@
-//! What the report says about the machine's stalls.
+//! Reports stalls on the host machine.
 
 use std::time::Duration;
 
 use crate::run::result::{Outcome, RunResult};
 use crate::workloads::plural;
 
-/// A stall of this length can make a request time out, or hold a value back until the final reads.
+/// A stall this long can time out a request, or delay a value until the final reads.
 const LONG_STALL: Duration = Duration::from_secs(1);
 
 impl RunResult {
@@ -24,7 +24,7 @@ impl RunResult {
         ))
     }
 
-    /// Describes stalls that deserve no [warning](RunResult::stall_warning), for `--verbose`.
+    /// Describes stalls that don't merit a [warning](RunResult::stall_warning), for `--verbose`.
     pub fn stall_note(&self) -> Option<String> {
         if self.stall_warning().is_some() {
             return None;
@@ -40,13 +40,13 @@ impl RunResult {
         ))
     }
 
-    /// Whether the run has a kind of problem that a mere delay can cause.
+    /// Whether the run has a problem that a delay alone could cause.
     fn may_fail_by_delay(&self) -> bool {
         let has_timeouts = self.counts.timeouts > 0 && self.lacks_successes();
         has_timeouts || !self.verdict.lost.is_empty()
     }
 
-    /// How often the machine stalled, and its worst stall; `None` if it never did.
+    /// Describes the number of stalls and the worst one; `None` if it never did.
     fn describe_stalls(&self) -> Option<String> {
         let stalls = &self.counts.stalls;
         let worst = stalls.iter().max_by_key(|stall| stall.time)?;

@@ -1,11 +1,11 @@
-//! The rows about hubcast's latency target, for the terminal and for the report page.
+//! The table rows for hubcast's latency target, used in the terminal and the HTML report.
 
 use super::millis;
 use crate::run::result::{Check, Metric, Outcome, RunResult};
 
 /// A row of the metrics table.
 pub struct TargetRow {
-    /// What the row is about.
+    /// The row's label.
     pub name: &'static str,
     /// The target or a measured latency, with its unit.
     pub figure: String,
@@ -15,8 +15,8 @@ pub struct TargetRow {
 
 impl RunResult {
     /// The latency target and whether the run met it, followed by the latencies that were checked
-    /// separately, if any. Unless `is_verbose`, there are rows only if the target is impossible, or
-    /// if it is checked and a value took longer.
+    /// separately, if any. Unless `is_verbose`, rows appear only if the target is impossible, or if
+    /// it is checked and a value took longer.
     pub fn target_rows(&self, is_verbose: bool) -> Vec<TargetRow> {
         let (Some(target), Some([.., max])) = (self.options.latency_target(), self.stable_latency)
         else {

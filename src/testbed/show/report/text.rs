@@ -83,7 +83,7 @@ impl RunResult {
         text
     }
 
-    /// How many operations and messages there were. Counts of zero are omitted.
+    /// Operation and message counts. Zero counts are omitted.
     fn summary(&self, layout: Layout) -> String {
         let mut parts = Vec::new();
         for kind in &self.counts.kinds {
@@ -122,13 +122,13 @@ impl RunResult {
     /// Observations that do not affect the verdict.
     fn notes(&self, layout: Layout) -> String {
         let mut notes = Vec::new();
-        // Otherwise this is the first cause below the verdict.
+        // Otherwise this already appears as the first cause below the verdict.
         if self.causes.is_empty() || !self.fails() {
             notes.clone_from(&self.counts.unread_nodes);
         }
         notes.extend(self.useless_replies());
         let stricter = self.stricter_notes();
-        // A passing run has them among its warnings.
+        // A passing run shows these as warnings instead.
         if self.fails() {
             let label = |note| format!("stricter than Maelstrom: {note}");
             notes.extend(stricter.iter().map(label));
@@ -138,7 +138,7 @@ impl RunResult {
     }
 }
 
-/// Formats each count that is not zero with its label.
+/// Formats each nonzero count with its label.
 pub(super) fn nonzero<const N: usize>(counts: [(u64, &str); N]) -> Vec<String> {
     counts
         .into_iter()
@@ -147,7 +147,7 @@ pub(super) fn nonzero<const N: usize>(counts: [(u64, &str); N]) -> Vec<String> {
         .collect()
 }
 
-/// The plural of a kind of operation.
+/// Pluralises an operation name.
 pub(super) fn plural_name(kind: &str) -> String {
     let ending = match kind {
         kind if kind.ends_with('s') => "",

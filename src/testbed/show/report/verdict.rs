@@ -23,7 +23,7 @@ impl Outcome {
 }
 
 impl RunResult {
-    /// The sentence after the verdict's label, and the further problems of a failed run.
+    /// The sentence after the verdict's label, plus any other problems if the run failed.
     fn reasons(&self) -> (String, Vec<String>) {
         match self.outcome() {
             Outcome::Pass => (self.describe_success(), Vec::new()),
@@ -45,7 +45,7 @@ impl RunResult {
         format!("{}: {}", self.outcome().label(), self.reasons().0)
     }
 
-    /// The warnings and the verdict. A failure continues with its other problems, their causes, and
+    /// The warnings and the verdict. A failed run also lists its other problems, their causes, and
     /// the commands that trace them.
     pub fn verdict_text(&self, layout: Layout) -> String {
         let outcome = self.outcome();
@@ -60,7 +60,7 @@ impl RunResult {
         for problem in &problems {
             text += &layout.labeled(outcome.style(), "problem", problem);
         }
-        // Other runs have their causes among the warnings.
+        // Otherwise the causes appear among the warnings.
         if self.fails() {
             text += &self.explanations(layout);
         }
@@ -99,7 +99,7 @@ impl RunResult {
         paragraphs
     }
 
-    /// A cause as a paragraph, unless the verdict quotes it.
+    /// Formats a cause as a paragraph, unless the verdict already quotes it.
     fn describe_cause(&self, index: usize, layout: Layout) -> Option<String> {
         let (_, quoted) = self.ranked_problems();
         (quoted != Some(index)).then(|| layout.paragraph(2, 2, &self.causes[index].to_string()))
@@ -123,9 +123,8 @@ impl RunResult {
         paragraphs
     }
 
-    /// The evidence for a run that did not pass, and its reason, in about `lines` lines together.
-    /// The first timeline always stays whole. Counts and further problems fill the room that is
-    /// left.
+    /// The evidence and the reason for a run that did not pass, in about `lines` lines total. The
+    /// first timeline is never shortened. Counts and other problems fill any remaining space.
     pub fn brief(&self, layout: Layout, reason_layout: Layout, lines: usize) -> [String; 2] {
         let (outcome, (summary, problems)) = (self.outcome(), self.reasons());
         let mut reason = reason_layout.labeled(outcome.style(), outcome.label(), &summary);
@@ -199,9 +198,9 @@ impl RunResult {
         failures
     }
 
-    /// The unexplained problems, with the rule whose witness is shown before the other broken
-    /// rules. Only a problem that may explain them all, such as rejected replies, stays ahead of
-    /// it. Also returns the index of the cause whose rule is among them.
+    /// The unexplained problems, ranked. The rule whose witness is shown comes before the other
+    /// broken rules, and is outranked only by a problem that could explain them all, such as
+    /// rejected replies. Also returns the index of that rule's cause.
     fn ranked_problems(&self) -> (Vec<String>, Option<usize>) {
         let mut problems = self.unexplained_problems();
         let witness = self
@@ -227,7 +226,7 @@ impl RunResult {
         (problems, Some(index))
     }
 
-    /// One sentence for each figure that is over its limit with this outcome.
+    /// One sentence for each exceeded limit whose check had this outcome.
     pub fn describe_excesses(&self, outcome: Outcome) -> Vec<String> {
         self.checks()
             .iter()
@@ -314,8 +313,9 @@ impl RunResult {
         .into()
     }
 
-    /// " despite 6 partitions and 2 kills", as in the table of faults, or nothing if there were
-    /// none. If no partition separated any nodes, they prove nothing and are left out.
+    /// A suffix such as " despite 6 partitions and 2 kills", matching the fault table; empty if
+    /// there were no faults. Partitions are left out if none separated any nodes, as they prove
+    /// nothing.
     fn describe_faults(&self) -> String {
         let counts: Vec<String> = Tool::ALL
             .into_iter()

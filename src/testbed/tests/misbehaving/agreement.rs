@@ -6,7 +6,7 @@ use crate::commands::challenges::Summary;
 use crate::run::options::Job;
 use crate::run::result::RunResult;
 
-/// Words that introduce a number which some message in the timeline must contain.
+/// A number that follows one of these words must appear in a timeline message.
 const NOUNS: [&str; 7] = [
     "offset", "offsets", "message", "messages", "key", "returned", "value",
 ];
@@ -24,7 +24,7 @@ pub fn check_headline(result: &RunResult) {
     }
 }
 
-/// Whether the total in a counter's headline is the sum of the increments that the timeline lists.
+/// Whether the total in a counter's headline equals the sum of the timeline's increments.
 fn has_right_total(cause: &Cause, facts: &[String]) -> bool {
     let total = cause
         .why
@@ -40,7 +40,7 @@ fn has_right_total(cause: &Cause, facts: &[String]) -> bool {
     total == words.filter_map(|word| word.parse::<i64>().ok()).sum()
 }
 
-/// The times, nodes and numbers in a cause that its timeline does not show.
+/// Finds the times, nodes and numbers that a cause mentions but its timeline omits.
 fn find_unproved(cause: &Cause, timeline: &str) -> Vec<String> {
     let split = |text: &str| -> Vec<String> {
         text.split(|c: char| !c.is_alphanumeric() && !".-".contains(c))
@@ -50,7 +50,7 @@ fn find_unproved(cause: &Cause, timeline: &str) -> Vec<String> {
     };
     let (claim, shown) = (split(&cause.why), split(timeline));
     let is_number = |word: &str| word.parse::<f64>().is_ok();
-    // The path of a value in a set has no message bodies, and a summary of errors has one example.
+    // A set value's trace omits message bodies, and an error summary shows just one example.
     let (has_bodies, is_summary) = (timeline.contains(" -> "), cause.item == "errors");
     let is_named = |at: usize| {
         let (word, before) = (&claim[at], at.checked_sub(1).map(|at| claim[at].as_str()));

@@ -7,19 +7,19 @@ use hubcast::json::Json;
 use super::Bug::{Sends, Stateful};
 use super::{ALL, Case, Effect, Fail, LATER, Message, Pass, StatefulBug, check, maelstrom, strict};
 
-/// Runs with 25 nodes and enough values for some to end in 07: without faults, with packet loss,
-/// and with partitions.
+/// 25-node runs with enough values that some end in 07: fault-free, with packet loss, and with
+/// partitions.
 const MANY_VALUES: &str = "efficient --node-count 25 --time-limit 4 --rate 200 --quiet 1";
 const MANY_VALUES_WITH_LOSS: &str =
     "efficient --node-count 25 --time-limit 4 --rate 200 --quiet 5 --loss 0.01";
 const MANY_VALUES_WITH_PARTITIONS: &str =
     "partition --node-count 25 --time-limit 4 --rate 200 --quiet 2 --nemesis-interval 0.4";
 
-/// The standard run, to which the limits of the challenges apply.
+/// The standard run, which is held to the challenges' limits.
 const WITH_LATENCY_LIMITS: &str =
     "efficient --node-count 25 --time-limit 8 --latency 100 --quiet 10";
 
-/// When a node hides values that it has already returned, measured from `init`.
+/// The period, measured from `init`, when a node hides values it has already returned.
 const HIDDEN: std::ops::Range<Duration> = LATER..Duration::from_secs(5);
 
 const CASES: &[Case] = &[
@@ -219,7 +219,7 @@ pub fn show(reply: &Message<'_>, change: impl FnOnce(&mut Vec<i64>)) -> Effect {
 /// still agree.
 #[derive(Default)]
 struct LosesValues {
-    /// A value that the node has.
+    /// A value the node already holds.
     present: Option<i64>,
 }
 

@@ -1,4 +1,4 @@
-//! Counters that return a wrong sum, and `unique-ids` nodes that return invalid ids.
+//! Counters that return the wrong sum, and `unique-ids` nodes that return invalid ids.
 
 use hubcast::json::Json;
 
@@ -79,7 +79,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn a_wrong_sum_and_an_invalid_id_fail() {
+fn wrong_sums_and_invalid_ids_fail() {
     check(CASES);
 }
 

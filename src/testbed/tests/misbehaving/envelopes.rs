@@ -60,7 +60,7 @@ const CASES: &[Case] = &[
     Case {
         behaviour: "sends its neighbour more than the network can hold",
         bug: Sends(&["broadcast_ok", "read_ok"], |reply| {
-            // 9 of these messages exceed the limit, because the network duplicates each one.
+            // Nine of these are enough to exceed the limit, since the network duplicates them.
             let text = "x".repeat((16 << 20) - 100);
             let flood =
                 format!(r#"{{"src":"n1","dest":"n2","body":{{"type":"flood","text":"{text}"}}}}"#);
@@ -134,11 +134,11 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn exactly_the_lines_that_maelstrom_rejects_fail() {
+fn rejects_the_same_lines_as_maelstrom() {
     check(CASES);
 }
 
-/// Writes `line` instead of handling one message in mid-run.
+/// Writes `line` instead of handling one message partway through the run.
 fn write_in_the_middle(message: &Message<'_>, line: &str) -> Effect {
     if message.received == MIDDLE {
         Effect::Write(line.as_bytes().to_vec())

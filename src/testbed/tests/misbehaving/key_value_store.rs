@@ -90,7 +90,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn stores_get_their_verdicts() {
+fn each_store_gets_the_expected_verdict() {
     check(CASES);
 }
 
@@ -146,7 +146,7 @@ enum Variant {
     LocalReads,
     /// The first node acknowledges some writes without storing them.
     LosesWrites,
-    /// The first node does not compare before it sets.
+    /// The first node's `cas` skips the comparison.
     BlindCas,
     /// Every read returns null.
     NullReads,
@@ -154,7 +154,7 @@ enum Variant {
     ForgetsKeys,
 }
 
-/// `LosesWrites` loses one write in this many.
+/// `LosesWrites` drops one out of this many writes.
 const WRITES_PER_LOSS: u64 = 10;
 
 const REMEMBERED_WRITES: u64 = 20;

@@ -178,7 +178,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn a_log_that_differs_from_what_clients_wrote_fails() {
+fn a_log_that_contradicts_client_writes_fails() {
     check(CASES);
 }
 

@@ -1,4 +1,4 @@
-//! A node's messages, and the ways in which a bug can change them.
+//! A node's messages, and how a bug can alter them.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -49,7 +49,6 @@ impl<'a> Message<'a> {
         }
     }
 
-    /// Returns a body field.
     pub fn get(&self, field: &str) -> Option<&'a Json<'a>> {
         self.json.get("body")?.get(field)
     }
@@ -69,7 +68,6 @@ impl<'a> Message<'a> {
         self.get(field).map_or(Json::Null, Json::to_static)
     }
 
-    /// Whether the envelope has an id.
     pub fn has_id(&self) -> bool {
         self.json.get("id").and_then(Json::as_int).is_some()
     }

@@ -81,6 +81,6 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn a_missing_reply_counts_as_in_maelstrom() {
+fn missing_replies_are_treated_as_in_maelstrom() {
     check(CASES);
 }

@@ -13,11 +13,11 @@ use crate::nodes::sans_io::Node;
 pub enum Bug {
     /// The node is correct.
     None,
-    /// The change applies to received messages of these types.
+    /// Alters incoming messages of these types.
     Receives(&'static [&'static str], Change),
-    /// The change applies to all received messages.
+    /// Alters all incoming messages.
     ReceivesAny(Change),
-    /// The change applies to sent messages of these types.
+    /// Alters outgoing messages of these types.
     Sends(&'static [&'static str], Change),
     /// The change depends on earlier messages. The function returns the initial state.
     Stateful(fn() -> Box<dyn StatefulBug>),
@@ -27,17 +27,15 @@ pub enum Bug {
 
 type Change = fn(&Message<'_>) -> Effect;
 
-/// The index of an input line in mid-run, well after `init` and `topology`.
+/// The index of an input line partway through the run, well after `init` and `topology`.
 pub const MIDDLE: u64 = 20;
 
 /// A bug whose effect on a message depends on earlier messages.
 pub trait StatefulBug {
-    /// Handles a message that the node receives.
     fn receive(&mut self, message: &Message<'_>) -> Effect {
         message.deliver()
     }
 
-    /// Handles a message that the node sends.
     fn send(&mut self, message: &Message<'_>) -> Effect {
         message.deliver()
     }
@@ -56,7 +54,7 @@ pub struct MisbehavingNode {
     started: Option<Instant>,
     /// The number of lines that the node has received.
     received: u64,
-    /// Held-back lines, each with the time to send it.
+    /// Delayed lines and their send times.
     delayed: Vec<(Instant, Vec<u8>)>,
     has_exited: bool,
 }
@@ -80,7 +78,6 @@ impl MisbehavingNode {
         }
     }
 
-    /// Applies the bug to an incoming line.
     fn receive(&mut self, now: Instant, line: &[u8]) -> Effect {
         self.received += 1;
         let age = now - *self.started.get_or_insert(now);
@@ -98,7 +95,6 @@ impl MisbehavingNode {
         }
     }
 
-    /// Applies the bug to an outgoing line.
     fn send(&mut self, now: Instant, line: &[u8]) -> Effect {
         let age = now - self.started.unwrap_or(now);
         let json = Json::parse(line).expect("hubcast sends JSON");

@@ -1,4 +1,4 @@
-//! Misbehaving nodes, each with the verdicts that it must get.
+//! Misbehaving nodes and their expected verdicts.
 //!
 //! These tests are about what nodes *say*, so the nodes run in memory on a virtual clock: a seed
 //! determines the run, and a busy machine cannot change a verdict. Nodes that misbehave as
@@ -46,7 +46,7 @@ use crate::tests::in_scratch_folder;
 use message::{Effect, Message};
 use mistake::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
 
-/// A misbehaving node, and the verdicts that it must get.
+/// A misbehaving node and its expected verdicts.
 struct Case {
     /// Completes the sentence "the run fails if a node …".
     behaviour: &'static str,
@@ -121,7 +121,7 @@ const VALID: &[&str] = &["PASS: "];
 /// How long after `init` some bugs take effect.
 const LATER: Duration = Duration::from_millis(700);
 
-/// The delay of a late reply. A client waits for 5 s.
+/// How long a late reply is delayed. Clients wait 5 s.
 const LATE: Duration = Duration::from_millis(5300);
 
 /// Default options, which a run's own options override.
@@ -152,7 +152,7 @@ fn seeds(default: u64) -> RangeInclusive<u64> {
     1..=last.unwrap_or(default)
 }
 
-/// Checks that every case gets its verdicts.
+/// Checks that every case gets the expected verdicts.
 fn check(cases: &'static [Case]) {
     let wrong: Vec<String> = cases
         .iter()
@@ -250,7 +250,7 @@ impl Run {
         };
         match run_nodes(&options, start) {
             Ok(result) if result.passes() => (Pass, result.text()),
-            // The report omits the problems that its causes explain.
+            // The report omits problems already explained by a cause.
             Ok(result) => {
                 let problems = result
                     .problems

@@ -1,5 +1,5 @@
-//! Nodes that reject requests. Error 11 is definite, so the request must not take effect. Error 13
-//! leaves that open.
+//! Nodes that reject requests. Error 11 is definite, so the request must not take effect. After
+//! error 13, it may or may not.
 
 use std::collections::BTreeSet;
 

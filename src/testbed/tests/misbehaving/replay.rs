@@ -1,4 +1,4 @@
-//! Checks that replaying a run's recording finds the same contradictions as the live run.
+//! Checks that replaying a recording reveals the same contradictions as the live run.
 
 use std::path::Path;
 
@@ -32,9 +32,9 @@ fn contradictions<'a>(
         .collect()
 }
 
-/// Compares a run's verdict with the verdict on its recording in `dir`.
+/// Compares a run's verdict with the one from replaying its recording in `dir`.
 pub fn check_recording(options: &Options, result: &RunResult, dir: &Path) {
-    // The history does not say which transactions are the final reads of a strict run.
+    // The history doesn't mark which transactions are a strict run's final reads.
     if options.is_strict() && matches!(options.workload, Name::Txn | Name::TxnListAppend) {
         return;
     }

@@ -194,11 +194,11 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn a_reply_with_wrong_fields_counts_as_in_maelstrom() {
+fn replies_with_wrong_fields_are_treated_as_in_maelstrom() {
     check(CASES);
 }
 
-/// Leaves the message in the first `broadcast_ok`.
+/// Echoes the `message` field in the first `broadcast_ok`.
 #[derive(Default)]
 struct LeavesMessageOnce {
     was_left: bool,

@@ -7,7 +7,7 @@ use super::{ALL, Case, Effect, Fail, Message, check, maelstrom};
 const KILLS: &str = "workload echo --node-count 1 --time-limit 10 --rate 60 --concurrency 50n \
                      --quiet 0 --nemesis kill --nemesis-interval 0.2";
 
-/// A run that continues after a malformed line, and in which a node then stays up for 10 s.
+/// A run that continues past a malformed line, after which a node stays up for 10 s.
 const TEST_KILLS: &str = "test -w echo --node-count 3 --time-limit 60 --rate 100 --concurrency 100n \
                           --nemesis kill --nemesis-interval 5";
 
@@ -53,7 +53,7 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn failing_on_a_request_before_init_is_explained() {
+fn explains_a_failure_caused_by_a_request_before_init() {
     check(CASES);
 }
 

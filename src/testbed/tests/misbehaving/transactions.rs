@@ -75,7 +75,7 @@ fn writes(message: &Message<'_>) -> Vec<Write> {
         .collect()
 }
 
-/// Nulls the step's result if it reads one of the chosen keys.
+/// Sets the step's result to null if it reads one of the chosen keys.
 fn clear_read(step: &mut Json<'static>, is_chosen: impl Fn(i64) -> bool) {
     if let Json::Array(parts) = step
         && parts[0].as_str() == Some("r")

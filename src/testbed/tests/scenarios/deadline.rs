@@ -6,8 +6,9 @@ use crate::commands::series::measure;
 use crate::tests::in_scratch_folder;
 
 #[test]
-fn the_deadline_of_lin_kv_costs_no_availability_on_a_slow_network() {
-    // Each bound is what a node achieves that always waits 4.5 s. A failed `cas` counts as a failure.
+fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
+    // Each bound was measured with a node that always waits 4.5 s. A failed `cas` counts as a
+    // failure.
     for (network, seed, bound) in [
         ("--latency 300 --latency-dist exponential", 1, 0.54),
         ("--latency 600", 2, 0.31),

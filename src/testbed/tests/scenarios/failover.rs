@@ -1,8 +1,8 @@
-//! How long a value takes to reach every running node when the hub dies, at any moment.
+//! How long a value takes to reach every running node, no matter when the hub dies.
 
 use super::*;
 
-/// The longest time from a broadcast to its arrival at the last running node.
+/// How long a broadcast may take to reach every running node.
 const BOUND: Duration = secs(3);
 
 /// The load on the cluster, apart from the value being timed.
@@ -51,7 +51,8 @@ impl Case {
         test.now() - (Instant::ZERO + self.sent_at)
     }
 
-    /// Draws a case. The hub dies in the first seconds, up to half a second after the broadcast.
+    /// Picks a random case. The hub dies in the first few seconds, at most half a second after the
+    /// broadcast.
     fn draw(rng: &mut Rng) -> Case {
         let nodes = [3, 4, 5, 9, 25][rng.below(5) as usize];
         let traffic = match rng.below(4) {
@@ -90,7 +91,7 @@ fn check_failovers(cases: usize) {
 }
 
 #[test]
-fn a_value_spreads_within_3_s_whenever_the_hub_dies() {
+fn a_value_spreads_within_3_s_no_matter_when_the_hub_dies() {
     check_failovers(100);
 }
 

@@ -47,7 +47,7 @@ const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// Messages by type, and the values that they carry.
+/// Message counts by type, and the values they carry.
 #[derive(Clone, Copy, Debug, Default)]
 struct Count {
     deltas: u64,
@@ -76,7 +76,7 @@ struct Value {
     start: Instant,
     /// For each node, whether the value has arrived there.
     arrivals: Vec<bool>,
-    /// The time until it last reached a new node.
+    /// How long it took to reach the most recent node.
     spread_time: Duration,
 }
 
@@ -92,9 +92,9 @@ struct Scenario {
     all_values: IntervalSet,
     /// When each link carried its first delta, indexed like `counts`.
     first_deltas: Vec<Option<Instant>>,
-    /// For each retransmission, the time since the first delta over the same link.
+    /// For each retransmission, the time since its link's first delta.
     retransmission_ages: Vec<Duration>,
-    /// How often a node raised its epoch because a neighbour had seen a higher one.
+    /// How many times a node raised its epoch because a neighbour had seen a higher one.
     raised_epochs: usize,
     /// Indexed by value.
     values: Vec<Value>,
@@ -155,7 +155,7 @@ impl Scenario {
         self.cluster.now()
     }
 
-    /// Schedules `rate` values per second for the next `time`, each to a random one of `nodes`.
+    /// Schedules `rate` values per second for the next `time`, sent at random to `nodes`.
     fn add_load(&mut self, rate: u64, time: Duration, nodes: std::ops::Range<usize>) {
         let count = rate * time.as_micros() as u64 / 1_000_000;
         for step in 0..count {
@@ -228,7 +228,7 @@ impl Scenario {
         }
     }
 
-    /// The longest time that a value needed to reach all nodes.
+    /// The longest any value took to reach all nodes.
     fn longest_spread_time(&self) -> Duration {
         self.values
             .iter()
@@ -307,7 +307,7 @@ impl Scenario {
         }
     }
 
-    /// Counts the nodes that lack a value.
+    /// Counts the nodes that are missing a value.
     fn count_incomplete(&self) -> usize {
         (0..self.nodes())
             .filter(|&node| !self.has_all(node, &self.all_values))

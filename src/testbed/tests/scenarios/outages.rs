@@ -3,8 +3,8 @@
 use super::*;
 use crate::test_size::full_or_reduced;
 
-/// Cuts these directed links for 60 s at 50 values per second. Returns the message counts at the
-/// heal, and once the cluster is idle again.
+/// Cuts these directed links for 60 s at 50 values per second. Returns the message counts when the
+/// links heal and when the cluster is idle again.
 fn run_partition(nodes: usize, directions: &[(usize, usize)]) -> (u64, u64) {
     let mut test = Scenario::new(nodes, ms(100), Distribution::Constant);
     test.add_load(50, secs(80), 0..nodes);
@@ -57,7 +57,7 @@ fn a_one_way_partition_of_500_nodes_costs_at_most_50_percent_more() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn values_soon_reach_all_connected_nodes_during_a_fault() {
+fn values_reach_all_connected_nodes_quickly_during_a_fault() {
     // The bounds for an even split, and for every other fault.
     let halves = ms(2500);
     let others = ms(1500);
@@ -106,8 +106,8 @@ fn hub_directions() -> Vec<(usize, usize)> {
         .collect()
 }
 
-/// A cluster under 20 values per second whose hub has just come back after being killed or cut off
-/// for `time`.
+/// A cluster receiving 20 values per second, just after its hub returns from being killed or cut
+/// off for `time`.
 fn after_hub_outage(is_killed: bool, time: Duration) -> Scenario {
     let mut test = Scenario::standard();
     let directions = hub_directions();
@@ -128,7 +128,7 @@ fn after_hub_outage(is_killed: bool, time: Duration) -> Scenario {
 }
 
 #[test]
-fn a_backup_soon_replaces_a_hub_cut_off_before_the_load_starts() {
+fn a_backup_takes_over_if_the_hub_is_cut_off_before_any_load() {
     for idle in [0, 500, 3000] {
         let mut test = Scenario::standard();
         test.run_for(ms(idle));
@@ -152,7 +152,7 @@ fn a_backup_soon_replaces_a_hub_cut_off_before_the_load_starts() {
 }
 
 #[test]
-fn while_a_lower_hub_is_down_its_idle_leaves_get_new_values() {
+fn idle_leaves_get_new_values_while_their_lower_hub_is_down() {
     let config = Config {
         hubs: Some(5),
         ..Config::default()
@@ -165,7 +165,7 @@ fn while_a_lower_hub_is_down_its_idle_leaves_get_new_values() {
     test.run_for(secs(1));
     test.send_value(HUB);
     test.run_for(secs(4));
-    // Only the dead node lacks the value.
+    // Only the dead node is missing the value.
     assert_eq!(test.count_incomplete(), 1);
 }
 

@@ -90,7 +90,7 @@ fn run_send_once(options: &Options) -> RunResult {
 }
 
 fn check_challenges(seeds: RangeInclusive<u64>) {
-    // 3d and 3e share their run under partitions.
+    // 3d and 3e use the same partition run.
     let challenges = [
         ("3c", "--node-count 5 --rate 10 --latency 0"),
         ("3d and 3e", "--node-count 25 --rate 100 --latency 100"),
@@ -130,7 +130,7 @@ fn challenges_fail_only_the_node_that_never_retries() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn challenges_fail_only_the_node_that_never_retries_with_many_seeds() {
+fn challenges_fail_only_the_non_retrying_node_across_many_seeds() {
     check_challenges(full_or_reduced(1..=100, 3..=3));
 }
 
@@ -138,7 +138,7 @@ const TEST: &str = "--virtual --bin star --time-limit 20 --rate 10 --nemesis par
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn test_chooses_distinct_seeds_that_separate_nodes() {
+fn test_command_picks_distinct_seeds_that_separate_nodes() {
     for nodes in [2, 3, 5] {
         let options = parse(Job::Test, &format!("{TEST} --node-count {nodes}"));
         let runs: Vec<Options> = (0..8).map(|index| options.nth_run(index)).collect();
@@ -160,7 +160,7 @@ fn an_explicit_seed_is_kept_even_if_it_separates_no_nodes() {
 }
 
 #[test]
-fn a_run_that_separates_nodes_counts_partitions_and_does_not_warn() {
+fn effective_partitions_are_counted_without_a_warning() {
     let result = run_built_in(&parse(Job::Test, TEST).nth_run(0));
     assert!(!has_warning(&result, "no partition"));
     assert!(
@@ -171,7 +171,7 @@ fn a_run_that_separates_nodes_counts_partitions_and_does_not_warn() {
 }
 
 #[test]
-fn the_verdict_counts_the_partitions_in_the_table() {
+fn the_verdicts_partition_count_matches_the_table() {
     let line = "--node-count 5 --rate 5 --time-limit 60 --nemesis partition --nemesis-interval 2";
     let result = run_built_in(&parse(Job::Test, line));
     let text = result.report(Layout {

@@ -60,7 +60,7 @@ fn p99_latency_is_under_a_second_with_5_percent_loss() {
     }
 }
 
-/// Enough seeds for about 35 late values in 40,000, so that one or two more do not decide the test.
+/// Enough seeds to give about 35 late values in 40,000, so one or two extra can't flip the result.
 const SEEDS: u64 = 40;
 
 /// Runs `efficient` with [`SEEDS`] seeds, on stalling machines with JVM-like delays. Returns the
@@ -100,7 +100,7 @@ fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn stalls_make_at_most_one_value_in_1000_late_by_up_to_50_ms() {
+fn under_stalls_at_most_1_in_1000_values_is_up_to_50_ms_late() {
     let mut violations = Vec::new();
     for (within, bound) in [(400, 1.70), (585, 1.10), (1700, 0.39)] {
         let (messages, late, values, longest) = run_on_stalling_machines(within);
@@ -116,8 +116,8 @@ fn stalls_make_at_most_one_value_in_1000_late_by_up_to_50_ms() {
     assert!(violations.is_empty(), "{violations:#?}");
 }
 
-/// Varies the load between 5 and 500 values per second, and returns the longest time that a value
-/// took to reach every node.
+/// Varies the load between 5 and 500 values per second, and returns the longest any value took to
+/// reach every node.
 fn run_changing_load(nodes: usize, hubs: usize, within: Duration) -> Duration {
     let config = Config {
         within,

@@ -1,4 +1,4 @@
-//! Checks the tables in `src/docs/workloads.md` against what clients really send and expect.
+//! Checks the tables in `src/docs/workloads.md` against what clients actually send and expect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -60,7 +60,7 @@ fn a_restarted_node_catches_up_within_1_s_under_load() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn values_that_only_a_restarted_node_has_reach_all_others() {
+fn values_held_only_by_a_restarted_node_reach_all_others() {
     for node in [LEAF, HUB] {
         for (is_busy, wait) in [
             (false, 0),
@@ -207,7 +207,7 @@ fn the_cluster_converges_within_2500_ms_after_a_clock_is_set_back() {
                      {raised_epochs} epochs raised"
                 );
                 assert!(time <= ms(2500), "{case}: {time:?}");
-                // A hub that also restarts has forgotten the leaf's last incarnation, so only one
+                // If the hub restarts too, it forgets the leaf's last incarnation, so only one
                 // epoch is raised.
                 let expected = usize::from(journals != Journals::Kept);
                 assert_eq!(raised_epochs, expected, "{case}");
@@ -218,7 +218,7 @@ fn the_cluster_converges_within_2500_ms_after_a_clock_is_set_back() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn no_leaf_value_is_lost_whenever_the_hub_is_killed() {
+fn no_leaf_value_is_lost_no_matter_when_the_hub_is_killed() {
     let mut worst = Duration::ZERO;
     for has_old_values in [false, true] {
         for kill_time in (0..2600).step_by(50) {

@@ -53,7 +53,7 @@ fn heavy_load_with_2_s_of_jitter_needs_few_retransmissions() {
 
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
-fn constant_latency_causes_no_retransmissions_however_high() {
+fn constant_latency_never_causes_retransmissions() {
     let mut failed = Vec::new();
     for latency in [10, 100, 300, 1000, 2000] {
         let mut test = Scenario::new(25, ms(latency), Distribution::Constant);
@@ -82,7 +82,7 @@ fn constant_latency_causes_no_retransmissions_however_high() {
 }
 
 #[test]
-fn only_an_idle_cluster_sends_digests_and_only_at_the_start() {
+fn a_cluster_sends_digests_only_at_startup_and_only_when_idle() {
     for latency in [10, 100, 1000] {
         let mut test = Scenario::new(25, ms(latency), Distribution::Constant);
         test.run_until_quiet();

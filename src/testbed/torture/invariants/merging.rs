@@ -5,8 +5,8 @@
 //! - The node has lost nothing: merging its earlier state into the current one changes nothing.
 //! - The state survives being written and read back.
 //!
-//! In the end all nodes have the same state. If the workload has a replicated log, its
-//! [voters](super::voters) agree.
+//! By the end, all nodes must have the same state. If the workload has a replicated log, its
+//! [voters](super::voters) must agree.
 
 use std::collections::BTreeSet;
 
@@ -64,7 +64,7 @@ impl Merging for Log {
 }
 
 impl<S: Service> Merging for OrderedService<S> {
-    /// Only the voters have a state.
+    /// Only voters hold state.
     fn shared_pieces(&self) -> impl Iterator<Item = ServiceItem<S>> {
         std::iter::empty()
     }
@@ -88,11 +88,11 @@ pub struct MergeChecker<W> {
     clusters: Vec<Option<ClusterId>>,
     /// The first cluster ID seen in this run.
     first_id: Option<ClusterId>,
-    /// Whether lost journals have at some time left a majority of the voters without that ID.
+    /// Whether journal losses have ever left a majority of voters without that ID.
     may_found_again: bool,
     /// The ID of an earlier cluster. Its nodes are not checked until they leave it.
     stale_id: Option<ClusterId>,
-    /// Whether some state was lost with the only node that had it.
+    /// Whether any state was lost because its only holder lost it.
     has_lost_state: bool,
 }
 
@@ -151,7 +151,7 @@ impl<W: Merging> MergeChecker<W> {
         }
     }
 
-    /// Forgets the shared state of a node. Unless the others have a copy, part of it may be lost.
+    /// Forgets a node's shared state. Part of it may be lost unless the other nodes have a copy.
     fn lose_state(&mut self, node: usize, has_copy: bool) {
         self.serialised[node].clear();
         let lost = std::mem::take(&mut self.states[node]);
@@ -161,14 +161,14 @@ impl<W: Merging> MergeChecker<W> {
         }
     }
 
-    /// Notes that a node may have lost its cluster's ID with its journal.
+    /// Records that a node may have lost its cluster ID along with its journal.
     fn lose_id(&mut self, node: usize) {
         self.clusters[node] = None;
         let voters = self.clusters.len().min(MAX_VOTERS);
         self.may_found_again |= is_majority(voters, |&voter| self.clusters[voter] != self.first_id);
     }
 
-    /// Checks the cluster ID of a node. Returns whether it is that of the earlier cluster.
+    /// Checks a node's cluster ID. Returns whether the node belongs to the earlier cluster.
     fn update_cluster(&mut self, index: usize, state: &W) -> Result<bool, String> {
         let id = state.member().and_then(Member::cluster);
         let before = std::mem::replace(&mut self.clusters[index], id);
@@ -263,7 +263,7 @@ impl<W: Merging> Invariants for MergeChecker<W> {
             .map_err(|reason| format!("n{index}: {reason}"))
     }
 
-    /// Once a majority of the voters has lost its memory, progress needs all of them.
+    /// Once a majority of voters have lost their memory, every voter is needed to make progress.
     fn is_synced(&self, _nodes: &[Box<dyn AnyNode>], component: &[usize]) -> bool {
         let mut voters = 0..self.serialised.len().min(MAX_VOTERS);
         let is_blocked =

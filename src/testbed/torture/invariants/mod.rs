@@ -1,7 +1,7 @@
-//! The invariants of a run: what must hold inside the nodes after each step, and when all is quiet.
+//! Invariants: what must hold inside the nodes after each step and once the cluster is quiet.
 //!
-//! None of this is visible to clients, whose view goes to the workload's checker
-//! (`run/clients.rs`). Integer sets use [`SetChecker`], and all other workloads [`MergeChecker`].
+//! Clients see none of this; the workload's checker covers their view (`run/clients.rs`). Integer
+//! sets use [`SetChecker`]; all other workloads use [`MergeChecker`].
 
 use hubcast::cluster::{Claim, ClusterId};
 use hubcast::json::Json;
@@ -34,7 +34,7 @@ pub trait Invariants {
     ///
     /// # Errors
     ///
-    /// The violated invariant, here and in the methods below.
+    /// Describes the violated invariant, as do the methods below.
     fn check_items(&mut self, _node: usize, _items: &[Json<'_>]) -> Result<(), String> {
         Ok(())
     }
@@ -51,7 +51,7 @@ pub trait Invariants {
     /// excuse losing committed entries.
     fn handle_stale_journal(&mut self, _node: usize, _id: ClusterId) {}
 
-    /// Returns what a node says about its cluster.
+    /// Returns the cluster membership a node claims.
     fn claim(&self, _node: &dyn AnyNode) -> Option<Claim> {
         None
     }
@@ -71,11 +71,11 @@ pub trait Invariants {
     /// Finds a node that is missing something. Returns its index and the missing piece.
     fn find_missing(&self, nodes: &[Box<dyn AnyNode>]) -> Option<(usize, String)>;
 
-    /// Whether acknowledged data may be lost, because every node that had it was killed without a
-    /// journal. The workload's checker does not apply to such a run.
+    /// Whether acknowledged data may have been lost because every node holding it was killed
+    /// without a journal. The workload's checker is skipped for such runs.
     fn is_loss_possible(&self) -> bool;
 
-    /// The number of values that were lost with the only node that had them.
+    /// The number of values lost when the only node holding them died.
     fn lost_values(&self) -> u64 {
         0
     }

@@ -12,18 +12,18 @@ use crate::torture::plan::Plan;
 /// Checks a workload whose state is a set of integers.
 #[derive(Debug)]
 pub struct SetChecker {
-    /// Returns a node's set.
+    /// Extracts a node's set.
     integers: fn(&dyn AnyNode) -> &IntervalSet,
     /// All values that clients have sent.
     sent: IntervalSet,
-    /// The values that each node must have: those that clients or neighbours have delivered to its
-    /// current incarnation, and those from its journal.
+    /// The values each node must have: everything delivered to its current incarnation, plus what
+    /// was in its journal.
     expected: Vec<IntervalSet>,
-    /// The values that were delivered to each node since its last complete turn. If the node is
-    /// killed now, they may or may not be in its journal.
+    /// The values delivered to each node since its last complete turn. If the node is killed now,
+    /// they may or may not be in its journal.
     unsynced: Vec<Vec<i64>>,
-    /// The values that were lost with the only node that had them. A message in flight or a journal
-    /// may still bring them back.
+    /// Values lost when the only node holding them died. An in-flight message or a journal may
+    /// still bring them back.
     lost: BTreeSet<i64>,
 }
 

@@ -16,13 +16,14 @@ pub struct VoterLog {
     has_lost_memory: bool,
     /// The term of the leader that this log came from.
     term: u64,
-    /// The index of the first entry. A snapshot has replaced those before it.
+    /// The index of the first entry. Earlier entries have been replaced by a snapshot.
     start: u64,
     /// The serialised entries.
     entries: Vec<String>,
     /// The number of committed entries.
     commit: u64,
-    /// The state after these entries, as [`text`]. It is empty if all nodes have the state.
+    /// The state after applying those entries, as [`text`]. Empty if the state is shared by all
+    /// nodes.
     state: String,
 }
 
@@ -58,8 +59,8 @@ impl VoterLog {
         })
     }
 
-    /// Finds the first entry that a log had `before` and this one does not have. A log from a
-    /// leader of a later term may leave out entries that are not committed.
+    /// Finds the first entry in `before` that is missing from this log. A log from a later term's
+    /// leader may drop uncommitted entries.
     fn find_lost<'a>(&self, before: &'a VoterLog) -> Option<(u64, &'a String)> {
         (before.start..)
             .zip(&before.entries)
@@ -79,10 +80,10 @@ impl VoterLog {
     }
 }
 
-/// The most bytes of an item that [`text`] keeps.
+/// The length at which [`text`] truncates an item, in bytes.
 const MAX_TEXT: usize = 10_000;
 
-/// Serialises an item. A long one is truncated, and followed by its full length and checksum.
+/// Serialises an item. Long items are truncated, with their full length and checksum appended.
 pub fn text(item: &impl Item) -> String {
     let mut text = Vec::new();
     item.write(&mut text);
@@ -104,25 +105,25 @@ fn entry_text<C: Item>(entry: &Entry<C>) -> String {
 /// The logs of all voters.
 #[derive(Debug, Default)]
 pub struct Voters {
-    /// The number of voters. They are the first nodes.
+    /// The number of voters, which are the lowest-numbered nodes.
     count: usize,
     logs: BTreeMap<usize, VoterLog>,
-    /// Each committed entry, as the first voter had it.
+    /// The committed entries, as first seen on any voter.
     committed: BTreeMap<u64, String>,
-    /// The state after this number of entries, as the first voter had it.
+    /// The state at each commit index, as first seen on any voter.
     states: BTreeMap<u64, String>,
-    /// The voters that have restarted without their memory, and have not found that out yet.
+    /// Voters that restarted without their memory and do not know it yet.
     unaware: BTreeSet<usize>,
-    /// The term of each voter's last old copy. The copy may hold the only trace of that term, which
-    /// the others were then free to use again.
+    /// The term in the last old copy each voter restored. The copy may be the only trace of that
+    /// term, so the others may have reused it.
     restored_terms: BTreeMap<usize, u64>,
-    /// Whether a committed entry may be lost, because a majority of the voters no longer has it.
-    /// Then the voters need not agree any more.
+    /// Whether a committed entry may have been lost because a majority of voters no longer have it.
+    /// If so, the voters no longer have to agree.
     pub is_loss_possible: bool,
 }
 
 impl Voters {
-    /// The voters of a cluster with this many nodes.
+    /// Creates the voters for a cluster of this size.
     pub fn new(nodes: usize) -> Voters {
         Voters {
             count: nodes.min(MAX_VOTERS),
@@ -130,8 +131,8 @@ impl Voters {
         }
     }
 
-    /// Compares the log of node `index` after a turn with those of all voters so far. `read`
-    /// returns the log, or `None` if it is the same as the given earlier one.
+    /// After a turn, checks node `index`'s log against all voter logs seen so far. `read` is given
+    /// the previous log and returns the new one, or `None` if nothing changed.
     pub fn check_turn(
         &mut self,
         index: usize,
@@ -190,30 +191,31 @@ impl Voters {
         Ok(())
     }
 
-    /// Whether this voter stores the entry at index `at`. One that has had no turn stores nothing.
+    /// Whether this voter stores `entry` at index `at`. False if the voter has not had a turn yet.
     fn stores(&self, voter: usize, at: u64, entry: &String) -> bool {
         self.logs
             .get(&voter)
             .is_some_and(|log| log.contains(at, entry))
     }
 
-    /// Finds a voter that does not store the last committed entry: its index, and the entry. A
-    /// quiet cluster has none, because a voter that lost its memory has the log back by then.
+    /// Finds a voter that lacks the last committed entry, and returns its index and the entry. This
+    /// must not happen in a quiet cluster: by then, a voter that lost its memory has recovered the
+    /// log.
     pub fn find_incomplete(&self) -> Option<(usize, String)> {
         let (&last, entry) = self.committed.last_key_value()?;
         let voter = (0..self.count).find(|&voter| !self.stores(voter, last, entry))?;
         Some((voter, format!("the committed entry {entry}")))
     }
 
-    /// Checks that a restarted node's log has everything that it had stored, whole or in parts.
+    /// Checks that a restarted node's log still contains everything it had stored, whole or in
+    /// parts.
     pub fn check_restart(&mut self, index: usize, restored: &VoterLog) -> Result<(), String> {
-        // Once it is removed, the next turn compares the whole log and state with the other
-        // voters'.
+        // Removing it makes the next turn compare the whole log and state against the other voters.
         let Some(before) = self.logs.remove(&index) else {
             return Ok(());
         };
         if restored.has_lost_memory {
-            // In the turn in which it crashed, the voter learned of an earlier memory loss, and
+            // During the turn it crashed in, the voter learned of an earlier memory loss and
             // discarded its log.
             return Ok(());
         }
@@ -229,8 +231,8 @@ impl Voters {
         Ok(())
     }
 
-    /// Finds a voter whose log or state differs from that of the first one. A quiet cluster has
-    /// none, whatever was lost.
+    /// Finds a voter whose log or state differs from the first voter's. This must not happen in a
+    /// quiet cluster, no matter what was lost.
     pub fn find_difference(&self) -> Option<(usize, String)> {
         let first = self.logs.get(&0)?;
         let is_same = |log: &VoterLog| {
@@ -250,14 +252,13 @@ impl Voters {
     /// Records that a node restarted with an older copy of its journal.
     pub fn handle_old_copy(&mut self, index: usize, restored: VoterLog) {
         let before = self.logs.remove(&index).unwrap_or_default();
-        // The voter may have committed an entry in the turn in which it crashed, so that no check
-        // has seen it. If the journals were lost after that, the others have committed another
-        // entry.
+        // The voter may have committed an entry just as it crashed, before any check saw it. If the
+        // journals were then lost, the others will have committed a different entry.
         let mut committed = (restored.start..restored.commit).zip(&restored.entries);
         self.is_loss_possible |= committed
             .any(|(at, entry)| self.committed.get(&at).is_some_and(|first| first != entry));
         if restored.entries.is_empty() && restored.start == 0 {
-            // A copy from before the first entry is as good as none.
+            // A copy made before the first entry is the same as no journal at all.
             self.unaware.insert(index);
         } else {
             self.restored_terms.insert(index, restored.term);
@@ -273,8 +274,8 @@ impl Voters {
         self.logs.remove(&index);
     }
 
-    /// Records that a node lost its memory. Unless the others are known to have a copy of
-    /// everything, it may cost committed entries.
+    /// Records that a node lost its memory. This can lose committed entries unless the others are
+    /// known to have a copy of everything.
     pub fn handle_memory_loss(&mut self, index: usize, has_copy: bool) {
         if let Some(lost) = self.logs.remove(&index) {
             self.is_loss_possible |= !has_copy && self.is_any_at_risk(&lost);

@@ -1,4 +1,4 @@
-//! Draws a plan from a seed.
+//! Generates a random plan from a seed.
 //!
 //! Each feature has its own random sequence, so that adding one does not change the rest of a plan.
 
@@ -20,18 +20,18 @@ use crate::world::rng::Rng;
 /// Enough for a tree of eight hubs.
 const MAX_NODES: u64 = 60;
 
-/// The most requests for workloads other than `broadcast`. A node's whole state is checked after
-/// each step, so more would take too long.
+/// The request cap for workloads other than `broadcast`. A node's whole state is checked after each
+/// step, so more would take too long.
 const MAX_REQUESTS: usize = 80;
 
-/// The extra time for a run with a long partition. In this time, an uncapped backoff would grow
-/// from 1.5 s to over a minute.
+/// Extra time for a run with a long partition: enough for an uncapped backoff to grow from 1.5 s to
+/// over a minute.
 const LONG_PARTITION: Duration = Duration::from_secs(100);
 
 /// Every node's initial epoch, in microseconds. It is far from 0, so that clocks can be set back.
 const FIRST_EPOCH: u64 = 1 << 40;
 
-/// Draws a time from `min` to `max` milliseconds.
+/// Draws a duration between `min` and `max` milliseconds.
 pub(super) fn draw_ms(rng: &mut Rng, min: u64, max: u64) -> Duration {
     Duration::from_millis(min + rng.below(max - min + 1))
 }
@@ -128,8 +128,8 @@ impl Plan {
         self.network.latency_dist = Distribution::Constant;
         (self.network.loss, self.network.duplicate, self.reorder) = (0.0, 0.0, 0.0);
         self.heal = self.heal.max(Instant::from_millis(6000));
-        // 20 values per second, every other one to the hub. A hub with nothing new for its leaves
-        // would suspect none of them, and send no probes.
+        // 20 values per second, with every other one going to the hub. A hub with nothing new to
+        // send would never suspect or probe its leaves.
         for value in 0..self.heal.as_micros() / 50_000 {
             let time = Instant::from_micros(value * 50_000 + rng.below(50_000));
             let node = match value % 2 {
@@ -251,8 +251,8 @@ impl Plan {
         }
     }
 
-    /// Adds many crashes to a quarter of the plans with journals. Only the next restart of a node
-    /// shows whether it has recovered correctly from the last crash.
+    /// Adds frequent crashes to a quarter of the plans with journals. A faulty recovery only shows
+    /// up at the node's next restart.
     fn draw_crashes(&mut self, rng: &mut Rng) {
         // Enough room for the shortest journals, but not for those with many values.
         self.compaction_room = rng.chance(0.25).then(|| 1 << (6 + rng.below(6)));
@@ -289,7 +289,7 @@ impl Plan {
         }
     }
 
-    /// Sets the workload. Half of the plans with a random workload have `broadcast`.
+    /// Sets the workload. If none is given, half of the plans use `broadcast`.
     fn draw_workload(&mut self, workload: Option<Name>, rng: &mut Rng) {
         let is_broadcast = rng.chance(0.5);
         if workload.map_or(is_broadcast, |workload| workload == Name::Broadcast) {
@@ -308,7 +308,7 @@ impl Plan {
         }
     }
 
-    /// Makes half of the clusters with a replicated log small. In most of these all nodes vote.
+    /// Shrinks half of the clusters that use a replicated log. In most of those, every node votes.
     fn draw_small_cluster(&mut self, rng: &mut Rng) {
         if self.has_replicated_log() && rng.chance(0.5) {
             self.nodes = self.nodes.min(2 + rng.below(5) as usize);
@@ -316,8 +316,8 @@ impl Plan {
         }
     }
 
-    /// Gives some small clusters with a replicated log a large state. It also adds kills, many of
-    /// which hit a voter while a state transfer is in flight.
+    /// Gives some small replicated-log clusters a large state, and adds kills that often hit a
+    /// voter in the middle of a state transfer.
     fn draw_large_state(&mut self, rng: &mut Rng) {
         if !self.has_replicated_log() || self.nodes > MAX_VOTERS || !rng.chance(0.05) {
             return;
@@ -347,13 +347,14 @@ impl Plan {
         self.requests = self.requests.iter().step_by(step).copied().collect();
     }
 
-    /// Whether the nodes have journals that they may lose. Without them, unique ids could repeat.
+    /// Whether the nodes have journals and can afford to lose them. Unique IDs could repeat without
+    /// one.
     fn may_lose_journals(&self) -> bool {
         self.has_journals() && self.config.workload != Name::UniqueIds
     }
 
-    /// Sets back some clocks before a restart, and loses some journals. The new times are random
-    /// microseconds, so no clock repeats an epoch.
+    /// Makes some restarts set the clock back or lose the journal. The new clock values are random
+    /// microsecond counts, so no epoch repeats.
     fn draw_restarts(&mut self, rng: &mut Rng) {
         let is_loss_possible = self.may_lose_journals();
         for kill in self.kills_mut() {
@@ -382,8 +383,8 @@ impl Plan {
         }
     }
 
-    /// Restarts some nodes one after another when the faults are over. They lose their memory, and
-    /// some clocks are set back.
+    /// Adds a rolling restart once the faults are over. The restarted nodes lose their memory, and
+    /// some have their clocks set back.
     fn draw_rolling_restart(&mut self, rng: &mut Rng) {
         if self.nodes == 1 || !rng.chance(if self.has_replicated_log() { 0.7 } else { 0.2 }) {
             return;
@@ -403,8 +404,8 @@ impl Plan {
         }
     }
 
-    /// Kills some nodes for good in a third of the plans. They stay dead until the others have been
-    /// checked, long after the heal.
+    /// Adds long-lasting kills to a third of the plans. The victims stay dead until the survivors
+    /// have been checked, long after the network heals.
     ///
     /// Most die soon after the last request, while messages are still being dropped, so no later
     /// message reveals what a node lacks. Hubs and their successors are the likeliest victims.
@@ -415,7 +416,7 @@ impl Plan {
         if self.nodes < 3 || !rng.chance(0.35) {
             return;
         }
-        // The time for the last value to be flushed, and for the hub to get the last acks.
+        // Enough time to flush the last value and for the hub to get the last acks.
         let pause = self.config.within + link::ack_delay(self.config.within);
         self.heal = self.heal.max(last.time + pause);
         let (hubs, nodes) = (self.hubs() as u64, self.nodes as u64);
@@ -481,7 +482,7 @@ mod tests {
 
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
-    fn dead_nodes_leave_two_others_and_a_majority_of_the_voters() {
+    fn at_least_two_nodes_and_a_voter_majority_survive() {
         let mut deaths = 0;
         for workload in [Name::Broadcast, Name::Kafka] {
             for seed in 0..1000 {

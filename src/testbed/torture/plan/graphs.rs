@@ -1,7 +1,7 @@
 //! Partial partitions: some links are cut, but the nodes do not fall into separate groups.
 //!
-//! These are the shapes that trouble elections and routing (Alfatafta and others, "Toward a Generic
-//! Fault Tolerance Technique for Partial Network Partitioning", 2020).
+//! These shapes are known to cause trouble for elections and routing (Alfatafta et al., "Toward a
+//! Generic Fault Tolerance Technique for Partial Network Partitioning", 2020).
 
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::tree;
@@ -47,7 +47,7 @@ impl Plan {
         }
     }
 
-    /// The partition that drops messages in the directions (source, destination) that match.
+    /// Builds a partition that cuts every (source, destination) pair matching `is_cut`.
     pub(super) fn cut_where(
         &self,
         name: &'static str,

@@ -1,5 +1,5 @@
-//! What people do to the journals of a replicated log: restore old copies, wipe a cluster, and
-//! bring back journals from before a wipe.
+//! Operator actions on replicated-log journals: restoring old copies, wiping a cluster, and
+//! bringing back journals from before a wipe.
 
 use hubcast::consensus::MAX_VOTERS;
 use hubcast::time::Instant;
@@ -10,8 +10,8 @@ use super::{Fault, Kill, Plan, is_majority};
 use crate::world::rng::Rng;
 
 impl Plan {
-    /// Draws a plan in which journals are wiped or replaced, from the first suitable seed in a
-    /// sequence that starts at `seed`. The workload must be one that uses the replicated log.
+    /// Draws a plan that wipes or replaces journals, trying a sequence of seeds from `seed` until
+    /// one fits. The workload must use the replicated log.
     pub fn draw_with_journal_faults(workload: Option<Name>, seed: u64) -> Plan {
         let is_journal_fault = |kill: &Kill| {
             kill.is_journal_lost || !kill.copies.is_empty() || kill.stale_at.is_some()
@@ -103,7 +103,7 @@ impl Plan {
         match rng.below(4) {
             0 => self.add_wipe(few, start, end, rng),
             1 | 2 if !few.is_empty() => {
-                // Half of them were offline during the wipe, and have never been part of this
+                // Half the time, these nodes were offline during the wipe and never joined this
                 // cluster.
                 let start = if rng.chance(0.5) {
                     start
@@ -136,8 +136,8 @@ impl Plan {
         }
     }
 
-    /// Restarts `nodes` with journals from an earlier cluster. No other journal is harmed, so
-    /// nothing that is committed may be lost.
+    /// Restarts `nodes` with journals from an earlier cluster. All other journals stay intact, so
+    /// no committed entry may be lost.
     fn add_stale_journals(
         &mut self,
         nodes: Vec<usize>,
@@ -149,7 +149,8 @@ impl Plan {
             (kill.is_journal_lost, kill.earlier_epoch) = (false, None);
             kill.copies.clear();
         }
-        // Some copies date from the earlier cluster's first moments, before they had its ID.
+        // Some copies are taken right after the earlier cluster starts, before the nodes know its
+        // ID.
         let first_request = self.requests.first().map_or(start, |request| request.time);
         let time = if rng.chance(0.2) {
             first_request + self.network.latency.mul_f64(8.0 * rng.fraction())
@@ -165,8 +166,8 @@ impl Plan {
         self.add_kill(start, end, kill);
     }
 
-    /// Returns the plan of the cluster that ran on the same nodes before they were wiped. It had
-    /// other requests, and its nodes lost their journals whenever they were killed alone.
+    /// Returns the plan for the cluster that ran on these nodes before the wipe. It gets different
+    /// requests, and any node killed on its own loses its journal.
     pub fn earlier_cluster(&self) -> Plan {
         let mut plan = self.clone();
         plan.seed = !self.seed;

@@ -1,7 +1,7 @@
-//! The node's [limits](hubcast::limits) in a plan.
+//! Chooses the node [limits](hubcast::limits) for a plan.
 //!
-//! A random subset is small (*swarm testing*; Groce and others, 2012). If all were small in every
-//! run, the first limit that a request meets would hide the later ones.
+//! Only a random subset is made small (*swarm testing*; Groce et al., 2012). If every run shrank
+//! them all, the first limit a request hits would mask the rest.
 
 use std::time::Duration;
 
@@ -10,13 +10,13 @@ use hubcast::limits::{Limit, Limits};
 use super::Plan;
 use crate::world::rng::Rng;
 
-/// The most requests in a run with small limits, which needs no large bursts.
+/// The request cap for runs with small limits, which do not need large bursts.
 const MAX_REQUESTS: usize = 200;
 
-/// The most bytes that a short request takes as an item or a command.
+/// The maximum size of a short request as an item or a command, in bytes.
 pub const REQUEST_BYTES: usize = 256;
 
-/// The most requests that are in flight at once, and their bytes.
+/// The peak number of requests in flight, and their size in bytes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Demand {
     pub requests: usize,
@@ -28,14 +28,14 @@ fn is_in_bytes(limit: Limit) -> bool {
     format!("{limit:?}").ends_with("Bytes")
 }
 
-/// Whether a limit only decides how work is divided or when it is done, and delays no request.
+/// Whether a limit only affects how work is split or scheduled, and never delays a request.
 fn is_harmless(limit: Limit) -> bool {
     use Limit::*;
     matches!(limit, RedundantItems | ReportedGaps | PollBytes)
         || format!("{limit:?}").starts_with("Compaction")
 }
 
-/// Whether the excess over a limit is skipped and recovered later, so that it does not cap
+/// Whether anything over this limit is skipped and recovered later, so that it does not cap
 /// throughput.
 fn is_best_effort(limit: Limit) -> bool {
     let name = format!("{limit:?}");
@@ -58,7 +58,7 @@ impl Demand {
         }
     }
 
-    /// The lowest value of a limit that does not get in the way of this demand.
+    /// The smallest value of `limit` that accommodates this demand.
     fn needs(self, limit: Limit) -> usize {
         use Limit::*;
         match limit {
@@ -83,7 +83,7 @@ impl Plan {
         Limits::new(|limit| self.limit(limit))
     }
 
-    /// The largest of the limits in bytes.
+    /// The largest byte limit.
     pub fn largest_byte_limit(&self) -> usize {
         Limit::ALL
             .iter()
@@ -100,7 +100,7 @@ impl Plan {
         Limit::ALL.iter().all(has_room)
     }
 
-    /// The number of rounds in which the whole load passes the narrowest of the small limits.
+    /// How many rounds the whole load needs to get through the tightest small limit.
     pub(super) fn count_rounds(&self) -> u32 {
         let total = self.demand(Duration::MAX);
         self.small_limits
@@ -111,7 +111,7 @@ impl Plan {
             .unwrap_or(0) as u32
     }
 
-    /// Makes some limits small in a third of the plans, and gives some of those a bandwidth.
+    /// Shrinks some limits in a third of the plans, and also caps the bandwidth in some of those.
     pub(super) fn draw_small_scale(&mut self, rng: &mut Rng) {
         if self.has_large_state || !rng.chance(0.35) {
             return;
@@ -123,8 +123,8 @@ impl Plan {
         }
     }
 
-    /// Draws limits that the load is likely to exceed. Only the final operations must fit, which
-    /// all nodes send to the replicated log at once.
+    /// Draws limits that the load is likely to exceed. They only need to fit the final operations,
+    /// which all nodes send to the replicated log at once.
     pub(super) fn draw_tight_limits(&mut self, rng: &mut Rng) {
         let requests = if self.has_replicated_log() {
             self.nodes + 1
@@ -132,15 +132,14 @@ impl Plan {
             2
         };
         let bytes = requests * REQUEST_BYTES;
-        // Only small limits in bytes, with large counts, show a queue that counts nothing but
-        // items.
+        // Catching a queue that only counts items takes small byte limits with large count limits.
         let shares = [(0.2, 0.2), (0.5, 0.5), (1.0, 1.0), (0.0, 1.0), (0.3, 1.0)];
         let (counts, sizes) = shares[rng.below(shares.len() as u64) as usize];
         let share = |limit| if is_in_bytes(limit) { sizes } else { counts };
         self.draw_limits(share, |limit| match limit {
-            // A digest fits several keys into the size of one request.
+            // A digest packs several keys into the space of one request.
             Limit::DigestBytes => REQUEST_BYTES / 4,
-            // Few runs get as far as these, so a single item must reach them.
+            // Few runs exercise these limits, so one item must be enough to hit them.
             Limit::DelayedBytes | Limit::EarlyBytes | Limit::VoteBytes => 1,
             _ if is_harmless(limit) || is_best_effort(limit) => Demand::ONE.in_unit_of(limit),
             _ => Demand { requests, bytes }.in_unit_of(limit),
@@ -164,16 +163,16 @@ impl Plan {
         }
     }
 
-    /// Draws limits that the load just [fits into](Plan::is_within_limits).
+    /// Draws limits that only just [fit the load](Plan::is_within_limits).
     pub(super) fn draw_sufficient_limits(&mut self) {
         let demand = self.demand(self.response_time());
         self.draw_limits(|_| 0.7, |limit| demand.needs(limit));
     }
 
-    /// Makes each limit small with its `chance`: one to eight times its `floor`.
+    /// Shrinks each limit with probability `chance`, to between one and eight times its `floor`.
     fn draw_limits(&mut self, chance: impl Fn(Limit) -> f64, floor: impl Fn(Limit) -> usize) {
         for &limit in Limit::ALL {
-            // A new limit does not change the others.
+            // Seed each limit separately, so that adding one does not change the others.
             let rng = &mut Rng::new(self.seed, &format!("{limit:?}"));
             let value = (floor(limit) as f64 * 8f64.powf(rng.fraction())) as usize;
             if rng.chance(chance(limit)) && value < limit.default_value() {

@@ -1,4 +1,4 @@
-//! The streams of requests in a [steady run](Plan::is_steady).
+//! Request streams for [steady runs](Plan::is_steady).
 
 use std::fmt;
 use std::time::Duration;
@@ -8,13 +8,13 @@ use hubcast::time::Instant;
 use super::Plan;
 use super::limits::{Demand, REQUEST_BYTES};
 
-/// The length of a key in [`Call::BulkKeys`], in bytes. A digest has such a key in full.
+/// The key length for [`Call::BulkKeys`], in bytes. Digests include keys this long in full.
 pub const BULK_KEY_BYTES: usize = 30;
 
 /// The length of the value in [`Call::HugeRead`], in bytes.
 pub const HUGE_READ_BYTES: usize = 100_000;
 
-/// Requests at regular intervals, sent whether or not the earlier ones have their replies.
+/// Requests sent at regular intervals, without waiting for replies.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Stream {
     /// When the first request is sent.
@@ -22,7 +22,7 @@ pub struct Stream {
     /// The time between two requests. If it is zero, the node gets them all in one turn.
     pub interval: Duration,
     pub count: u32,
-    /// The node that gets them. `None` means all nodes in turn.
+    /// The target node. `None` means round-robin over all nodes.
     pub node: Option<usize>,
     pub call: Call,
 }
@@ -36,16 +36,16 @@ pub enum Call {
     Read,
     /// Writes a value of this many bytes to a new key.
     BulkValue(usize),
-    /// Commits an offset for this many new keys (`kafka`).
+    /// Commits offsets for this many new keys (`kafka`).
     BulkKeys(usize),
-    /// A transaction that writes a value, and reads it more often than a line can hold.
+    /// A transaction that writes a value, then reads it too many times to fit in one line.
     HugeRead,
-    /// Has extreme integers in all its fields.
+    /// A request with extreme integers in every field.
     Edge,
 }
 
 impl Call {
-    /// The bytes of keys and values that the request stores.
+    /// How many bytes of keys and values the request stores.
     pub fn bytes(self) -> usize {
         match self {
             Call::Write(bytes) | Call::BulkValue(bytes) => bytes,
@@ -55,14 +55,14 @@ impl Call {
         }
     }
 
-    /// Whether the request only builds a large state, for a node to catch up on.
+    /// Whether the request exists only to build a large state for a node to catch up on.
     pub fn is_bulk(self) -> bool {
         matches!(self, Call::BulkValue(_) | Call::BulkKeys(_))
     }
 }
 
 impl Stream {
-    /// The time and the node of each request, in a cluster of this size.
+    /// Each request's time and target node, given the cluster size.
     pub fn requests(&self, nodes: usize) -> impl Iterator<Item = (Instant, usize)> {
         (0..self.count).map(move |index| {
             let node = self.node.unwrap_or(index as usize) % nodes;
@@ -72,7 +72,7 @@ impl Stream {
 }
 
 impl Plan {
-    /// The most requests, and the most bytes, that are sent within any period of this length.
+    /// The peak number of requests and bytes sent in any period of this length.
     pub(super) fn demand(&self, period: Duration) -> Demand {
         let streamed = self.streams.iter().flat_map(|stream| {
             stream
@@ -95,7 +95,7 @@ impl Plan {
         most
     }
 
-    /// The bytes that the [bulk](Call::is_bulk) requests store.
+    /// The total bytes stored by [bulk](Call::is_bulk) requests.
     pub fn bulk_bytes(&self) -> usize {
         self.streams
             .iter()

@@ -35,10 +35,10 @@ pub use time_limits::CLIENT_TIMEOUT;
 /// could exceed any time limit.
 pub const MAX_DELAY: Duration = Duration::from_secs(2);
 
-/// The most cut directions that a printed plan lists for one partition.
+/// The maximum number of cut directions printed per partition.
 const MAX_SHOWN_DIRECTIONS: usize = 24;
 
-/// All settings of a run.
+/// Everything that defines a run.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plan {
     /// Also seeds the network's random events.
@@ -48,11 +48,11 @@ pub struct Plan {
     pub config: Config,
     /// The limits that are below their defaults.
     pub small_limits: BTreeMap<Limit, usize>,
-    /// The smallest journal that is compacted, in bytes.
+    /// The minimum journal size for compaction, in bytes.
     pub min_compaction_length: u64,
     /// The probability that a node compacts its journal after a turn, however short the journal is.
     pub compaction_chance: f64,
-    /// The bytes free on each disk for the compacted journal. `None` means unlimited.
+    /// Free space on each disk for the compacted journal, in bytes. `None` means unlimited.
     pub compaction_room: Option<usize>,
     /// Whether the replicated log's state is large enough to be sent and stored in several parts.
     pub has_large_state: bool,
@@ -71,13 +71,13 @@ pub struct Plan {
     pub streams: Vec<Stream>,
     pub faults: Vec<Fault>,
     /// When the network heals. All faults end by then, except that dead nodes stay dead until the
-    /// others have been checked.
+    /// survivors have been checked.
     pub heal: Instant,
-    /// The restarts after the heal. Each begins when all other nodes are up, complete and quiet, so
-    /// nothing may be lost.
+    /// Rolling restarts after the network heals. Each waits until all other nodes are up, caught up
+    /// and quiet, so nothing may be lost.
     pub restarts: Vec<Restart>,
-    /// Whether the only fault is a partition of the hub, with the default settings and a steady
-    /// load. After such a partition all nodes must have all values within 1.3 s.
+    /// Whether the only fault is a hub partition, with default settings and a steady load. All
+    /// nodes must then have all values within 1.3 s of healing.
     pub is_simple_partition: bool,
 }
 
@@ -85,9 +85,9 @@ pub struct Plan {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Bandwidth {
     pub bytes_per_second: u64,
-    /// Whether all links to a node share it. Otherwise each direction has its own.
+    /// Whether all links into a node share the bandwidth. Otherwise it applies per direction.
     pub is_shared: bool,
-    /// When the links become this slow.
+    /// When the bandwidth limit takes effect.
     pub start: Instant,
 }
 
@@ -112,7 +112,7 @@ pub struct Request {
     /// When the node receives the request.
     pub time: Instant,
     pub node: usize,
-    /// The value in the request. A workload without such values derives the request from it.
+    /// The value to send. Workloads without such values use it to derive the request.
     pub value: i64,
 }
 
@@ -128,7 +128,7 @@ pub enum FaultEffect {
     /// Messages in these directions (source, destination) are dropped. The string names the
     /// partition.
     Partition(&'static str, Vec<(usize, usize)>),
-    /// This node is paused.
+    /// The node is paused.
     Pause(usize),
     /// Nodes are killed, and started again at the end of the fault.
     Kill(Kill),
@@ -139,11 +139,11 @@ pub enum FaultEffect {
 pub struct Restart {
     /// How long the node stays down.
     pub pause: Duration,
-    /// The node, and its state at the start.
+    /// The node to kill, and the state it restarts in.
     pub kill: Kill,
 }
 
-/// The nodes that a fault kills, and their state at the restart.
+/// The nodes a fault kills, and the state they restart in.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Kill {
     pub nodes: Vec<usize>,
@@ -155,19 +155,19 @@ pub struct Kill {
     pub is_disk_error: bool,
     /// Decides which unsynced data survives.
     pub disk_draw: u64,
-    /// The nodes' epoch at the restart, if their clocks were set back.
+    /// The epoch the nodes restart with, if their clocks were set back.
     pub earlier_epoch: Option<u64>,
     /// Whether the nodes' journals are lost.
     pub is_journal_lost: bool,
     /// The nodes whose journals are replaced by older copies, and when each copy was made.
     pub copies: BTreeMap<usize, Instant>,
-    /// The nodes restart with the journals that an [earlier cluster](Plan::earlier_cluster) had at
-    /// this time, provided that a majority of the other voters knows the current cluster's ID.
+    /// If set, the nodes restart with an [earlier cluster's](Plan::earlier_cluster) journals as of
+    /// this time, provided a majority of the other voters know the current cluster ID.
     pub stale_at: Option<Instant>,
 }
 
-/// Whether the voters that `is_member` accepts have a majority of the votes. If the number of
-/// voters is even, the first one has two votes.
+/// Whether the voters matching `is_member` hold a majority. With an even number of voters, the
+/// first gets two votes.
 pub fn is_majority(voters: usize, is_member: impl Fn(&usize) -> bool) -> bool {
     let extra = usize::from(voters.is_multiple_of(2));
     let votes = (0..voters).filter(&is_member).count() + extra * usize::from(is_member(&0));
@@ -184,7 +184,7 @@ impl Fault {
 }
 
 impl FaultEffect {
-    /// The only node that the fault pauses, kills or cuts off, in a cluster of this size.
+    /// The affected node, if the fault pauses, kills or isolates exactly one.
     pub fn victim(&self, nodes: usize) -> Option<usize> {
         match self {
             FaultEffect::Pause(node) => Some(*node),
@@ -206,9 +206,8 @@ impl FaultEffect {
 }
 
 impl Plan {
-    /// Whether this is a *steady run*: one with continuous load, at most one fault, and a network
-    /// that drops nothing else. That is simple enough to say how fast and how cheap the nodes must
-    /// be.
+    /// Whether this is a *steady run*: continuous load, at most one fault, and no other message
+    /// loss. Such runs are simple enough to put bounds on latency and cost.
     pub fn is_steady(&self) -> bool {
         !self.streams.is_empty()
     }
@@ -221,7 +220,7 @@ impl Plan {
         self.config.data_dir.is_some()
     }
 
-    /// Whether this node dies, and stays dead until the others have been checked.
+    /// Whether this node dies and stays dead until the survivors have been checked.
     fn stays_dead(&self, node: usize) -> bool {
         self.faults
             .iter()
@@ -230,7 +229,7 @@ impl Plan {
             .any(|kill| kill.nodes.contains(&node))
     }
 
-    /// When the recovery of the whole cluster begins: at the heal, or when the dead nodes restart.
+    /// When the whole cluster starts to recover: when the network heals or the dead nodes restart.
     pub fn recovery_start(&self) -> Instant {
         self.faults
             .iter()
@@ -238,7 +237,7 @@ impl Plan {
             .fold(self.heal, Instant::max)
     }
 
-    /// Whether the clocks of some nodes are set back before a restart.
+    /// Whether any node restarts with its clock set back.
     fn has_clocks_set_back(&self) -> bool {
         let restarts = self.restarts.iter().map(|restart| &restart.kill);
         self.faults

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::{FaultEffect, Plan};
 use crate::world::network::Distribution;
 
-/// Returns a smaller plan that also fails: with fewer requests, faults and nodes, and with a better
-/// network. Each change is kept if `fails` returns true for the changed plan.
+/// Returns a smaller plan that still fails, with fewer requests, faults and nodes and a more
+/// reliable network. A change is kept if `fails` still returns true.
 pub fn shrink(plan: &Plan, fails: impl Fn(&Plan) -> bool) -> Plan {
     let mut plan = plan.clone();
     // Each change makes the plan smaller or its network better, so this loop ends.
@@ -55,7 +55,7 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     for limit in plan.small_limits.keys() {
         add(&|plan| plan.small_limits.retain(|other, _| other != limit));
     }
-    // The stream to all nodes stays: without requests, a node cannot notice a fault.
+    // Keep the stream that goes to all nodes: a node with no requests cannot notice a fault.
     for (index, stream) in plan.streams.iter().enumerate() {
         if stream.node.is_some() {
             add(&|plan| drop(plan.streams.drain(index..=index)));
@@ -64,7 +64,7 @@ fn smaller_plans(plan: &Plan) -> Vec<Plan> {
     plans
 }
 
-/// Keeps only the first nodes. A removed node's requests and pauses move to another one.
+/// Keeps only the first `nodes` nodes. Requests and pauses for the removed ones are reassigned.
 fn keep_nodes(plan: &mut Plan, nodes: usize) {
     plan.nodes = nodes;
     for request in &mut plan.requests {

@@ -18,8 +18,8 @@ use super::{Bandwidth, Fault, FaultEffect, Kill, Plan, Request};
 use crate::world::network::{Distribution, NetworkConfig};
 use crate::world::rng::Rng;
 
-/// The workloads for steady runs, with their weights. Sets get their edge values and bursts in the
-/// other runs.
+/// The workloads for steady runs, with their weights. Other runs cover edge values and bursts for
+/// sets.
 const WORKLOADS: [(Name, usize); 6] = [
     (Name::Kafka, 6),
     (Name::LinKv, 6),
@@ -35,14 +35,14 @@ const WINDOW_REQUESTS: u32 = 8;
 /// The length of a bulk value, in bytes.
 const BULK_VALUE_BYTES: usize = 20_000;
 
-/// What a steady run is about.
+/// What a steady run tests.
 #[derive(Clone, Copy, PartialEq)]
 enum Focus {
     /// The load is within the limits, so it must be served.
     Progress,
-    /// The same, and a node returns to a large state over slow links.
+    /// Like `Progress`, but a returning node must catch up on a large state over slow links.
     CatchUp,
-    /// The load exceeds the limits, which must bound what the nodes hold.
+    /// The load exceeds the limits, which must keep the nodes' memory use bounded.
     Overload,
 }
 
@@ -139,7 +139,7 @@ impl Plan {
         let last = end + self.settle_time() + window;
         self.heal = last + CLIENT_TIMEOUT;
 
-        // An extreme delta may fill a counter, which then rejects the ordinary ones too.
+        // An extreme delta can max out a counter, which then rejects ordinary deltas too.
         let write = if self.is_counter() {
             Call::Edge
         } else {
@@ -166,8 +166,8 @@ impl Plan {
                 call,
             });
         };
-        // Each of these requests is sent before the previous one can have its reply.
-        // With jitter they are closer still, so that many overtake each other.
+        // Each of these requests is sent before the previous one can be answered. With jitter they
+        // are even closer together, so many overtake each other.
         let has_jitter = self.network.latency_dist != Distribution::Constant;
         let overlap = self.network.latency.min(window / 100) / if has_jitter { 4 } else { 1 };
         if focus != Focus::CatchUp && (rng.chance(0.6) || has_jitter) {
@@ -220,8 +220,8 @@ impl Plan {
         effect.has_effect().then_some(effect)
     }
 
-    /// Builds a state within `time` from `start` on. From `slow_from` on, the links have a
-    /// bandwidth at which the state takes longer than their timeouts.
+    /// Builds up a large state over `time`, beginning at `start`. From `slow_from`, the links are
+    /// so slow that transferring it outlasts their timeouts.
     fn draw_bulk(&mut self, start: Instant, time: Duration, slow_from: Instant, rng: &mut Rng) {
         let bandwidth = Bandwidth {
             start: slow_from,

@@ -1,4 +1,4 @@
-//! The checks after each turn, when connectivity changes, and at the end of a run.
+//! Checks that run after each turn, when connectivity changes, and at the end of a run.
 
 use hubcast::cluster::ClusterError;
 use hubcast::event::Event;
@@ -44,8 +44,8 @@ impl Run<'_> {
         self.check_links(index)
     }
 
-    /// Checks the invariants and the sizes of all running nodes of a steady run. Its states are too
-    /// large to check after every turn.
+    /// Checks invariants and sizes on every running node. Steady runs use this because their states
+    /// are too large to check after every turn.
     pub(super) fn audit(&mut self) -> Result<(), String> {
         for index in 0..self.plan.nodes {
             if self.plan.is_steady() && !self.cluster.is_down(index) {
@@ -64,7 +64,7 @@ impl Run<'_> {
             match event {
                 Event::Torn(..) => self.statistics[Counter::DamagedJournals] += 1,
                 Event::Raised(..) => self.statistics[Counter::RaisedEpochs] += 1,
-                // The client gets an error, and decides whether the node had a reason.
+                // The client gets an error and decides whether it was justified.
                 Event::Ignored(_, from, _) if cluster::index(&from).is_none() && may_reject() => {}
                 Event::Ignored(..) | Event::Refused(..) => {
                     return Err(format!("n{index} rejects a message: {event}"));
@@ -109,7 +109,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Checks the connected components, just before the connections change.
+    /// Checks the connected components just before connectivity changes.
     ///
     /// A component is a group of nodes that can all exchange messages with each other, and with no
     /// other node. They must converge once `Plan::component_sync_limit` has passed without a
@@ -163,7 +163,7 @@ impl Run<'_> {
         let running: Vec<usize> = (0..self.plan.nodes).filter(is_running).collect();
         let is_connected =
             |a: usize, b: usize| !self.network.is_cut(a, b) && !self.network.is_cut(b, a);
-        // All nodes that are connected with this one, itself included.
+        // Every node connected to this one, including itself.
         let neighbours = |node: usize| -> Vec<usize> {
             running
                 .iter()
@@ -191,8 +191,7 @@ impl Run<'_> {
             .collect()
     }
 
-    /// Checks the cluster when there is nothing left to do. `complete` is the time since which all
-    /// nodes have had everything.
+    /// Checks the cluster once there is nothing left to do. `complete` is when the nodes converged.
     pub(super) fn check_quiet(&mut self, complete: Option<Instant>) -> Result<(), String> {
         for (index, node) in self.cluster.nodes().iter().enumerate() {
             if let Some((peer, _)) = node.links().into_iter().find(|(_, link)| !link.is_quiet) {
@@ -217,7 +216,7 @@ impl Run<'_> {
 
     /// Checks all replies at the end of the run, and records the final statistics.
     pub(super) fn check_end(&mut self) -> Result<(), String> {
-        // The streams add to a counter without the checker's knowledge.
+        // Streams increment the counter behind the checker's back.
         let has_unknown_sum = self.plan.is_steady() && self.plan.is_counter();
         if !self.invariants.is_loss_possible() && !has_unknown_sum {
             self.clients.check()?;

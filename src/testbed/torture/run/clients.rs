@@ -1,9 +1,9 @@
 //! A run's clients. They send the operations of the workload's [`Load`], and pass the replies to
 //! its checker, as in any other testbed run.
 //!
-//! A client waits until its node replies, or until the node is killed. A request may expire
-//! silently only on a network so slow that an error could be late; its client gives up once the
-//! cluster is quiet. After the faults, rounds of *final* operations show what the nodes have kept.
+//! A client waits until its node replies or is killed. A request may only expire silently if the
+//! network is so slow that an error could arrive late; the client then gives up once the cluster is
+//! quiet. After the faults, rounds of *final* operations show what the nodes have kept.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,42 +19,41 @@ use crate::torture::plan::Plan;
 use crate::workloads::{Load, LocalEnd, Mark, Operation, Rule};
 use crate::world::rng::Rng;
 
-/// The most final operations per client. In `lin-kv` each reads a different key, and reading every
-/// key on every node would take longer than the rest of the run.
+/// The maximum number of final operations per client. In `lin-kv` each reads a different key, and
+/// reading every key on every node would take longer than the rest of the run.
 const MAX_FINAL_OPERATIONS: usize = 5;
 
 /// How many final operations a node may reject. A voter that has just restarted may do so, because
 /// it must measure a slow network first.
 const MAX_REJECTIONS: u32 = 2;
 
-/// The longest that a node lets a request wait. A `lin-kv` node times out sooner, which a slow but
-/// healthy network can cause, so such a timeout counts as a fraction of a rejection.
+/// The longest a node keeps a request waiting. A `lin-kv` node times out sooner, even on a healthy
+/// network if it is slow, so its timeouts count as only a fraction of a rejection.
 const MAX_WAIT: Duration = Duration::from_millis(4500);
 
-/// The earliest that `lin-kv` lets a request expire.
+/// The minimum time before `lin-kv` expires a request.
 const MIN_WAIT: Duration = Duration::from_secs(1);
 
-/// The latency from which `lin-kv` may never reply in time. A request can take more than ten hops,
-/// and the node gives up when Maelstrom's client does, after 1 s or ten times the latency.
+/// At this latency or above, `lin-kv` may never reply in time. A request can take more than ten
+/// hops, and the node gives up when Maelstrom's client does: after 1 s or ten times the latency.
 const SLOW_LATENCY: Duration = Duration::from_millis(50);
 
-/// The round trip below which `kafka` and `txn-list-append` can always send an error in time: half
-/// of the margin between [`MAX_WAIT`] and the client's timeout.
+/// Below this round-trip time, `kafka` and `txn-list-append` can always send an error in time. It
+/// is half the margin between [`MAX_WAIT`] and the client timeout.
 const SAFE_ROUND_TRIP: Duration = Duration::from_millis(250);
 
-/// The latency from which those two may never reply in time either.
+/// At this latency or above, `kafka` and `txn-list-append` may never reply in time either.
 const VERY_SLOW_LATENCY: Duration = Duration::from_millis(301);
 
-/// The most problems that a failure reports.
+/// The maximum number of problems reported per failure.
 const MAX_PROBLEMS: usize = 3;
 
 /// The clients of one node. Client `c` sends to node `c` modulo the number of nodes.
 #[derive(Debug)]
 struct Group {
-    /// The name under which the checker knows the node. It changes after a memory loss, because the
-    /// node need not return again what it returned before.
+    /// The node's name as the checker sees it. It changes after a memory loss, because the node is
+    /// then allowed to forget what it returned before.
     node: String,
-    /// The number of clients.
     clients: usize,
     /// The clients that are not waiting for a reply.
     idle: BTreeSet<usize>,
@@ -68,7 +67,7 @@ struct Group {
 /// A request in flight.
 #[derive(Debug)]
 struct Request {
-    /// The index of the request's own kind in [`Load::kinds`].
+    /// This request's index in [`Load::kinds`].
     kind: usize,
     operation: Operation,
     /// The reply to the operation's first request, if this is a follow-up.
@@ -92,7 +91,7 @@ pub struct Clients {
     may_time_out: bool,
     /// Whether a node may let a request expire without an error.
     may_be_silent: bool,
-    /// The least time that a silently expired request has waited.
+    /// The minimum time before a request can expire silently.
     silent_wait: Duration,
     /// Whether the final operations have begun.
     is_final: bool,
@@ -172,7 +171,7 @@ impl Clients {
         format!("{node} has not answered {kind}, which it received at {since} s")
     }
 
-    /// Starts an operation on `node` that adds `value`, or is drawn from it. Returns the request
+    /// Starts an operation on `node` that adds `value` or is derived from it. Returns the request
     /// line.
     pub fn begin_operation(&mut self, now: Instant, node: usize, value: i64) -> Vec<u8> {
         let rng = &mut Rng::new(value as u64, "operation");
@@ -182,7 +181,7 @@ impl Clients {
             group.idle.insert(node + group.clients * nodes);
             group.clients += 1;
         }
-        // If all idle clients took part, `lin-kv` would have fewer operations on each key.
+        // Using every idle client would leave `lin-kv` with fewer operations per key.
         let drawn = rng.below(group.idle.len().min(2) as u64) as usize;
         let client = *group.idle.iter().nth(drawn).expect("an idle client");
         let operation = self
@@ -192,8 +191,8 @@ impl Clients {
         self.begin(now, client, operation)
     }
 
-    /// Returns the requests of the next final round, each with its node. There are none if all
-    /// clients have finished.
+    /// Returns the next round of final requests and their target nodes. Empty once all clients have
+    /// finished.
     ///
     /// Writes come first. If a node rejects one, the other nodes wait until it succeeds, or their
     /// last reads would come too early.
@@ -211,8 +210,8 @@ impl Clients {
             .collect()
     }
 
-    /// Starts the next final operation, if any, on a node's first client, which has the node's
-    /// number. With a replicated log, the first is a normal operation that must succeed.
+    /// Starts the next final operation, if any, on a node's first client, whose number matches the
+    /// node's. With a replicated log, it starts with a normal operation that must succeed.
     fn begin_final_operation(&mut self, now: Instant, client: usize) -> Option<Vec<u8>> {
         loop {
             let count = self.groups[client].final_operations;
@@ -254,7 +253,7 @@ impl Clients {
         line
     }
 
-    /// Waits for the reply to the request that was written last.
+    /// Waits for the reply to the most recent request.
     fn wait_for(&mut self, kind: usize, operation: Operation, first_reply: Option<Json<'static>>) {
         let request = Request {
             kind,
@@ -289,7 +288,7 @@ impl Clients {
     ///
     /// # Errors
     ///
-    /// Why no correct node would send this reply.
+    /// Explains why a correct node would never send this reply.
     pub fn handle_reply(
         &mut self,
         now: Instant,
@@ -350,7 +349,7 @@ impl Clients {
             return Err("the request was valid".into());
         }
         if code == Timeout as i64 {
-            // The operation may still happen.
+            // The operation may still take effect.
             self.load.handle_replacement(operation.client);
         } else {
             self.load.handle_rejection(operation, code);
@@ -358,7 +357,6 @@ impl Clients {
         Ok(())
     }
 
-    /// Marks a client as idle.
     fn end(&mut self, client: usize) {
         let nodes = self.groups.len();
         self.groups[client % nodes].idle.insert(client);
@@ -391,7 +389,7 @@ impl Clients {
     /// The problems that the checker has found.
     pub fn check(&self) -> Result<(), String> {
         let mut verdict = self.load.verdict();
-        // Maelstrom fails a run in which almost nothing happens, but torture draws some on purpose.
+        // Maelstrom fails runs where almost nothing happens, but torture generates some on purpose.
         verdict.problems.ignore_lack_of_data();
         let problems: Vec<String> = verdict
             .problems
@@ -448,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_slow_network_excuses_a_request_without_a_reply() {
+    fn requests_may_go_unanswered_only_on_a_slow_network() {
         for (workload, latency, may) in [
             (Name::LinKv, 2, false),
             (Name::LinKv, 100, true),

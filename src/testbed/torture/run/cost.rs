@@ -1,7 +1,6 @@
-//! Cost checks for steady runs: what a node holds, and what it takes to catch up.
+//! Cost checks for steady runs: how much a node stores, and how much traffic it needs to catch up.
 //!
-//! The size of the state comes from the requests, and not from the nodes, whose own accounts are
-//! under test.
+//! The state size is computed from the requests, because the nodes' own accounting is under test.
 
 use std::collections::BTreeMap;
 
@@ -19,19 +18,19 @@ use crate::nodes::cluster::downcast;
 use crate::torture::plan::{Call, REQUEST_BYTES};
 use crate::torture::statistics::Counter;
 
-/// A node may hold this many states: a snapshot, a log of up to twice its size, and the messages
-/// that `kafka` keeps besides.
+/// How many copies of the state a node may hold: a snapshot, a log up to twice that size, and the
+/// messages `kafka` stores separately.
 const STATES: usize = 4;
 
-/// And it may hold this many times the largest limit in bytes: the slack before a compaction, the
-/// cached replies, and the waiting, pending and uncommitted commands.
+/// Additional allowance, in multiples of the largest byte limit: compaction slack, cached replies,
+/// and waiting, pending and uncommitted commands.
 const BUFFERS: usize = 5;
 
-/// A journal is compacted when it has grown to this many times its last snapshot, with one more
-/// for the turn that crosses the threshold.
+/// The maximum journal size as a multiple of its last snapshot: the compaction threshold, plus one
+/// for the turn that crosses it.
 const JOURNAL_FACTOR: usize = 5;
 
-/// The digests that a link may carry in each direction while a node catches up.
+/// How many digests a link may carry in each direction while a node catches up.
 const DIGESTS: usize = 5;
 
 /// The bytes of bulk values and keys that a link has carried since the fault ended.
@@ -45,7 +44,7 @@ struct Carried {
 #[derive(Debug, Default)]
 pub struct CatchUp(BTreeMap<(usize, usize), Carried>);
 
-/// The bytes in a node's longest queue for a suspect neighbour.
+/// The size of a node's longest queue to a suspect neighbour, in bytes.
 fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {
     downcast::<W>(node)
         .links()
@@ -57,7 +56,7 @@ fn longest_queue<W: Workload>(node: &dyn AnyNode) -> usize {
 }
 
 impl Run<'_> {
-    /// An upper bound on the state that the requests so far have built, and their largest size.
+    /// Returns an upper bound on the state built so far, and the size of the largest request.
     fn measure_requests(&self) -> (usize, usize) {
         let is_overwritten = matches!(self.plan.config.workload, Name::LinKv | Name::Txn);
         let (mut state, mut largest) = (self.plan.requests.len() * REQUEST_BYTES, 0);
@@ -97,7 +96,7 @@ impl Run<'_> {
         };
         let log = node.short_form().map(|record| record.len()).sum();
         let journal = self.cluster.journal_length(index);
-        // The driver can take the other workloads' replies after each request.
+        // For other workloads, the driver can drain replies after each request.
         let is_service = matches!(self.plan.config.workload, Name::LinKv | Name::TxnListAppend);
         let output = usize::from(is_service) * self.cluster.largest_output(index);
         self.statistics[Counter::SizesChecked] += 1;
@@ -138,8 +137,8 @@ impl Run<'_> {
         carried.keys += count(KEY_FILLER);
         self.statistics[Counter::CatchUpBytes] += (count(VALUE_FILLER) + count(KEY_FILLER)) as u64;
 
-        // A snapshot, or the reply to a hash of registers, has the whole state however little is
-        // missing. Only the digest of `kafka` says what a node has.
+        // A snapshot, or the reply to a register hash, contains the whole state no matter how
+        // little is missing. Only `kafka` digests say what a node already has.
         let is_kafka = plan.config.workload == Name::Kafka;
         let has_lost_state = fault
             .kill()

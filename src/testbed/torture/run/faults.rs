@@ -68,7 +68,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Kills the next node that restarts after the faults. Returns whether there is one.
+    /// Kills the next node in the rolling restart. Returns false if none is left.
     pub(super) fn begin_next_restart(&mut self) -> bool {
         let Some(restart) = self.plan.restarts.get(self.restarts) else {
             return false;
@@ -117,7 +117,7 @@ impl Run<'_> {
         self.statistics[Counter::CrashesInWrite] += u64::from(has_crashed && has_lost_items);
     }
 
-    /// Starts a killed node, and checks the state from its journal.
+    /// Restarts a killed node and checks the state it recovered from its journal.
     pub(super) fn restart(&mut self, index: usize, kill: &Kill) -> Result<(), String> {
         let has_journal = self.plan.has_journals() && !kill.is_journal_lost;
         self.statistics[if has_journal {

@@ -1,5 +1,5 @@
-//! Journals from another cluster: where they come from, and the operator who steps in when no
-//! cluster has a majority.
+//! Restores journals from another cluster, and simulates the operator who steps in when no cluster
+//! has a majority.
 
 use std::collections::BTreeSet;
 
@@ -41,16 +41,16 @@ impl Run<'_> {
         })
     }
 
-    /// Whether a node would serve polls from the earlier cluster's log. It cannot know better until
-    /// it has heard from the others.
+    /// Whether a node would serve polls from the earlier cluster's log. It has no way of knowing
+    /// until it hears from the others.
     pub(super) fn serves_stale_polls(&self, node: usize) -> bool {
         self.plan.config.workload == Name::Kafka
             && self.stale_id.is_some()
             && self.cluster_of(node) == self.stale_id
     }
 
-    /// Gives the nodes, which are down, the journals that the earlier cluster had at `time`. Does
-    /// nothing unless the other voters are a majority in the current cluster.
+    /// Replaces these stopped nodes' journals with the earlier cluster's, as of `time`. Does
+    /// nothing unless the other voters form a majority in the current cluster.
     pub(super) fn restore_stale_journals(
         &mut self,
         nodes: &[usize],
@@ -67,7 +67,7 @@ impl Run<'_> {
                 .map_err(|reason| format!("in the earlier cluster: {reason}"))?;
         }
         for &node in nodes {
-            // A node that is down may have learned more than its journal has.
+            // A node that is down may have known more than its journal records.
             let id = earlier.cluster_of(node);
             let is_other_id = id.zip(self.stale_id).is_some_and(|(id, stale)| id != stale);
             if earlier.cluster.is_down(node) || is_other_id {
@@ -80,16 +80,17 @@ impl Run<'_> {
             self.clients.handle_kill(self.cluster.now(), node, true);
             match id {
                 Some(id) => self.invariants.handle_stale_journal(node, id),
-                // Without an ID, it cannot be told from an early copy of the node's own journal.
+                // With no ID, this is indistinguishable from an early copy of the node's own
+                // journal.
                 None => self.invariants.handle_old_copy(node),
             }
         }
         Ok(())
     }
 
-    /// Does what the nodes' error asks for, if lost journals have left several clusters and none
-    /// has a majority: keeps one cluster, and restarts the nodes of the others without their
-    /// journals. Returns whether there was such a conflict.
+    /// If journal losses have left several clusters and none has a majority, follows the advice in
+    /// the nodes' error: keeps one cluster and restarts all other nodes without their journals.
+    /// Returns whether there was a conflict.
     pub(super) fn resolve_conflict(&mut self) -> Result<bool, String> {
         if !self.has_several_clusters()
             || self.has_majority()

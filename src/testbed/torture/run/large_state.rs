@@ -11,7 +11,7 @@ use crate::nodes::cluster;
 /// The number of requests. After 1024 commands a snapshot replaces the first part of the log.
 const REQUESTS: usize = 1100;
 
-/// The total bytes of long keys and values. From 512 KiB, a state has several parts.
+/// The total size of the long keys and values. A state of 512 KiB or more is split into parts.
 const SIZE: usize = 700 << 10;
 
 /// The longest `kafka` key, in bytes. Messages are not part of the voters' state.

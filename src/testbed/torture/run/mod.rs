@@ -1,4 +1,4 @@
-//! One run: a cluster in virtual time, with the requests, the faults and the network of a plan.
+//! Executes one plan on a cluster in virtual time.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -36,19 +36,19 @@ mod wires;
 /// The largest runs take a few hundred thousand steps. Exceeding this limit means a message storm.
 const MAX_STEPS: u64 = 20_000_000;
 
-/// The bytes of a line that a failure quotes.
+/// How many bytes of a line to quote in a failure.
 const MAX_QUOTED: usize = 1000;
 
-/// How often the nodes of a steady run are [audited](Run::audit) before the heal.
+/// How many times a steady run is [audited](Run::audit) before the network heals.
 const AUDITS: u32 = 8;
 
-/// A message between nodes, and the parts that the test needs.
+/// A message between nodes, with the fields the test needs.
 #[derive(Clone, Debug)]
 struct Packet {
     src: usize,
     dest: usize,
-    /// The sender's epoch, and the last epoch of the receiver that the sender has seen. A `direct`
-    /// or `census` message belongs to no link, and has none.
+    /// The sender's epoch and the latest receiver epoch it has seen. `None` for `direct` and
+    /// `census` messages, which are not sent over a link.
     epochs: Option<(u64, u64)>,
     line: Rc<[u8]>,
     items: Rc<[Json<'static>]>,
@@ -58,18 +58,16 @@ struct Packet {
 enum Event {
     /// A node receives requests with these values in one turn.
     Requests(usize, Vec<i64>),
-    /// A node receives this many requests of a stream in one turn.
+    /// A node receives this many stream requests in one turn.
     Calls(usize, Call, usize),
     /// The first node receives the requests that make the state large.
     LargeState,
     /// A node receives an operation's follow-up request.
     FollowUp(usize, Vec<u8>),
     Deliver(Packet),
-    /// The fault with this index begins.
     BeginFault(usize),
-    /// The fault with this index ends.
     EndFault(usize),
-    /// The journal of this node is copied, for a later fault that names this time.
+    /// This node's journal is copied, so that a later fault can restore it as of this time.
     CopyJournal(usize, Instant),
     /// The node in this rolling restart comes back.
     EndRestart(usize),
@@ -87,7 +85,7 @@ struct Run<'a> {
     rng: Rng,
     /// Decides when journals are compacted.
     compaction_rng: Rng,
-    /// The number of rolling restarts started so far.
+    /// The number of rolling restarts so far.
     restarts: usize,
     /// For each node, the number of active faults that pause it.
     pauses: Vec<u32>,
@@ -98,14 +96,14 @@ struct Run<'a> {
     /// The ID of the earlier cluster, once nodes have restarted with its journals.
     stale_id: Option<ClusterId>,
     epochs: Vec<u64>,
-    /// For each node (first) and neighbour (second), the latest epoch of the neighbour that the
-    /// node's current incarnation has seen.
+    /// For each (node, neighbour), the latest neighbour epoch seen by the node's current
+    /// incarnation.
     seen_epochs: BTreeMap<(usize, usize), u64>,
     is_healed: bool,
-    /// When the recovery began: at the heal, when the dead nodes restarted, or with the last final
-    /// requests.
+    /// When recovery began: the network healed, the dead nodes restarted, or the latest final
+    /// requests were sent.
     recovery_start: Instant,
-    /// When the connections last changed: a fault began or ended, or a node crashed.
+    /// When connectivity last changed: a fault began or ended, or a node crashed.
     last_change: Instant,
     /// When each node last received a request.
     last_request: Vec<Instant>,
@@ -114,7 +112,7 @@ struct Run<'a> {
     clients: Clients,
     traffic: Traffic,
     catch_up: CatchUp,
-    /// When a message first showed each term of the replicated log.
+    /// When each term of the replicated log first appeared in a message.
     terms: BTreeMap<u64, Instant>,
     invariants: Box<dyn Invariants>,
     statistics: Statistics,
@@ -124,7 +122,7 @@ struct Run<'a> {
 ///
 /// # Errors
 ///
-/// The time, the node and the violated invariant, as a sentence.
+/// A sentence giving the time, the node and the violated invariant.
 pub fn run(plan: &Plan) -> Result<Statistics, String> {
     let mut run = Run::new(plan);
     run.run_to_end()
@@ -144,7 +142,7 @@ impl<'a> Run<'a> {
         cluster.set_compaction(plan.min_compaction_length, plan.compaction_room);
         cluster.init();
         cluster.set_stalls([plan.max_stall, plan.mean_stall_gap], plan.seed);
-        // All requests of a burst are in the node's pipe together.
+        // A burst lands in the node's pipe all at once.
         let bursts = plan
             .requests
             .chunk_by(|a, b| (a.time, a.node) == (b.time, b.node));
@@ -201,9 +199,9 @@ impl<'a> Run<'a> {
 
     fn run_to_end(&mut self) -> Result<(), String> {
         let mut limit = self.recovery_start + self.plan.recovery_limit();
-        // Since when all nodes have had everything.
+        // When the nodes converged.
         let mut complete = None;
-        // When the cluster must be quiet. It is cached, because computing it is slow.
+        // The deadline for going quiet, cached because it is slow to compute.
         let mut quiet_limit = None;
         let audit_interval = (self.plan.heal - Instant::ZERO) / AUDITS;
         let mut next_audit = Instant::ZERO;
@@ -239,7 +237,7 @@ impl<'a> Run<'a> {
                     let reason = self.describe_incomplete();
                     return Err(format!("after {time:.1} s without faults {reason}"));
                 }
-                // Voters that have all lost their journals may found a second cluster late.
+                // Voters that have all lost their journals may form a second cluster later on.
                 Some(_) if self.has_several_clusters() => (complete, quiet_limit) = (None, None),
                 Some(at)
                     if next > *quiet_limit.get_or_insert_with(|| self.plan.quiet_limit(at)) =>
@@ -278,7 +276,7 @@ impl<'a> Run<'a> {
             && self.invariants.is_complete(self.cluster.nodes())
     }
 
-    /// Sends the requests of the next final round. Returns whether there are any.
+    /// Sends the next round of final requests. Returns whether there were any.
     fn begin_final_round(&mut self) -> Result<bool, String> {
         self.recovery_start = self.cluster.now();
         let requests = self.clients.begin_final_round(self.recovery_start);
@@ -356,7 +354,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Sends requests of a stream to a node, unless it is down.
+    /// Sends stream requests to a node, unless it is down.
     fn send_calls(&mut self, node: usize, call: Call, count: usize) -> Result<(), String> {
         if self.cluster.is_down(node) {
             return Ok(());
@@ -383,12 +381,12 @@ impl<'a> Run<'a> {
         let Some((epoch, peer_epoch)) = packet.epochs else {
             return self.deliver_lines(dest, &[&packet.line]);
         };
-        // If the sender has seen a later epoch of the receiver, the receiver raises its epoch.
+        // The receiver raises its epoch if the sender has seen a later one for it.
         if let Some(epoch) = link::epoch_above(self.epochs[dest], peer_epoch) {
             self.begin_incarnation(dest, epoch);
         }
         let seen = self.seen_epochs.entry((dest, src)).or_default();
-        // The receiver ignores the items in a stale segment.
+        // The receiver ignores items in a stale segment.
         if epoch >= *seen {
             *seen = epoch;
             self.invariants.check_items(dest, &packet.items)?;
@@ -396,7 +394,7 @@ impl<'a> Run<'a> {
         self.deliver_lines(dest, &[&packet.line])
     }
 
-    /// Sets a node's epoch. The new incarnation has not seen any epoch of its neighbours.
+    /// Sets a node's epoch. The new incarnation has not seen any neighbour's epoch yet.
     fn begin_incarnation(&mut self, index: usize, epoch: u64) {
         self.epochs[index] = epoch;
         self.seen_epochs.retain(|(node, _), _| *node != index);
@@ -445,8 +443,8 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Parses a line from `src`. Returns a packet if it is for another node. The only other kind is
-    /// a reply, which its client handles at once.
+    /// Parses a line from `src`. Returns a packet if it is for another node. Anything else is a
+    /// reply, which goes straight to its client.
     fn read_line(&mut self, src: usize, line: &[u8]) -> Result<Option<Packet>, String> {
         if line.len() > MAX_LINE {
             return Err(format!(

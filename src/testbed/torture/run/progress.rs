@@ -17,14 +17,14 @@ use crate::world::network::Distribution;
 /// from a broken one, and must try the better route again now and then.
 const TOLERANCE: usize = 10;
 
-/// How much a median latency may differ by chance, since leaders gather commands for a moment.
+/// The allowed noise in median latency, since leaders briefly wait to gather commands.
 const LATENCY_SLACK: Duration = Duration::from_millis(20);
 
-/// The requests of a steady run, when all of them have had time for their replies.
+/// A steady run's requests, checked once they have all had time to complete.
 pub struct Progress<'a> {
     pub plan: &'a Plan,
     pub exchanges: &'a [Exchange],
-    /// When a message first showed each term of the replicated log.
+    /// When each term of the replicated log first appeared in a message.
     pub terms: &'a BTreeMap<u64, Instant>,
 }
 
@@ -55,7 +55,7 @@ impl Progress<'_> {
                 let when = "while it was connected to a voter with a majority";
                 statistics[Counter::RequestsInFaults] += self.check_served(node, &during, when)?;
             }
-            // Only the links to the node that returns are busy, unless that is the hub.
+            // Only links to the returning node are busy, unless that node is the hub.
             let returning = plan.bandwidth.and(fault.effect.victim(plan.nodes));
             if returning.is_some_and(|returning| ![0, node].contains(&returning)) {
                 let (period, when) = (fault.end..after.start, "while another node caught up");
@@ -68,8 +68,8 @@ impl Progress<'_> {
         Ok(())
     }
 
-    /// A healthy cluster keeps its leader, even on a network too slow for any client. It may still
-    /// hand the lead back once.
+    /// Checks that a healthy cluster keeps its leader, even on a network too slow for any client.
+    /// Leadership may still be handed back once.
     fn check_elections(&self) -> Result<(), String> {
         let plan = self.plan;
         let settled = plan
@@ -86,7 +86,7 @@ impl Progress<'_> {
         }
     }
 
-    /// The writes that a node received early enough to reply within a period.
+    /// The writes a node received during `period`, early enough to reply before it ends.
     fn writes(&self, node: usize, period: &Range<Instant>) -> Vec<&Exchange> {
         let time = self.plan.response_time();
         self.exchanges
@@ -100,8 +100,8 @@ impl Progress<'_> {
             .collect()
     }
 
-    /// A healthy cluster serves every request, and nearly all within the response time. Returns the
-    /// number of requests.
+    /// Checks that a healthy cluster serves every request, nearly all within the response time.
+    /// Returns the number of requests.
     fn check_healthy(&self, node: usize, period: &Range<Instant>) -> Result<u64, String> {
         let writes = self.writes(node, period);
         if let Some(failed) = writes.iter().find(|write| write.latency().is_none()) {
@@ -127,7 +127,8 @@ impl Progress<'_> {
         Ok(all as u64)
     }
 
-    /// Nearly all requests succeed before their clients give up. Returns their number.
+    /// Checks that nearly all requests succeed before their clients give up. Returns the request
+    /// count.
     fn check_served(
         &self,
         node: usize,
@@ -146,8 +147,9 @@ impl Progress<'_> {
         Ok(all as u64)
     }
 
-    /// The median latency after a fault is at most 1.5 times that before it. A detour through
-    /// another voter doubles it. Returns the number of comparisons: none if the network varies.
+    /// Checks that median latency after a fault is at most 1.5 times what it was before; a detour
+    /// through another voter would double it. Returns the number of comparisons, 0 if latency
+    /// varies.
     fn check_latency(
         &self,
         node: usize,
@@ -179,10 +181,11 @@ impl Progress<'_> {
         Ok(1)
     }
 
-    /// No error reaches a client after its timeout, because Maelstrom then stops reading the node.
-    /// Maelstrom may hold a request for one latency before the node sees it.
+    /// Checks that no error reaches a client after its timeout, which would make Maelstrom stop
+    /// reading the node. Maelstrom may delay a request by one latency before the node sees it.
     ///
-    /// A node must have measured the network to know that, and a paused one cannot help it.
+    /// A node can only allow for that once it has measured the network, and paused nodes are
+    /// exempt.
     fn check_errors_are_in_time(&self) -> Result<(), String> {
         let plan = self.plan;
         if !matches!(plan.config.workload, Name::Kafka | Name::TxnListAppend) || plan.nodes == 1 {
@@ -211,8 +214,8 @@ impl Progress<'_> {
     }
 }
 
-/// Whether a node must serve its clients during a fault: it exchanges messages in both directions
-/// with a voter that does so with a majority. Without a replicated log, it need only be running.
+/// Whether a node must serve clients during a fault. It must if it has a two-way connection to a
+/// voter with two-way connections to a majority. Without a replicated log, any running node must.
 fn must_be_served(plan: &Plan, effect: &FaultEffect, node: usize) -> bool {
     let is_connected = |a: usize, b: usize| match effect {
         FaultEffect::Partition(_, cut) => !cut.contains(&(a, b)) && !cut.contains(&(b, a)),
@@ -233,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_served_through_a_voter_that_reaches_a_majority() {
+    fn a_node_must_serve_if_it_reaches_a_voter_with_a_majority() {
         let mut plan = Plan {
             nodes: 7,
             ..Plan::default()

@@ -1,7 +1,7 @@
 //! The clients of a plan's [streams](crate::torture::plan::Stream).
 //!
-//! Each request has a client of its own, `s0`, `s1` and so on. Their keys are unknown to the
-//! workload's checker. They record each reply and its time, for the progress checks.
+//! Each request gets its own client: `s0`, `s1` and so on. The workload's checker does not know
+//! their keys. Replies and their timing are recorded for the progress checks.
 
 use std::time::Duration;
 
@@ -14,14 +14,13 @@ use crate::nodes::cluster;
 use crate::torture::plan::{BULK_KEY_BYTES, Call, Plan};
 use crate::world::rng::Rng;
 
-/// The character that fills bulk values. No message has it otherwise, so their copies can be
-/// counted.
+/// The filler character for bulk values. It appears nowhere else, so copies can be counted.
 pub const VALUE_FILLER: u8 = b'#';
 
-/// The same for bulk keys.
+/// The filler character for bulk keys.
 pub const KEY_FILLER: u8 = b'%';
 
-/// The reads in a [`Call::HugeRead`]. Together they return 18 MB.
+/// The number of reads in a [`Call::HugeRead`]. Together they return 18 MB.
 const HUGE_READS: usize = 180;
 
 /// Integers at which arithmetic overflows, a cast wraps or a float rounds.
@@ -38,26 +37,26 @@ const EDGES: [i64; 10] = [
     i64::MAX,
 ];
 
-/// A request, and what became of it.
+/// A request and its outcome.
 #[derive(Clone, Copy, Debug)]
 pub struct Exchange {
     pub sent: Instant,
     pub node: usize,
     pub call: Call,
     msg_id: i64,
-    /// The time until the reply, and its error code if it has one.
+    /// How long the reply took, and its error code, if any.
     pub reply: Option<(Duration, Option<i64>)>,
 }
 
 impl Exchange {
-    /// The time that the request took, if it succeeded.
+    /// How long the request took, if it succeeded.
     pub fn latency(&self) -> Option<Duration> {
         let (time, error) = self.reply?;
         error.is_none().then_some(time)
     }
 }
 
-/// All requests of the streams so far. The index of each is its client's number.
+/// All stream requests so far, indexed by client number.
 #[derive(Debug, Default)]
 pub struct Traffic {
     pub exchanges: Vec<Exchange>,
@@ -90,7 +89,7 @@ impl Traffic {
     ///
     /// # Errors
     ///
-    /// The reason why no correct node sends this reply.
+    /// Explains why a correct node would never send this reply.
     pub fn handle_reply(&mut self, now: Instant, reply: &Message<'_>) -> Result<bool, String> {
         use ErrorCode::*;
         let Some(number) = reply.dest.strip_prefix('s') else {
@@ -106,7 +105,7 @@ impl Traffic {
         let error = is_error.then(|| reply.body.int("code")).transpose()?;
         exchange.reply = Some((now - exchange.sent, error));
         let allowed: &[ErrorCode] = match exchange.call {
-            // These may be beyond the limits on what a client can store or read.
+            // These may exceed the limits on what a client can store or read.
             Call::Edge | Call::HugeRead => return Ok(true),
             Call::Read => &[Timeout, TemporarilyUnavailable, KeyDoesNotExist],
             _ => &[Timeout, TemporarilyUnavailable],
@@ -186,13 +185,13 @@ fn write_call(workload: Name, number: usize, call: Call, body: &mut Object<'_>) 
             body.text("key", &key);
             value.inspect(|value| body.value("value", value));
         }
-        // A counter gets all its additions as `Call::Edge`.
+        // Counter increments are always sent as `Call::Edge`.
         _ => body.word("type", "read"),
     }
 }
 
 fn write_edge(workload: Name, number: usize, mut edge: impl FnMut() -> i64, body: &mut Object<'_>) {
-    // The workload's own clients count their keys from 0.
+    // The workload's own clients number their keys from 0.
     let key = match edge() {
         0 => -2,
         key => key,

@@ -1,5 +1,5 @@
-//! Links with a bandwidth. A message waits until those before it have been transmitted, and none
-//! is dropped for lack of room.
+//! Bandwidth-limited links. Messages queue behind each other and are never dropped for lack of
+//! space.
 
 use std::collections::BTreeMap;
 
@@ -7,11 +7,11 @@ use hubcast::time::Instant;
 
 use crate::torture::plan::Bandwidth;
 
-/// The queues of all links.
+/// The queues for all links.
 #[derive(Debug)]
 pub struct Wires {
     bandwidth: Option<Bandwidth>,
-    /// When each queue is empty, by its receiver and, unless it is shared, its sender.
+    /// When each queue drains, keyed by receiver and, unless bandwidth is shared, by sender.
     free_at: BTreeMap<(usize, Option<usize>), Instant>,
 }
 

@@ -10,10 +10,10 @@ use hubcast::workload::Name;
 
 use crate::story::{Action, Story};
 
-/// The silence before the final reads of every built-in story. It is the same as Maelstrom's.
+/// How long every built-in story waits before its final reads, as in Maelstrom.
 pub const SILENCE: Duration = Duration::from_secs(10);
 
-/// Whether `seq-kv` returns a stale value is random, so a counter's stories get several seeds.
+/// `seq-kv` returns stale values at random, so counter stories run with several seeds.
 const COUNTER_SEEDS: [u64; 3] = [1, 2, 3];
 
 macro_rules! files {
@@ -95,7 +95,7 @@ impl BuiltIn {
         self.fault().is_some()
     }
 
-    /// What the network does to the nodes, in a few words.
+    /// A short label for the story's network fault.
     pub fn class(&self) -> &'static str {
         self.fault().unwrap_or("no fault")
     }
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_story_expects_all_after_an_extensible_silence() {
+    fn every_story_has_expect_all_and_an_adjustable_final_wait() {
         for (workload, count) in [
             (Name::Broadcast, 6),
             (Name::GCounter, 24),

@@ -1,7 +1,7 @@
 //! The checker for `broadcast` and `g-set`: a grow-only set must not lose values.
 //!
-//! It follows Jepsen's `set-full`, which Maelstrom uses. Only the moments that decide each value's
-//! outcome are stored, so memory grows with the number of values, and a read costs one pass over
+//! It follows Jepsen's `set-full`, which Maelstrom uses. It stores only the events that determine
+//! each value's outcome, so memory grows with the number of values, and a read costs one pass over
 //! them.
 //!
 //! - A value is *known* once its `broadcast_ok` arrives or a read returns it.
@@ -9,7 +9,7 @@
 //!   it became known to the start of the last read without it, and is at least 0. If it is above 0,
 //!   the value was *stale*.
 //! - A value is *lost* if the last read started after it became known, but did not return it.
-//! - Every other value was *never read*.
+//! - Any other value counts as *never read*.
 //!
 //! An error reply to a `broadcast`, even a *definite* one, changes none of this. The value need not
 //! appear, but once a read returns it, it is known and must not disappear.
@@ -29,17 +29,17 @@
 //! # What the metrics mean
 //!
 //! *Messages per operation* divides inter-node messages by all operations. Half of the operations
-//! are reads, which need no messages, so a value costs twice this figure. More reads lower it, and
-//! so does a higher rate, because more values share a batch.
+//! are reads, which need no messages, so the cost per value is twice this figure. More reads lower
+//! it, and so does a higher rate, because more values share a batch.
 //!
 //! *Stable latency* starts when a client learns that its value was accepted, so a node that delays
 //! its `broadcast_ok` until everyone has the value would score 0. That is why the report also shows
-//! how long clients waited, which for hubcast is a fraction of a millisecond. It ends at the last
-//! *read* without the value, so sparse reads understate it by the gap between reads (20 ms here).
-//! The median hides the slowest values, so check the maximum too. During a partition, stable
-//! latency just measures the partition.
+//! how long clients waited, which for hubcast is a fraction of a millisecond. Stable latency ends
+//! at the last *read* that missed the value, so sparse reads understate it by the gap between reads
+//! (20 ms here). The median hides the slowest values, so check the maximum too. During a partition,
+//! stable latency just measures the partition.
 //!
-//! A read counts from its start, because that is when the node was asked. Overlapping operations
+//! A read is timed from its start, because that is when the node was asked. Overlapping operations
 //! cannot contradict each other.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,7 +61,7 @@ pub struct Set {
     elements: BTreeMap<i64, Element>,
     /// Each final read with its node and values.
     final_reads: Vec<(OperationId, String, IntervalSet)>,
-    /// The (node, format) pairs already reported for returning values in the wrong format.
+    /// The (node, format) pairs already reported as returning wrongly formatted values.
     wrong_formats: BTreeSet<(String, &'static str)>,
     problems: Problems,
 }
@@ -108,7 +108,7 @@ impl Set {
         }
     }
 
-    /// Reports only a node's first element in this format. The rest are probably the same bug.
+    /// Reports only the first element in this format per node. The rest are probably the same bug.
     #[track_caller]
     fn report_format(&mut self, node: &str, element: &Json<'_>, form: &'static str) {
         if self.wrong_formats.insert((node.to_owned(), form)) {
@@ -197,7 +197,7 @@ impl Set {
         if !verdict.lost.is_empty() {
             verdict.problems.add(self.describe_loss(&verdict.lost));
         }
-        // The lowest lost value comes first.
+        // Report lost values in ascending order.
         let lost = verdict
             .lost
             .iter()
@@ -247,8 +247,8 @@ impl Set {
         missing
     }
 
-    /// The contradiction between a lost value's broadcast and `read`, which defaults to the last
-    /// read without it.
+    /// Builds the contradiction between a lost value's broadcast and `read`, which defaults to the
+    /// last read that missed the value.
     fn contradict(&self, value: i64, read: Option<OperationId>, text: String) -> Contradiction {
         let element = &self.elements[&value];
         let read = read.or(element.last_absent).unwrap_or(element.sent);
@@ -256,7 +256,6 @@ impl Set {
     }
 }
 
-/// Reports a read with a value that no client sent.
 fn add_unknown(problems: &mut Problems, node: &str, value: impl std::fmt::Display) {
     let text = format!("a read at {node} returned {value}, which no client sent");
     problems.add_anomaly(Rule::Stricter, AnomalyKind::UnknownValue, text);
@@ -279,13 +278,12 @@ mod tests {
         checker
     }
 
-    /// An instantaneous read.
     fn read(checker: &mut Set, at: u64, values: &[i64]) {
         checker.handle_read([ms(at), ms(at)], (1, "n1"), values.to_vec());
     }
 
     #[test]
-    fn a_value_in_every_later_read_is_stable_immediately() {
+    fn a_value_that_no_read_misses_is_stable_immediately() {
         let mut checker = known_at_100();
         read(&mut checker, 150, &[7]);
         let verdict = checker.verdict();
@@ -293,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn stable_latency_ends_when_the_last_read_without_it_starts() {
+    fn stable_latency_ends_when_the_last_stale_read_starts() {
         let mut checker = known_at_100();
         read(&mut checker, 150, &[7]);
         checker.handle_read([ms(340), ms(900)], (2, "n2"), vec![]);
@@ -315,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn a_known_value_that_no_read_returns_is_lost() {
+    fn a_known_value_missing_from_all_reads_is_lost() {
         let mut checker = known_at_100();
         read(&mut checker, 200, &[]);
         assert_eq!(checker.verdict().lost, [7]);
@@ -418,7 +416,7 @@ mod tests {
     }
 
     #[test]
-    fn the_later_of_two_overlapping_reads_decides() {
+    fn the_later_read_wins_when_two_reads_overlap() {
         let mut checker = known_at_100();
         checker.handle_read([ms(210), ms(220)], (2, "n2"), vec![7]);
         checker.handle_read([ms(200), ms(230)], (1, "n1"), vec![]);
@@ -444,7 +442,7 @@ mod tests {
     }
 
     #[test]
-    fn duplicates_and_unknown_values_are_problems() {
+    fn reports_duplicate_and_unknown_values() {
         let mut checker = known_at_100();
         read(&mut checker, 200, &[7, 3, 7, 9]);
         assert_eq!(

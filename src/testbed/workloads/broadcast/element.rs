@@ -1,5 +1,5 @@
-//! One value of a set, as Jepsen's `set-full` sees it. The [checker](super::checker) defines the
-//! terms and records these moments, and `results.edn` reports them.
+//! A single value in a set, as modelled by Jepsen's `set-full`. The [checker](super::checker)
+//! defines the terms and records these events, and `results.edn` reports them.
 
 use std::time::Duration;
 
@@ -10,15 +10,15 @@ use crate::workloads::{Mark, OperationId};
 pub struct Element {
     /// The operation that sends the value.
     pub sent: OperationId,
-    /// When the value became known, and the operation whose reply made it so.
+    /// When the value became known, and which operation's reply revealed it.
     pub known: Option<(Mark, OperationId)>,
     /// Whether its broadcast was acknowledged. Otherwise only a read can make it known.
     pub is_acknowledged: bool,
     /// When the last read that returned the value began.
     pub last_present: Option<Mark>,
-    /// The last read to start that did not return the value.
+    /// Of the reads that missed the value, the one that started last.
     pub last_absent: Option<OperationId>,
-    /// The definite error with which its broadcast failed, if any.
+    /// The error code, if its broadcast failed with a definite error.
     pub rejected: Option<i64>,
 }
 
@@ -29,7 +29,7 @@ pub enum Fate {
     Stable,
     /// The last read began after the value was known, and did not return it.
     Lost,
-    /// Neither of these.
+    /// Neither stable nor lost.
     NeverRead,
 }
 
@@ -48,7 +48,7 @@ impl Element {
         }
     }
 
-    /// How long after becoming known the value was stable or lost.
+    /// How long the value took to become stable or lost once it was known.
     pub fn latency(&self) -> Duration {
         let read = match self.fate() {
             Fate::Stable => self.last_absent.map(|read| read.begun),

@@ -1,5 +1,5 @@
-//! The load for `broadcast` and for `g-set`, which differs mainly in its names. Half of the
-//! operations add a new value, and the rest read all of a node's values.
+//! The load for `broadcast` and `g-set`, which differ mainly in naming. Half of the operations add
+//! a new value, and the rest read all of a node's values.
 
 use hubcast::json::{Json, Object};
 
@@ -12,9 +12,9 @@ use crate::world::rng::Rng;
 pub struct Protocol {
     /// The request types: first the one that adds a value, then `read`.
     kinds: [&'static str; 2],
-    /// The field with the value to add.
+    /// The request field that holds the value to add.
     value: &'static str,
-    /// The field with all values in the reply to a read.
+    /// The field that holds the values in a read reply.
     values: &'static str,
     has_topology: bool,
     /// Whether Maelstrom's client handles errors and timeouts (`with-errors`). If not, they leave
@@ -48,7 +48,7 @@ pub struct Growing {
     next: i64,
     /// The acknowledged values.
     accepted: Vec<i64>,
-    /// The values that a node must return to count as recovered from a fault, sorted.
+    /// The values that a node must return before it counts as recovered from a fault. Sorted.
     required: Vec<i64>,
     checker: Set,
 }
@@ -82,7 +82,7 @@ impl Growing {
         }
     }
 
-    /// The list in a read's reply. As in Maelstrom, its elements may be any JSON.
+    /// The list in a read reply. As in Maelstrom, its elements can be any JSON value.
     fn elements<'a>(&self, body: &'a Json<'a>) -> Option<&'a [Json<'a>]> {
         elements(body.get(self.protocol.values)?)
     }
@@ -179,7 +179,7 @@ impl Load for Growing {
     }
 
     fn shorten(&self, body: &Json<'_>) -> Option<Json<'static>> {
-        // Every read returns all values, and the history already has them as ranges.
+        // Every read returns all values, and the history already stores them as ranges.
         Some(count("read_ok", self.elements(body)?.len()))
     }
 
@@ -232,7 +232,7 @@ mod tests {
     use crate::workloads::tests::{encode_body, executed, problems};
 
     #[test]
-    fn recovery_needs_all_accepted_values_in_any_order() {
+    fn recovery_requires_all_accepted_values_in_any_order() {
         let load = Growing {
             required: vec![3, 7],
             ..Growing::new(&G_SET)

@@ -11,11 +11,11 @@
 //! - An addition that failed with a definite error must not count.
 //! - All final reads must agree, since the nodes have had the quiet period to converge.
 //! - Any read must lie between the sum of the negative additions and the sum of the positive ones
-//!   that had started by the time of its reply.
+//!   that started before its reply arrived.
 //! - If nothing is subtracted (`g-counter`), a node's non-overlapping reads never decrease. This
 //!   holds across restarts too: a returned sum is a promise, and the journal keeps it.
 //!
-//! A double-counted addition goes undetected if another of the same size is missing.
+//! Counting an addition twice goes undetected if another of the same size is missing.
 //!
 //! Checking a read takes constant time. The verdict builds the possible sums as ranges, one unknown
 //! addition at a time. Deltas are small, so there are few ranges.
@@ -27,13 +27,13 @@ use crate::workloads::{
     join_with_or,
 };
 
-/// A count for each delta.
+/// The number of additions with each delta.
 type Additions = BTreeMap<i64, u64>;
 
 /// The checker. Operations must be reported in the order they happen.
 #[derive(Debug, Default)]
 pub struct Counter {
-    /// The sums of the negative and of the positive additions, excluding rejected ones.
+    /// The totals of the negative and positive additions, excluding rejected ones.
     begun: (i64, i64),
     /// The sum of the acknowledged additions.
     sum: i64,
@@ -114,7 +114,7 @@ impl Counter {
         let mut problems = Problems::default();
         let maelstroms = self.acceptable(&[&self.open, &self.rejected]);
         let ours = self.acceptable(&[&self.open]);
-        // Listed by node, because the order of the replies differs between runs of the same seed.
+        // Sort by node, because reply order can vary between runs with the same seed.
         let mut reads: Vec<_> = self.final_reads.iter().collect();
         reads.sort_by_key(|(_, node, _)| (node.len(), node));
         for (read, node, value) in &reads {
@@ -232,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn a_final_read_missing_an_addition_is_a_problem() {
+    fn reports_a_final_read_that_misses_an_addition() {
         let problems = final_problems(acknowledged(&[5, 2]), &[5, 5]);
         assert_eq!(
             problems[0],
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn wrong_final_reads_are_listed_by_node_whichever_replies_first() {
+    fn wrong_final_reads_are_sorted_by_node_not_reply_order() {
         let mut counter = acknowledged(&[5, 2]);
         for node in ["n10", "n2", "n0"] {
             counter.handle_final_read(OperationId::default(), node, 5);
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_final_read_that_counts_an_addition_twice_is_a_problem() {
+    fn reports_a_final_read_that_counts_an_addition_twice() {
         assert_eq!(
             final_problems(acknowledged(&[4]), &[8]),
             ["n0's final read returned 8, but the acknowledged increments add up to 4"]
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_may_lag_behind_but_must_not_decrease_at_one_node() {
+    fn reads_on_a_node_may_lag_but_never_decrease() {
         let mut counter = acknowledged(&[3, 4]);
         read(&mut counter, 50, "n1", 7);
         read(&mut counter, 60, "n2", 3);

@@ -18,7 +18,8 @@ pub struct Deltas {
 const MAX: i64 = 4;
 
 /// The deltas for `g-counter`. Maelstrom takes `pn-counter`'s operations and filters out the
-/// negative additions. Those are a quarter of the total, so a third of the rest are additions.
+/// negative additions. That removes a quarter of all operations, so additions make up a third of
+/// what is left.
 pub const GROWING: Deltas = Deltas {
     min: 0,
     share: 1.0 / 3.0,
@@ -152,8 +153,8 @@ mod tests {
     use super::*;
     use crate::workloads::tests::{encode_body, problems};
 
-    /// Runs against nodes that share one sum. `counts` says how often the nth addition is applied,
-    /// and `shows` maps the real sum to the one that node 1 returns.
+    /// Runs against nodes that share one sum. `counts` says how many times the nth addition is
+    /// applied, and `shows` maps the real sum to the one that node 1 returns.
     fn run(deltas: Deltas, counts: impl Fn(u64) -> i64, shows: impl Fn(i64) -> i64) -> Vec<String> {
         let (mut sum, mut added) = (0, 0);
         problems(&mut Sum::new(deltas), |node, request| {
@@ -168,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_add_everything_once_are_valid() {
+    fn nodes_that_apply_each_addition_once_pass() {
         assert_eq!(run(GROWING, |_| 1, |sum| sum), [""; 0]);
         assert_eq!(run(BOTH, |_| 1, |sum| sum), [""; 0]);
     }
@@ -190,7 +191,6 @@ mod tests {
         );
     }
 
-    /// Measures the fraction of operations that are additions.
     fn share(deltas: Deltas) -> f64 {
         const OPERATIONS: usize = 30_000;
         let (mut load, mut rng) = (Sum::new(deltas), Rng::new(1, "clients"));

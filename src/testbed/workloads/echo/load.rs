@@ -1,5 +1,5 @@
-//! The load and checker for `echo`. As in Maelstrom, clients send a sentence with a random number,
-//! and the reply must repeat it.
+//! The load and checker for `echo`. As in Maelstrom, clients send a sentence containing a random
+//! number, and the reply must echo it.
 //!
 //! Maelstrom compares the reply with the request whenever the outcome is known. A definite error is
 //! a known outcome that echoes nothing, so it makes the run invalid. Unknown outcomes are ignored:
@@ -95,14 +95,13 @@ mod tests {
     use crate::workloads::Rule;
     use crate::workloads::tests::executed;
 
-    /// Replies with `body` to an echo of "hello".
     fn reply(load: &mut Echo, body: &str) -> Result<(), String> {
         let body = Json::parse(body.as_bytes()).expect("JSON");
         load.handle_ok(&executed(request("hello".into())), &body)
     }
 
     #[test]
-    fn the_reply_must_repeat_the_request() {
+    fn the_reply_must_echo_the_request() {
         let mut load = Echo::default();
         for body in [r#"{"echo":"hello"}"#, r#"{"echo":["hello"]}"#] {
             reply(&mut load, body).expect("an answer");

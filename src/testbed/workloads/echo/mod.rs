@@ -1,4 +1,4 @@
-//! `echo`: a node must send back the string that it received.
+//! `echo`: a node must send back the string it received.
 
 pub mod load;
 

@@ -1,4 +1,4 @@
-//! `kafka`: each key is a log, whose messages all clients see in one order.
+//! `kafka`: each key is a log, and all clients see its messages in the same order.
 
 pub mod checker;
 pub mod load;

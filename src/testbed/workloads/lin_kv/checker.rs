@@ -16,22 +16,22 @@ use std::collections::BTreeMap;
 use crate::workloads::linearizable::{Action, Record, SearchResult, Span, explain, search};
 use crate::workloads::{AnomalyKind, Contradiction, MAX_NAMED, Mark, Problems, Verdict, name_some};
 
-/// The step budget for all of a run's searches, which keeps them under a minute.
+/// The total step budget for a run's searches, chosen to keep them under a minute.
 const MAX_STEPS: u64 = 3_000_000_000;
 
 /// The step budget for finding counterexamples.
 const MAX_EXPLANATION_STEPS: u64 = 500_000_000;
 
-/// Replaces both budgets when replaying a recorded history. It takes a few tenths of a second.
+/// Replaces both budgets when replaying a recorded history. Worth a few tenths of a second.
 const FEW_STEPS: u64 = 10_000_000;
 
-/// Every operation so far.
+/// All operations recorded so far.
 #[derive(Debug, Default)]
 pub struct Registers {
     records: Vec<Record>,
     /// When each key's first successful write ended.
     written: BTreeMap<i64, Mark>,
-    /// The end and value of each key's last successful change.
+    /// When each key's last successful change ended, and the value it set.
     newest: BTreeMap<i64, (Mark, i64)>,
     /// How many reads returned an integer, and how many returned null.
     shown: [usize; 2],
@@ -82,7 +82,7 @@ impl Registers {
         self.check_existence(number, "replied with error 20 (key does not exist) for");
     }
 
-    /// Reports a reply that treats the key as missing, if it must exist.
+    /// Reports a reply that claims a key is missing when it must exist.
     #[track_caller]
     fn check_existence(&mut self, number: i64, reply: &str) {
         let Record {
@@ -100,7 +100,7 @@ impl Registers {
         }
     }
 
-    /// Cuts the searches short, for a run whose verdict is already known.
+    /// Cuts the searches short. Used when the run's verdict is already known.
     pub fn limit_searches(&mut self) {
         self.is_limited = true;
     }
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn explains_two_cas_from_the_same_value() {
+    fn explains_two_cas_operations_from_the_same_value() {
         let found = verdict(&[
             (1, Write(2), 10, 20),
             (2, Cas(2, 4), 30, 50),

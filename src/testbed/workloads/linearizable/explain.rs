@@ -5,9 +5,9 @@
 //!
 //! 1. End it at the first operation that cannot be ordered.
 //! 2. Start it as late as possible, allowing any initial value.
-//! 3. Remove operations in between, as long as the rest still has no order. One that could have
-//!    changed the value is made optional instead: there must be no order whether or when it
-//!    happened.
+//! 3. Remove operations in between, as long as the rest still has no order. An operation that could
+//!    have changed the value is made optional instead, so there must be no order regardless of
+//!    whether or when it happened.
 //!
 //! Each step is a series of [searches](search), which share a budget.
 
@@ -20,7 +20,7 @@ use super::Record;
 use super::search::{Action, SearchResult, Span, Value, search};
 use crate::workloads::{OperationId, join_with_or};
 
-/// A longer explanation shows only this many of its newest operations.
+/// The maximum number of operations in an explanation. Only the most recent are shown.
 const MAX_SHOWN: usize = 20;
 
 /// A counterexample: operations on one key that cannot be ordered.
@@ -75,13 +75,13 @@ pub fn explain(
     }
 }
 
-/// A part of a history.
+/// A subset of a history.
 #[derive(Clone, Debug)]
 struct Part {
     /// The operations, each with its index in the whole history.
     spans: Vec<(usize, Span)>,
-    /// Whether the part starts with the history, when the key has no value. Otherwise any initial
-    /// value is allowed.
+    /// Whether this part starts at the beginning of the history, where the key has no value. If
+    /// not, any initial value is allowed.
     is_from_start: bool,
 }
 
@@ -95,12 +95,11 @@ impl Part {
         search(&spans, &start, steps)
     }
 
-    /// Also true if the search gives up.
+    /// Returns `true` if there is an order or the search gives up.
     fn may_have_order(&self, steps: &mut u64) -> bool {
         !matches!(self.search(steps), SearchResult::NoOrder { .. })
     }
 
-    /// The values that its operations mention.
     fn values(&self) -> BTreeSet<i64> {
         self.spans
             .iter()
@@ -127,7 +126,7 @@ impl Part {
         self.values().into_iter().filter(is_possible).collect()
     }
 
-    /// Removes the operations with an unknown outcome that no other operation depends on.
+    /// Removes operations whose outcome is unknown, unless another operation depends on them.
     fn without_unneeded(mut self, last: usize, steps: &mut u64) -> Part {
         for position in (0..self.spans.len()).rev() {
             if self.spans[position].1.ended.is_some() {
@@ -144,7 +143,7 @@ impl Part {
         self
     }
 
-    /// Makes an operation's outcome unknown, so that it can still explain other replies but need
+    /// Marks an operation's outcome as unknown, so that it can still explain other replies but need
     /// not be ordered. A read explains nothing, so it is removed.
     fn make_optional(&mut self, position: usize) {
         self.spans[position].1.ended = None;
@@ -154,7 +153,7 @@ impl Part {
     }
 }
 
-/// Finds the latest-starting part with no order, and makes as much of it optional as possible.
+/// Finds the latest-starting part with no order, then makes as much of it optional as possible.
 fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     let end = spans[last].ended;
     // The operations that start before `last` ends, in start order.
@@ -189,7 +188,7 @@ fn shorten(spans: &[Span], last: usize, steps: &mut u64) -> Part {
     while count < whole.len() && newest(count).may_have_order(steps) {
         count *= 2;
     }
-    // The part with half as many operations has an order, or is empty.
+    // With half as many operations, the part is either empty or can be ordered.
     let (mut few, mut many) = (count / 2, count.min(whole.len()));
     while few + 1 < many {
         let middle = (few + many) / 2;
@@ -226,7 +225,7 @@ impl Shown {
         })
     }
 
-    /// Describes the operation, without its client.
+    /// Describes the operation without naming its client.
     pub fn text(&self) -> String {
         match (self.action, self.ended) {
             (Action::Read(value), _) => format!("read {value}"),
@@ -253,7 +252,7 @@ fn format_values(values: &[i64]) -> String {
 }
 
 impl Disorder {
-    /// The problem in one sentence.
+    /// Summarises the problem in one sentence.
     pub fn summary(&self) -> String {
         let last = self.operations.last().expect("the last operation");
         let (client, did, node) = (last.id.client, last.text(), &last.node);
@@ -261,7 +260,7 @@ impl Disorder {
         format!("key {key} is not linearizable: c{client} {did} at {node} ({times}), when {why}")
     }
 
-    /// Explains why the last operation is impossible, from the values that the key could have had.
+    /// Explains why the last operation is impossible, given the values the key could have held.
     pub fn why(&self) -> String {
         let others = match &self.others[..] {
             [] => String::new(),

@@ -1,8 +1,8 @@
 //! Linearizability checking for registers.
 //!
-//! A register is *linearizable* if its operations have an order that explains all replies and
-//! respects real time (Herlihy and Wing, 1990): an operation that ended before another began must
-//! come first.
+//! A register is *linearizable* if its operations can be put in an order that explains all replies
+//! and respects real time (Herlihy and Wing, 1990): an operation that ended before another began
+//! must come first.
 //!
 //! Linearizability is local, so each key is checked separately. [`search()`] looks for an order. If
 //! there is none, [`explain()`] finds a short counterexample.

@@ -5,8 +5,8 @@
 //!
 //! The search makes one pass over the history, tracking every *configuration* that explains it so
 //! far. A configuration is the register's value plus the state of the *open* operations, which have
-//! begun but not ended. When an operation ends, the search linearizes open operations until that
-//! one is included. If no configuration allows this, there is no order. This is *just-in-time
+//! begun but not ended. When an operation ends, the search linearizes open operations until it has
+//! placed that one. If no configuration allows this, there is no order. This is *just-in-time
 //! linearization* (Lowe, "Testing for linearizability", 2017).
 //!
 //! The running time depends on the number of configurations, which can double with each open
@@ -17,9 +17,9 @@
 //!   register is written, all open writes are *settled*: they no longer need a place, but may still
 //!   take effect.
 //! - Among open operations with the same effect, the one that ends first is used first.
-//! - A configuration has two *flags* for an open operation: it is *pending* if it still needs a
-//!   place in the order, and *used* if it has taken effect. A configuration is dropped if another
-//!   one has the same value and a subset of its flags.
+//! - A configuration tracks two *flags* per open operation: the operation is *pending* if it still
+//!   needs a place in the order, and *used* if it has taken effect. A configuration is dropped if
+//!   another one has the same value and a subset of its flags.
 //!
 //! An operation with an unknown outcome may happen at any later time, or never. It stays open until
 //! the end, and is never pending.
@@ -51,7 +51,7 @@ impl Action {
         }
     }
 
-    /// True for reads, and for a compare-and-set whose two values are equal.
+    /// True for reads, and for a compare-and-set from a value to itself.
     fn is_read_only(self) -> bool {
         self.required_value() == Some(self.new_value())
     }
@@ -67,13 +67,13 @@ pub struct Span {
     pub ended: Option<u64>,
 }
 
-/// `None` if the register has no value yet, or one that no operation mentions.
+/// `None` if the register is unset, or holds a value that appears in no operation.
 pub type Value = Option<i64>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SearchResult {
     Order,
-    /// There is no order, even for just the operations that started before `last` ended.
+    /// No order exists, even considering only the operations that started before `last` ended.
     NoOrder {
         /// An index into the operations.
         last: usize,
@@ -93,7 +93,7 @@ pub enum Limit {
 }
 
 impl Limit {
-    /// What the search would have needed.
+    /// Describes what the search would have needed in order to finish.
     pub fn text(self) -> &'static str {
         match self {
             Limit::Configurations => "too much memory",
@@ -109,7 +109,6 @@ pub const MAX_CONFIGURATIONS: usize = 1 << 20;
 /// The cap on flags across all open operations. A read uses one, and anything else two.
 pub const MAX_FLAGS: usize = 256;
 
-/// A set of flags.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Flags([u64; MAX_FLAGS / 64]);
 
@@ -154,7 +153,7 @@ impl Configuration {
     }
 }
 
-/// An operation that has begun and not ended.
+/// An operation that has started but not yet ended.
 #[derive(Clone, Copy, Debug)]
 struct OpenOperation {
     operation: usize,
@@ -166,7 +165,7 @@ struct OpenOperation {
     used: Flags,
 }
 
-/// Configurations by value, without redundant ones.
+/// The non-redundant configurations, grouped by value.
 #[derive(Debug, Default)]
 struct Frontier {
     by_value: Vec<(Value, Vec<Flags>)>,
@@ -208,7 +207,7 @@ impl Frontier {
 #[derive(Debug)]
 struct Search<'a> {
     configurations: Frontier,
-    /// The open operations, sorted by end.
+    /// The open operations, sorted by end time.
     open: Vec<OpenOperation>,
     free_flags: Vec<usize>,
     /// The remaining budget. A step compares two configurations, or updates one for an open
@@ -315,7 +314,7 @@ impl Search<'_> {
             }
         }
         while let Some(configuration) = queue.pop_front() {
-            // Putting other operations before this write only helps if one of them is pending.
+            // Ordering other operations before this write only helps if one of them is pending.
             let is_last = is_write && !configuration.flags.intersects(pending_others);
             let next = self.successors(&configuration);
             *self.steps = self

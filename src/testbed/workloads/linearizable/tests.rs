@@ -2,7 +2,6 @@ pub use super::search::MAX_FLAGS;
 use super::search::{Action, Limit, SearchResult, Span, Value, search};
 use crate::world::rng::Rng;
 
-/// Whether the operations in `left` have a valid order, by brute force.
 fn has_order(left: &[Span], value: Value) -> bool {
     if left.iter().all(|operation| operation.ended.is_none()) {
         return true;
@@ -23,7 +22,7 @@ fn has_order(left: &[Span], value: Value) -> bool {
     })
 }
 
-/// A few operations by one to four clients, with random replies from up to three values.
+/// Generates a short history with one to four clients and random replies using up to three values.
 fn random_history(rng: &mut Rng) -> Vec<Span> {
     let values = 1 + rng.below(3);
     let clients = 1 + rng.below(4) as usize;
@@ -88,7 +87,7 @@ fn the_search_agrees_with_brute_force() {
 }
 
 #[test]
-fn a_search_gives_up_when_it_has_no_steps_left() {
+fn the_search_gives_up_when_it_runs_out_of_steps() {
     use Action::{Read, Write};
     let spans = [Write(1), Read(1)].map(|action| Span {
         action,

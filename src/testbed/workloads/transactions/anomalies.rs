@@ -5,13 +5,12 @@ use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems};
 /// How many anomalies are stored per kind. The rest are only counted.
 const MAX_STORED: usize = 20;
 
-/// The anomalies of a history that its consistency models forbid.
+/// The anomalies in a history that the chosen consistency models forbid.
 #[derive(Clone, Debug, Default)]
 pub struct Anomalies {
     kinds: Vec<Kind>,
 }
 
-/// All anomalies of one kind.
 #[derive(Clone, Debug)]
 struct Kind {
     name: AnomalyKind,
@@ -26,7 +25,7 @@ struct Kind {
 pub struct Anomaly {
     /// The transactions' numbers. The first one identifies the anomaly.
     pub txns: Vec<usize>,
-    /// The reason, without a final full stop.
+    /// The explanation, with no trailing full stop.
     pub text: String,
     /// Additional sentences that list the transactions' steps.
     pub steps: String,

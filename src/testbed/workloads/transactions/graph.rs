@@ -17,7 +17,7 @@ pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
     let mut open = vec![false; edges.len()];
     let (mut count, mut stack, mut found) = (0, Vec::new(), Vec::new());
     for root in 0..edges.len() {
-        // The path from the root, with how many of each node's edges have been followed.
+        // The path from the root, with the number of edges followed so far from each node.
         let mut path = match seen[root] {
             UNSEEN => vec![(root, 0)],
             _ => continue,
@@ -55,7 +55,7 @@ pub fn components(edges: &[Vec<usize>]) -> Vec<Vec<usize>> {
     found
 }
 
-/// The shortest cycle through a component's first node, starting there and listing each node once.
+/// The shortest cycle through a component's first node. It starts at that node and has no repeats.
 pub fn cycle(edges: &[Vec<usize>], component: &[usize]) -> Vec<usize> {
     let Some(&start) = component.first() else {
         return Vec::new();

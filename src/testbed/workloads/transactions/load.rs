@@ -19,15 +19,14 @@ pub trait Checker: Debug {
     type Step;
     /// The name of the write step.
     const WRITE: &'static str;
-    /// The most keys in one final read.
+    /// The maximum number of keys per final read.
     const MAX_FINAL_KEYS: usize;
-    /// The most steps in a reply that `messages.jsonl` keeps. It only counts those of a longer one.
+    /// The maximum number of reply steps kept in `messages.jsonl`. Longer replies get only a count.
     const MAX_RECORDED: usize;
 
     fn new(models: Consistency) -> Self;
 
-    /// Decodes a step, or returns `None` if it is malformed. Maelstrom accepts any JSON as the
-    /// value.
+    /// Decodes a step, or returns `None` if it is malformed. Maelstrom accepts any JSON value.
     fn decode_step(kind: &str, key: i64, value: &Json<'_>) -> Option<Self::Step>;
 
     /// Adds a client's next transaction, and returns its number.
@@ -36,7 +35,7 @@ pub trait Checker: Debug {
     /// Records that transaction `number` was sent.
     fn handle_begin(&mut self, number: usize, at: Mark);
 
-    /// Notes that the next reply has a non-integer key. Steps with such keys are omitted.
+    /// Records that the next reply contains a non-integer key. Steps with such keys are omitted.
     fn handle_other_key(&mut self);
 
     /// Records an acknowledgement. The operation's `id` is the transaction's number.

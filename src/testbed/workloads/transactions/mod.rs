@@ -1,8 +1,8 @@
-//! Shared by the transactional workloads: consistency models, the cycle search, and the JSON
+//! Code shared by the transactional workloads: consistency models, the cycle search, and the JSON
 //! encoding of steps.
 //!
 //! A consistency model ([`models`]) restricts how transactions may overlap. `serializable`, for
-//! example, requires one order of all transactions that explains all replies.
+//! example, requires a single order of transactions that explains every reply.
 //!
 //! Rather than trying every order, the [register](super::txn_rw_register) and
 //! [list](super::txn_list_append) checkers compare replies to infer *dependencies*: one transaction
@@ -11,8 +11,8 @@
 //! inferring isolation anomalies from experimental observations", 2020), with Adya's names for the
 //! anomalies ("Weak consistency", 1999).
 //!
-//! Without cycles, the time is nearly linear in the number of steps and dependencies. The search
-//! for shortest cycles is bounded ([`cycles`]).
+//! If there are no cycles, the running time is nearly linear in the number of steps and
+//! dependencies. The search for shortest cycles is bounded ([`cycles`]).
 
 pub mod anomalies;
 pub mod cycles;
@@ -31,9 +31,9 @@ pub fn report_empty_graph(problems: &mut Problems) {
     problems.add_anomaly(Rule::Maelstrom, AnomalyKind::EmptyGraph, text.into());
 }
 
-/// The warning if the checker had no value to reason about.
+/// The warning shown when the checker had no values to work with.
 pub const NOTHING_READ: &str = "no read was checked: no transaction read a written value";
 
-/// Why the verdict is undecided if the cycle search reaches a limit.
+/// The reason given for an undecided verdict when the cycle search hits a limit.
 pub const TOO_MANY: &str = "the transactions have too many dependencies for a complete cycle \
                             search";

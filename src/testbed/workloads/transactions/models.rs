@@ -1,4 +1,4 @@
-//! The consistency models that transactions can be checked for, and what each one forbids.
+//! The consistency models that transactions can be checked against, and what each one forbids.
 //!
 //! The names and rules follow Elle 0.2.2, which Maelstrom uses. Elle also accepts models that it
 //! has no rules for, such as `linearizable`. We reject those, because every run would pass.
@@ -6,23 +6,23 @@
 use hubcast::config::UsageError;
 
 /// A kind of dependency cycle. A cycle means that no order of the transactions explains their
-/// reads. Each kind allows more dependencies than the one before.
+/// reads. Each kind allows more types of dependency than the previous one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cycle {
-    /// Only writes that overwrite other writes (G0).
+    /// Write-write dependencies only (G0).
     DirtyWrite,
-    /// Also reads of written versions (G1c).
+    /// Adds write-read dependencies (G1c).
     CircularFlow,
-    /// Also one write that overwrites a version that another transaction read (G-single-item).
+    /// Adds one write that overwrites a version read by another transaction (G-single-item).
     ReadSkew,
-    /// Also several such writes, but never two in a row (G-nonadjacent-item).
+    /// Allows several such writes, but never two in a row (G-nonadjacent-item).
     LongFork,
     /// Any dependencies (G2-item).
     WriteSkew,
 }
 
 impl Cycle {
-    /// Sorted from forbidden by the most models to forbidden by the fewest.
+    /// All kinds, from the most widely forbidden to the least.
     pub const ALL: [Cycle; 5] = [
         Cycle::DirtyWrite,
         Cycle::CircularFlow,
@@ -56,7 +56,7 @@ pub enum Order {
 }
 
 impl Order {
-    /// All orders, from weak to strong.
+    /// All orders, from weakest to strongest.
     pub const ALL: [Order; 3] = [Order::Any, Order::Session, Order::RealTime];
 }
 
@@ -68,7 +68,7 @@ struct Model {
     order: Order,
     /// Whether a transaction's reads must agree with its own earlier steps.
     is_internal: bool,
-    /// Whether two transactions are forbidden to read and overwrite the same version.
+    /// Whether the model forbids two transactions from reading and overwriting the same version.
     has_no_lost_updates: bool,
 }
 
@@ -87,7 +87,7 @@ const fn model(
     }
 }
 
-/// All models, from weak to strong.
+/// All models, from weakest to strongest.
 #[rustfmt::skip]
 const MODELS: [Model; 26] = {
     use Cycle::{CircularFlow, DirtyWrite, LongFork, ReadSkew, WriteSkew};
@@ -194,7 +194,7 @@ impl Consistency {
         self.models().any(|model| model.is_internal)
     }
 
-    /// Whether any model forbids two transactions to read and overwrite the same version.
+    /// Whether any model forbids two transactions from reading and overwriting the same version.
     pub fn forbids_lost_updates(self) -> bool {
         self.models().any(|model| model.has_no_lost_updates)
     }
@@ -205,7 +205,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn combined_models_forbid_whatever_either_forbids() {
+    fn combining_models_combines_their_restrictions() {
         let both = Consistency::parse("strong-read-committed , serializable").expect("names");
         assert!(both.forbids(Cycle::WriteSkew, Order::Any));
         assert!(both.forbids(Cycle::CircularFlow, Order::RealTime));

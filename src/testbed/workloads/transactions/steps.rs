@@ -1,4 +1,4 @@
-//! The JSON encoding of a transaction's steps, each a kind, a key and a value:
+//! The JSON encoding of transactions. Each step consists of a kind, a key and a value:
 //! `[["r",1,null],["w",2,5]]`.
 
 use hubcast::json::Json;
@@ -17,7 +17,7 @@ pub fn encode<'a>(steps: impl Iterator<Item = (&'static str, i64, Json<'a>)>) ->
 pub struct Decoded<Step> {
     /// The steps whose keys are integers.
     pub steps: Vec<Step>,
-    /// The first non-integer key, if any. Maelstrom accepts any JSON.
+    /// The first non-integer key, if any. Maelstrom accepts any JSON value as a key.
     pub other_key: Option<String>,
 }
 
@@ -26,7 +26,7 @@ pub struct Decoded<Step> {
 ///
 /// # Errors
 ///
-/// If the list is missing or a step is malformed.
+/// Fails if the list is missing or a step is malformed.
 pub fn decode<Step>(
     body: &Json<'_>,
     decode: impl Fn(&str, i64, &Json<'_>) -> Option<Step>,

@@ -12,8 +12,8 @@ use crate::workloads::{KeyDistribution, Load, Rule};
 
 type State = BTreeMap<i64, Vec<i64>>;
 
-/// Runs against nodes that share one state. `sees` chooses what node 1 reads, given the current
-/// state and the one before the last transaction.
+/// Runs against nodes that share one state. `sees` chooses what node 1 reads, given the states
+/// after and before the last transaction.
 fn run(sees: impl Fn(&State, &State) -> State) -> Vec<String> {
     let (mut lists, mut before) = (State::new(), State::new());
     let mut load =

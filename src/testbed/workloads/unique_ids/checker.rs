@@ -1,8 +1,8 @@
 //! The `unique-ids` checker: ids must be unique across all nodes and restarts.
 //!
-//! An id may be any JSON, with one catch: Maelstrom's checker also computes the lowest and highest
-//! id, and fails if two are not comparable. Numbers, strings, booleans and arrays each compare with
-//! their own type. Null compares with all of them, and objects with nothing.
+//! An id may be any JSON value, with one catch: Maelstrom's checker also computes the lowest and
+//! highest id, and fails if two are not comparable. Numbers, strings, booleans and arrays are only
+//! comparable within their own type. Null is comparable with all of them, and objects with nothing.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -16,9 +16,8 @@ use crate::workloads::{AnomalyKind, Contradiction, OperationId, Problems, Verdic
 pub struct Ids {
     /// The last operation and node to return each id, keyed by its [canonical] form.
     senders: BTreeMap<String, (OperationId, String)>,
-    /// The lowest and the highest id so far.
     range: Option<[Json<'static>; 2]>,
-    /// How often each duplicate id was returned.
+    /// How many times each duplicate id was returned.
     duplicated: BTreeMap<String, u64>,
     problems: Problems,
 }
@@ -32,7 +31,7 @@ impl Ids {
         }
         if let Some((other, first)) = self.senders.get(&canonical(id)) {
             *self.duplicated.entry(canonical(id)).or_insert(1) += 1;
-            // The user types a string without its quotes.
+            // Users type string ids without the quotes.
             let item = id.as_str().map_or_else(|| id.to_string(), String::from);
             let found = |text| {
                 Contradiction::new(item, AnomalyKind::DuplicateId, [*other], operation, text)
@@ -57,7 +56,7 @@ impl Ids {
         }
     }
 
-    /// Widens the range to include `id`, or returns a bound that it cannot be compared with.
+    /// Widens the range to include `id`, or returns a bound that is not comparable with it.
     fn extend_range(&mut self, id: &Json<'_>) -> Option<Json<'static>> {
         let Some([lowest, highest]) = &mut self.range else {
             self.range = Some([id.to_static(), id.to_static()]);
@@ -76,12 +75,12 @@ impl Ids {
     }
 }
 
-/// Whether a JSON number is a float. As in Maelstrom, 1.0 is one, and differs from 1.
+/// Whether a JSON number is a float. As in Maelstrom, 1.0 is a float and is distinct from 1.
 fn is_float(number: &str) -> bool {
     number.contains(['.', 'e', 'E'])
 }
 
-/// A string that is equal for equal ids. Floats are compared by value.
+/// Returns a canonical string, so that equal ids map to the same one. Floats are compared by value.
 fn canonical(id: &Json<'_>) -> String {
     match id {
         Json::Number(number) if is_float(number) => {
@@ -131,7 +130,6 @@ mod tests {
     use super::*;
     use crate::workloads::Rule;
 
-    /// Checks a list of (node, id) pairs.
     fn problems(given: &[(&str, &str)]) -> Vec<String> {
         let mut ids = Ids::default();
         for (node, id) in given {
@@ -141,7 +139,6 @@ mod tests {
         ids.verdict().problems.select(&[Rule::Maelstrom])
     }
 
-    /// Checks a JSON array of ids.
     fn is_valid(ids: &str) -> bool {
         let ids = Json::parse(ids.as_bytes()).expect("JSON");
         let ids: Vec<String> = ids
@@ -156,7 +153,7 @@ mod tests {
 
     #[test]
     fn distinct_comparable_ids_are_valid() {
-        // The real checker gave the same verdicts for all lists in these tests.
+        // Maelstrom's own checker gave the same verdict for every list in these tests.
         for ids in [
             "[1,2,3]",
             "[1,null]",
@@ -175,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_ids_are_invalid_however_they_are_written() {
+    fn equal_ids_are_duplicates_regardless_of_formatting() {
         for ids in [
             "[1,1]",
             "[1.0,1.00]",

@@ -1,4 +1,4 @@
-//! The shapes of partitions, and the ways to choose nodes to kill or pause.
+//! Partition shapes, and ways to choose which nodes to kill or pause.
 
 use std::collections::HashSet;
 
@@ -46,10 +46,10 @@ impl Kind {
     /// How many leading entries of [`ALL`](Self::ALL) are chosen at random.
     pub const RANDOM_KINDS: usize = 6;
 
-    /// How many leading entries of [`ALL`](Self::ALL) Jepsen has.
+    /// How many leading entries of [`ALL`](Self::ALL) also exist in Jepsen.
     pub const JEPSEN_KINDS: usize = 4;
 
-    /// The kinds that the torture test uses. It has its own one-way partitions.
+    /// The kinds used by the torture test, which makes its own one-way partitions.
     pub const STRUCTURED: [Kind; 5] = [
         Kind::One,
         Kind::MinorityThird,
@@ -58,7 +58,7 @@ impl Kind {
         Kind::Hub,
     ];
 
-    /// The name in results and reports.
+    /// The name used in results and reports.
     pub fn name(self) -> &'static str {
         match self {
             Kind::One => "one",
@@ -133,8 +133,8 @@ fn split(order: &[usize], count: usize) -> Vec<(usize, usize)> {
         .collect()
 }
 
-/// The nodes that are killed or paused. The nemesis chooses from the first four kinds at random.
-/// The others happen only if the user asks for them.
+/// Which nodes to kill or pause. The nemesis chooses from the first four kinds at random. The
+/// others happen only if the user asks for them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Victims {
     /// One random node.
@@ -164,7 +164,7 @@ impl Victims {
     /// How many leading entries of [`ALL`](Self::ALL) are chosen at random.
     pub const RANDOM_KINDS: usize = 4;
 
-    /// The name in results and reports.
+    /// The name used in results and reports.
     pub fn name(self) -> &'static str {
         match self {
             Victims::One => "one",

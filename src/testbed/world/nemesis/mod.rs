@@ -144,7 +144,7 @@ pub struct Nemesis {
     pauses: ShuffledValues<Victims>,
     /// The active faults, oldest first.
     active: Vec<Tool>,
-    /// Pauses that are used before any random ones.
+    /// Scheduled pauses, used before any random ones.
     planned_pauses: VecDeque<Duration>,
 }
 
@@ -179,7 +179,7 @@ impl Nemesis {
         self
     }
 
-    /// Schedules two partitions that really separate nodes, within a load of this length.
+    /// Schedules two partitions that are sure to separate nodes during a load of this length.
     /// Partitions must be the only tool.
     ///
     /// The first splits the cluster in half, so that both sides take requests. It lasts for 30 to
@@ -193,9 +193,9 @@ impl Nemesis {
     pub fn with_decisive_partitions(mut self, nodes: usize, load: Duration) -> Nemesis {
         let first = load.mul_f64(0.3 + 0.05 * self.rng.fraction());
         let last = Duration::from_secs_f64(3.0 + self.rng.fraction()).min(load / 5);
-        // The end of the load heals the last partition.
+        // The last partition heals when the load ends.
         self.planned_pauses = [first, load - first - last, load].into();
-        // A minority third of fewer than four nodes is empty.
+        // With fewer than four nodes, a minority third is empty.
         let last_kind = if nodes >= 4 && self.rng.chance(0.5) {
             Kind::MinorityThird
         } else {
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn decisive_partitions_separate_nodes_at_both_ends_of_the_load() {
+    fn decisive_schedule_separates_nodes_early_and_late() {
         let secs = Duration::from_secs;
         for (nodes, load) in [(2, 20), (3, 20), (3, 30), (4, 20), (5, 20), (25, 20)] {
             for seed in 0..200 {
@@ -471,7 +471,7 @@ mod tests {
     }
 
     #[test]
-    fn a_requested_kind_excludes_all_others() {
+    fn only_the_requested_kind_is_used() {
         let interval = Duration::from_secs(1);
         let mut nemesis = Nemesis::new(&Tool::ALL, Some("first-three"), interval, 1);
         for _ in 0..50 {

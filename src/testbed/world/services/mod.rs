@@ -58,8 +58,8 @@ pub struct StaleRead {
 pub struct Services {
     lin: Versions,
     seq: Versions,
-    /// The last state that each `seq-kv` client has seen. Each client has its own generator, so
-    /// that stories are reproducible even when requests race.
+    /// The last state each `seq-kv` client has seen. Each client has its own RNG, so stories are
+    /// reproducible even when requests race.
     seen: BTreeMap<String, (u64, Rng)>,
     seed: u64,
     /// Whether `seq-kv` reads never go backwards.
@@ -74,7 +74,7 @@ pub struct Services {
     rng: Rng,
 }
 
-/// Formats a JSON key for a sentence, such as `"sum"` or `key 7`.
+/// Formats a JSON key for use in prose, such as `"sum"` or `key 7`.
 pub fn key_in_words(key: &str) -> String {
     if key.starts_with('"') {
         key.into()
@@ -206,7 +206,7 @@ impl Services {
 struct Versions {
     /// The newest state's number.
     newest: u64,
-    /// Each key's values, with the state in which each was written.
+    /// Each key's values, tagged with the state that wrote them.
     keys: BTreeMap<String, Vec<(u64, Json<'static>)>>,
 }
 
@@ -236,7 +236,7 @@ impl Versions {
     }
 }
 
-/// A replica of `lww-kv` with its Lamport clock.
+/// An `lww-kv` replica and its Lamport clock.
 #[derive(Clone, Debug, Default)]
 struct Replica {
     clock: u64,

@@ -16,7 +16,7 @@ use crate::terminal::strip_controls;
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");
 
-/// The scripts share one scope. Each begins with a line that says what it does.
+/// The scripts share one scope. Each starts with a one-line description.
 const SCRIPTS: &[&str] = &[
     include_str!("script/basics.js"),
     include_str!("script/recording.js"),
@@ -36,11 +36,11 @@ const SCRIPTS: &[&str] = &[
     include_str!("script/start.js"),
 ];
 
-/// The header's button that hides everything but the headline, the graph and the timeline.
+/// The header button that hides everything but the headline, graph and timeline.
 const PRESENT: &str =
     r#"<button id="present" title="Show only the cluster, for a talk (T)">Present</button>"#;
 
-/// The most bytes of a recording that a saved page includes.
+/// The maximum size of the recording embedded in a saved page, in bytes.
 const MAX_SAVED: u64 = 4_000_000;
 
 /// Returns a page that shows a story's recording without a server. `program` ran the story (`None`

@@ -1,4 +1,4 @@
-//! The values that Jepsen's checker of `kafka` (`jepsen.tests.kafka`) computes besides its errors.
+//! The statistics that Jepsen's `kafka` checker (`jepsen.tests.kafka`) reports alongside errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +18,7 @@ struct Topic {
     unseen: BTreeSet<i64>,
     /// The messages that a poll has returned.
     polled: BTreeSet<i64>,
-    /// Each new highest offset seen in a reply, with its time in nanoseconds. Both ascend.
+    /// Each new highest offset seen in a reply, with its time in nanoseconds. Both increase.
     ends: Vec<(i64, i64)>,
 }
 
@@ -45,7 +45,7 @@ pub struct Log {
     topics: BTreeMap<Key, Topic>,
     processes: BTreeMap<usize, Process>,
     worst_lag: Option<Lag>,
-    /// The distinct errors of sends and polls with an unknown outcome.
+    /// The distinct errors from sends and polls whose outcome is unknown.
     info_causes: Vec<Edn>,
     /// When a send or poll last got a reply, in nanoseconds.
     last_reply: i64,
@@ -118,7 +118,7 @@ impl Log {
         *offset = highest.max(*offset);
     }
 
-    /// Compares what a process has polled with where its logs ended when the poll started.
+    /// Measures how far a process was behind the end of each log when its poll started.
     fn measure_lag(&mut self, number: usize) {
         let Some(process) = self.processes.get(&number) else {
             return;
@@ -154,7 +154,7 @@ impl Log {
         ])
     }
 
-    /// The errors of sends and polls with an unknown outcome.
+    /// The errors from sends and polls whose outcome is unknown.
     pub fn info_causes(&self) -> Edn {
         Edn::list(self.info_causes.iter().cloned())
     }
@@ -202,7 +202,7 @@ mod tests {
     use hubcast::workload::Name;
 
     #[test]
-    fn a_poll_that_misses_a_message_reports_lag_and_unseen() {
+    fn reports_lag_and_unseen_when_a_poll_misses_a_message() {
         let history = r#"{"t":1000000,"client":"c0","event":"ok","op":"list_committed_offsets","keys":["7"]}
 {"t":1000000,"client":"c1","event":"invoke","op":"send","key":"7","msg":1}
 {"t":2000000,"client":"c1","event":"ok","op":"send","key":"7","msg":1,"offset":0}

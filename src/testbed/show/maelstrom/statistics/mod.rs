@@ -36,8 +36,7 @@ pub enum Statistics {
     Registers(BTreeSet<i64>),
     /// `kafka`.
     Log(log::Log),
-    /// The other workloads, which need nothing from the history, and those whose history is
-    /// truncated.
+    /// Workloads that need nothing from the history, and runs whose history is truncated.
     Other,
 }
 
@@ -97,7 +96,7 @@ pub fn compare_ids(one: &Json<'_>, other: &Json<'_>) -> Ordering {
     }
 }
 
-/// The results for each key of `lin-kv`.
+/// The per-key results for `lin-kv`.
 fn registers(keys: &BTreeSet<i64>, verdict: &Verdict) -> Pairs {
     let failures: Vec<i64> = verdict.disorders.iter().map(|each| each.key).collect();
     let valid = |is_valid: bool| (":valid?", Edn::word(is_valid));
@@ -189,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn unique_ids_have_a_range_and_each_key_of_lin_kv_has_a_result() {
+    fn reports_the_id_range_and_per_key_lin_kv_results() {
         let history = r#"{"t":5,"client":"c0","event":"ok","op":"generate","id":10}
 {"t":5,"client":"c0","event":"ok","op":"generate","id":9}
 {"t":5,"client":"c0","event":"ok","op":"generate","id":12}"#;

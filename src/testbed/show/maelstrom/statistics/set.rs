@@ -20,7 +20,7 @@ const MAX_WORST: usize = 8;
 #[derive(Debug)]
 pub struct Stalest {
     values: Vec<(i64, Element)>,
-    /// The ops that are quoted, by the value and the key under which they appear.
+    /// The quoted ops, indexed by value and EDN key.
     ops: BTreeMap<(i64, &'static str), Edn>,
 }
 
@@ -29,7 +29,7 @@ fn millis(element: &Element) -> u128 {
     element.latency().as_millis()
 }
 
-/// The values with this fate, ascending.
+/// The values with this fate, in ascending order.
 fn select(verdict: &Verdict, fate: Fate) -> Vec<(i64, Element)> {
     verdict
         .elements
@@ -39,7 +39,7 @@ fn select(verdict: &Verdict, fate: Fate) -> Vec<(i64, Element)> {
         .collect()
 }
 
-/// The stable values that some read missed, ascending.
+/// The stable values that some read missed, in ascending order.
 fn stale(verdict: &Verdict) -> Vec<(i64, Element)> {
     let mut stable = select(verdict, Fate::Stable);
     stable.retain(|(_, element)| millis(element) > 0);
@@ -141,7 +141,7 @@ mod tests {
     use hubcast::workload::Name;
 
     #[test]
-    fn outcomes_match_jepsens() {
+    fn outcomes_match_jepsen() {
         // Value 0 is stale for 20 ms, 1 is lost after 10 ms, 2 is stable at once, and 3 never read.
         let history = r#"{"t":1000,"client":"c0","event":"invoke","op":"broadcast","value":0}
 {"t":2000,"client":"c0","event":"ok","op":"broadcast","value":0}
@@ -188,7 +188,7 @@ mod tests {
             expected
         );
 
-        // Only the quotations need the history, so a truncated one changes no figure.
+        // Only the quoted ops need the history, so truncating it leaves the figures unchanged.
         let truncated = results_with(Name::Broadcast, &checker.verdict(), "");
         let figures = &expected[expected.find(":duplicated-count").expect("a key")..];
         assert!(truncated.ends_with(&format!(":known nil, :last-absent nil}}), {figures}")));

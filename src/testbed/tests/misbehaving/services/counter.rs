@@ -83,12 +83,12 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn solutions_to_challenge_4_get_their_verdicts() {
+fn challenge_4_solutions_get_the_expected_verdicts() {
     check(CASES);
 }
 
 #[test]
-fn a_failure_of_challenge_4_fits_on_one_screen() {
+fn a_challenge_4_failure_fits_on_one_screen() {
     crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
 }
 

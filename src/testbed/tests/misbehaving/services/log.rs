@@ -52,16 +52,16 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn solutions_to_challenge_5b_get_their_verdicts() {
+fn challenge_5b_solutions_get_the_expected_verdicts() {
     check(CASES);
 }
 
 #[test]
-fn a_failure_of_challenge_5b_fits_on_one_screen() {
+fn a_challenge_5b_failure_fits_on_one_screen() {
     crate::tests::misbehaving::agreement::check_fits_one_screen(CASES);
 }
 
-/// The most entries per log that a poll returns with `KeyPerEntry`.
+/// The maximum number of entries a poll returns per log with `KeyPerEntry`.
 const PAGE: i64 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

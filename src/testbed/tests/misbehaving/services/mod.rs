@@ -208,7 +208,7 @@ impl Node {
         self.request(service, &[write]).await;
     }
 
-    /// Returns whether the value was still `from`, and so was replaced.
+    /// Replaces the value if it is still `from`, and returns whether it did.
     async fn compare_and_set(
         &mut self,
         service: &str,

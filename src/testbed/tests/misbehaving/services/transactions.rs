@@ -107,13 +107,13 @@ const CASES: &[Case] = &[
 ];
 
 #[test]
-fn transactions_in_lin_kv_get_their_verdicts() {
+fn lin_kv_transactions_get_the_expected_verdicts() {
     check(CASES);
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Variant {
-    /// All lists form one value, which a transaction updates with `cas`.
+    /// All lists are stored as one value, which transactions update with `cas`.
     OneValue,
     /// Like `OneValue`, but serves read-only transactions from the node's cached state.
     StaleReads,
@@ -139,7 +139,7 @@ fn triggers_bug(element: i64) -> bool {
     element % 8 == 3
 }
 
-/// Splits a step into whether it is an append, its key and its value.
+/// Splits a step into an is-append flag, a key and a value.
 fn parts(step: &Json<'static>) -> (bool, String, Json<'static>) {
     let step = step.as_array().expect("a step");
     (

@@ -1,9 +1,9 @@
 //! Committed offsets: a node must not lose a commit. Maelstrom does not check this, so all of these
 //! rules are our own.
 //!
-//! - A node never lists a lower offset than it has acknowledged or listed before.
-//! - At the end, it lists at least the offset that any node has acknowledged.
-//! - It never lists a higher offset than clients have committed.
+//! - A node never lists an offset below one it has already acknowledged or listed.
+//! - By the end, it lists at least the highest offset that any node acknowledged.
+//! - It never lists an offset above the highest one that clients committed.
 //!
 //! Only the highest offsets are stored for each key: one per node, and two overall.
 
@@ -19,9 +19,9 @@ pub struct Committed {
 
 #[derive(Debug, Default)]
 struct Commits {
-    /// The highest offset in a request.
+    /// The highest offset that any client has tried to commit.
     requested: Option<i64>,
-    /// The highest offset that a node has acknowledged.
+    /// The highest offset acknowledged by any node.
     acknowledged: Option<i64>,
     /// For each node, the highest offset that it has acknowledged or listed.
     listed: BTreeMap<String, Option<Peak>>,
@@ -45,8 +45,8 @@ impl Committed {
         }
     }
 
-    /// Checks the offset that `node` listed for `key`. `is_final` means that the request came after
-    /// everything else.
+    /// Checks the offset that `node` listed for `key`. `is_final` is set if the request followed
+    /// all other operations.
     pub fn handle_list_ok(
         &mut self,
         when: [Mark; 2],
@@ -68,7 +68,7 @@ impl Committed {
             problems.add_stricter(format!("{lists}, but {highest}"));
         }
         let peak = commits.listed.entry(node.to_owned()).or_default();
-        // No offset is below 0, so -1 stands for no offset.
+        // Offsets are never negative, so -1 means none.
         if let Some(before) = Peak::update(peak, when, offset.unwrap_or(-1)) {
             let text = format!("{lists}, but had already acknowledged or listed offset {before}");
             problems.add_anomaly(Rule::Stricter, AnomalyKind::ForgottenCommit, text);

@@ -15,7 +15,7 @@ use crate::workloads::{Problems, name_some, plural, was_or_were};
 pub struct FinalPolls {
     /// The messages returned, by node and key.
     shown: BTreeMap<String, BTreeMap<i64, IntervalSet>>,
-    /// The nodes that were not asked for everything, because a poll failed.
+    /// The nodes whose final polls were cut short by a failed poll.
     interrupted: BTreeSet<String>,
 }
 
@@ -29,7 +29,7 @@ impl FinalPolls {
         }
     }
 
-    /// Notes that the final polls of `node` ended early.
+    /// Records that the final polls at `node` ended early.
     pub fn interrupt(&mut self, node: &str) {
         self.interrupted.insert(node.to_owned());
     }

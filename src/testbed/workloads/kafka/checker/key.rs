@@ -7,18 +7,18 @@ use crate::workloads::{AnomalyKind, Contradiction, Mark, OperationId, Problems, 
 #[derive(Debug, Default)]
 pub struct KeyLog {
     messages: BTreeMap<i64, Message>,
-    /// The messages at each offset. A correct node has one.
+    /// The messages at each offset. With a correct node, there is only one.
     entries: BTreeMap<i64, Vec<i64>>,
     highest_polled: Option<i64>,
-    /// Whether a poll returned the key without entries.
+    /// Whether a poll returned this key with no entries.
     pub was_empty: bool,
-    /// Whether a poll returned the key without asking for it.
+    /// Whether a poll returned this key even though it wasn't requested.
     pub was_unrequested: bool,
-    /// For each offset that a reply stopped short of, when the last such poll began.
+    /// For each offset, the start time of the last poll whose reply stopped just short of it.
     ends: BTreeMap<i64, Mark>,
-    /// The last poll from each offset, unless a later one started at the same offset or below.
+    /// The latest poll from each offset. A poll supersedes earlier ones at or above its offset.
     polls: BTreeMap<i64, OperationId>,
-    /// The polls that have not succeeded, with the offset that each asked for.
+    /// The polls that have not succeeded, with their requested offsets.
     open_polls: BTreeMap<OperationId, i64>,
 }
 
@@ -32,11 +32,11 @@ struct Message {
     is_polled: bool,
     /// Its offsets, each with the first operation to report it. A correct node assigns only one.
     offsets: Vec<(i64, OperationId)>,
-    /// The definite error with which its send failed, if any.
+    /// The error code, if its send failed with a definite error.
     rejected: Option<i64>,
 }
 
-/// The name of a message in `trace`.
+/// Formats a message's name as `trace` expects it.
 pub fn item(key: i64, message: i64) -> String {
     format!("{key}/{message}")
 }
@@ -65,7 +65,7 @@ impl KeyLog {
             .map_or(OperationId::default(), |sent| sent.sent)
     }
 
-    /// Records an acknowledged send. Returns whether a client had sent the message.
+    /// Records an acknowledged send. Returns `false` if no client sent the message.
     pub fn handle_send_ok(
         &mut self,
         replied: Mark,
@@ -222,7 +222,7 @@ impl KeyLog {
         }
     }
 
-    /// Reports messages that a poll returned although their send was rejected.
+    /// Reports messages that a poll returned even though their send was rejected.
     pub fn check_rejected(&self, key: i64, problems: &mut Problems) {
         for (&message, sent) in self.messages.iter().filter(|(_, sent)| sent.is_polled) {
             if let (Some(code), Some((_, poll))) = (sent.rejected, sent.offsets.first()) {
@@ -236,9 +236,9 @@ impl KeyLog {
         }
     }
 
-    /// Checks whether polls only ever returned the key without messages, which crashes Maelstrom's
-    /// checker. If the key was not requested, that is the node's fault and is reported. Otherwise
-    /// it is bad luck, since a client may poll a key that nobody sent to, and this returns true.
+    /// Checks for a key that polls only ever returned empty, which crashes Maelstrom's checker. If
+    /// the key was not requested, the node is at fault and this reports a problem. Otherwise it
+    /// returns `true`: that is just bad luck, since a client may poll a key that nobody sent to.
     pub fn check_empty(&self, key: i64, problems: &mut Problems) -> bool {
         let is_empty = self.was_empty && self.highest_polled.is_none();
         if is_empty && self.was_unrequested {

@@ -2,14 +2,14 @@
 //!
 //! An *entry* is a message at an offset. Each message has one offset, and each offset at most one
 //! message. Clients see entries in offset order, and no acknowledged message is lost. Messages are
-//! integers, unique per key. Gaps are allowed, and counted in a note. A poll may return fewer
-//! entries than the log has, or none.
+//! integers, unique per key. Gaps are allowed, but a note reports how many there are. A poll may
+//! return fewer entries than the log contains, or none.
 //!
 //! # How the checker decides
 //!
-//! The checker reconstructs each key's log from the replies as they arrive, and finally compares it
-//! with what each client saw. An entry is *known* after its `send_ok`, or once a poll returns it. A
-//! poll whose commit failed does not count.
+//! The checker reconstructs each key's log from the replies as they arrive, and at the end compares
+//! it with what each client saw. An entry is *known* after its `send_ok`, or once a poll returns
+//! it. A poll whose commit failed does not count.
 //!
 //! These are the rules of Maelstrom's `kafka` workload (`jepsen.tests.kafka`):
 //!
@@ -38,8 +38,8 @@
 //! A message's *stable latency* is the testbed's own metric, and is at least 0. It runs from when
 //! the message became known to the start of the last poll that asked for it but stopped short.
 //! Clients poll only their assigned keys, so few polls ask for a new message, and the metric is
-//! only a lower bound on the time until all nodes have it. A reply may also stop because it is
-//! full, which clients cannot tell, so one that is as long as the longest reply proves nothing.
+//! only a lower bound on the time until all nodes have it. A reply may also stop short because it
+//! is full. Clients can't detect that, so maximum-length replies are ignored.
 
 mod committed;
 mod final_polls;
@@ -68,7 +68,7 @@ pub struct Log {
     clients: BTreeMap<usize, LastMessages>,
     committed: Committed,
     final_polls: FinalPolls,
-    /// The most entries that any reply had for one key.
+    /// The largest number of entries returned for one key in a single reply.
     longest: usize,
     problems: Problems,
 }
@@ -175,7 +175,7 @@ impl Log {
         self.final_polls.add(node, shown);
     }
 
-    /// Records that a client of `node` lost its keys because one of its final polls failed.
+    /// Records that a client at `node` lost its keys because one of its final polls failed.
     pub fn interrupt_final_polls(&mut self, node: &str) {
         self.final_polls.interrupt(node);
     }
@@ -189,7 +189,7 @@ impl Log {
     }
 
     /// Checks the committed offsets that `node` listed for `keys`. A key missing from `listed` has
-    /// none. `is_final` means that the request came after everything else.
+    /// no commit. `is_final` is set if the request followed all other operations.
     pub fn handle_list_ok(
         &mut self,
         when: [Mark; 2],

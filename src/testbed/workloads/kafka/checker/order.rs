@@ -4,7 +4,7 @@
 //! messages of a key are compared if:
 //!
 //! - They are adjacent in one reply.
-//! - One ends the reply to a client's poll, and the other starts that client's next reply for the
+//! - One is last in a poll reply, and the other is first in the same client's next reply for that
 //!   key.
 //! - One client sent them consecutively.
 //!
@@ -25,7 +25,7 @@ use crate::workloads::{AnomalyKind, Contradiction, OperationId, Pair, Problems};
 /// A client's last messages, by key.
 #[derive(Debug, Default)]
 pub struct LastMessages {
-    /// The last poll that returned the key, with its last message, or `None` if it was empty.
+    /// The last message polled per key and the poll that returned it. `None` after an empty poll.
     pub polled: BTreeMap<i64, Option<(i64, OperationId)>>,
     /// The last acknowledged message.
     pub sent: BTreeMap<i64, i64>,
@@ -37,7 +37,7 @@ pub struct LastMessages {
 pub struct Order {
     /// The pairs of messages to compare, and where each was first seen.
     pairs: BTreeMap<(Pair, i64, i64), Sighting>,
-    /// Replies that did not start where requested, as (requested offset, first offset, node).
+    /// Replies that started at the wrong offset, as (requested offset, first offset, node).
     starts: BTreeSet<(i64, i64, String)>,
 }
 
@@ -116,13 +116,12 @@ impl Order {
     /// Reports ordering anomalies.
     pub fn check(&self, key: i64, log: &KeyLog, problems: &mut Problems) {
         let entries = log.entries();
-        // The position and the offset of each message.
         let positions: BTreeMap<i64, (usize, i64)> = entries
             .iter()
             .enumerate()
             .map(|(position, (&offset, messages))| (messages[0], (position, offset)))
             .collect();
-        // A node may skip the same entry within one reply and between two replies.
+        // A node may skip the same entry both within a reply and between replies.
         let mut skips = BTreeMap::new();
         for ((pair, first, second), sighting) in &self.pairs {
             let Sighting {

@@ -29,7 +29,7 @@ fn key_1(entries: &[(i64, i64)]) -> Entries {
     Entries::from([(1, entries.to_vec())])
 }
 
-/// Each node is polled by the client with the same number.
+/// Maps a node to the client that polls it, which has the same number.
 fn client(node: &str) -> usize {
     node[1..].parse().expect("a node")
 }
@@ -45,7 +45,6 @@ fn problems(log: &Log) -> Vec<String> {
     log.verdict().problems.all()
 }
 
-/// The problems under Maelstrom's rules, and under ours.
 fn problems_by_rules(log: &Log) -> [Vec<String>; 2] {
     let problems = log.verdict().problems;
     [
@@ -73,7 +72,7 @@ fn polls_that_return_everything_in_order_are_valid() {
 }
 
 #[test]
-fn an_acknowledged_message_that_polls_skip_is_lost() {
+fn an_acknowledged_message_skipped_by_polls_is_lost() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..1]);
     poll(&mut log, 110, "n1", 2, &THREE[2..]);
@@ -140,7 +139,7 @@ fn an_unpolled_message_is_lost_even_at_the_end_of_the_log() {
 }
 
 #[test]
-fn two_keys_may_have_the_same_message() {
+fn the_same_message_may_appear_under_two_keys() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE);
     log.begin_send(send_of(SENDER), 2, 10);
@@ -190,7 +189,7 @@ fn one_message_at_two_offsets_is_a_duplicate() {
 }
 
 #[test]
-fn two_messages_at_one_offset_are_inconsistent_across_nodes() {
+fn nodes_must_agree_on_the_message_at_each_offset() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(SENDER), 1, 11);
     log.begin_send(send_of(SENDER), 1, 12);
@@ -203,7 +202,7 @@ fn two_messages_at_one_offset_are_inconsistent_across_nodes() {
 }
 
 #[test]
-fn two_acknowledgements_of_one_offset_are_inconsistent() {
+fn acknowledging_the_same_offset_twice_is_inconsistent() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(3), 1, 11);
     log.handle_send_ok(Mark::at(50), 3, (1, 11), 0);
@@ -320,7 +319,7 @@ fn a_poll_must_not_return_a_rejected_message() {
 }
 
 #[test]
-fn a_message_that_no_client_had_sent_to_the_key_is_a_problem() {
+fn reports_a_message_that_was_never_sent_to_the_key() {
     let mut log = acknowledged(1);
     log.begin_send(send_of(SENDER), 2, 77);
     poll(&mut log, 100, "n1", 0, &[(0, 10), (1, 77)]);
@@ -329,7 +328,7 @@ fn a_message_that_no_client_had_sent_to_the_key_is_a_problem() {
 }
 
 #[test]
-fn an_unrequested_key_breaks_our_rule_and_maelstroms_if_empty() {
+fn an_unrequested_key_fails_maelstrom_only_if_it_is_empty() {
     let mut log = acknowledged(1);
     let when = [100, 101].map(Mark::at);
     log.handle_poll_ok(when, (1, "n1"), &Offsets::new(), &key_1(&[]));
@@ -353,7 +352,7 @@ fn a_requested_key_without_messages_is_only_a_note() {
     );
 }
 
-/// Lists the committed offset of key 1 at time `at`, and gets `offset`.
+/// Simulates listing key 1's committed offset at time `at`, with `offset` as the result.
 fn list(log: &mut Log, at: u64, node: &str, offset: Option<i64>) {
     let listed = offset.map(|offset| (1, offset)).into_iter().collect();
     let when = [at, at + 1].map(Mark::at);
@@ -370,7 +369,7 @@ fn committed(offset: i64) -> Log {
 }
 
 #[test]
-fn committed_offsets_may_grow_and_may_be_lower_at_other_nodes() {
+fn committed_offsets_may_advance_and_other_nodes_may_lag() {
     let mut log = committed(5);
     list(&mut log, 30, "n2", None);
     list(&mut log, 40, "n1", Some(5));
@@ -414,7 +413,7 @@ fn a_lower_commit_does_not_lower_the_committed_offset() {
 }
 
 #[test]
-fn a_node_must_not_list_a_higher_offset_than_clients_committed() {
+fn a_listed_offset_must_not_exceed_the_highest_commit() {
     let mut log = committed(5);
     list(&mut log, 30, "n2", Some(6));
     assert_eq!(
@@ -445,7 +444,7 @@ fn every_node_must_eventually_list_each_acknowledged_commit() {
 }
 
 #[test]
-fn stable_latency_ends_when_the_last_poll_without_it_starts() {
+fn stable_latency_ends_when_the_last_stale_poll_starts() {
     // Messages 10, 11 and 12, known at 10, 11 and 12 ms.
     let mut log = acknowledged(3);
     poll(&mut log, 50, "n1", 0, &THREE);
@@ -460,7 +459,7 @@ fn stable_latency_ends_when_the_last_poll_without_it_starts() {
 }
 
 #[test]
-fn a_full_reply_does_not_prove_absence() {
+fn a_full_reply_does_not_prove_a_message_is_missing() {
     let mut log = acknowledged(3);
     poll(&mut log, 100, "n1", 0, &THREE[..2]);
     poll(&mut log, 110, "n2", 0, &THREE[..2]);

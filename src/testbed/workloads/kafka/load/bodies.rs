@@ -18,7 +18,7 @@ pub fn send_request(key: i64, message: i64) -> Operation {
     }
 }
 
-/// A request with an offset for each key: a poll or a commit.
+/// Builds a poll or commit request with an offset for each key.
 pub fn request_with_offsets(kind: usize, offsets: &Offsets) -> Operation {
     Operation {
         kind,
@@ -94,7 +94,7 @@ pub fn wrong_entry<'a>(body: &'a Json<'a>) -> Option<&'a Json<'a>> {
         .find(|entry| !matches!(entry.as_array(), Some([Json::Int(_), _])))
 }
 
-/// Describes the non-integer keys and messages in a `poll_ok`, which no client can have sent.
+/// Describes the non-integer keys and messages in a `poll_ok`, which no client could have sent.
 pub fn unknown_items(body: &Json<'_>) -> Vec<String> {
     let mut items = Vec::new();
     let logs = body.get("msgs").and_then(Json::as_object);

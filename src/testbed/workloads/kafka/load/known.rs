@@ -9,7 +9,7 @@ use crate::workloads::kafka::checker::Offsets;
 #[derive(Debug, Default)]
 pub struct KnownOffsets {
     highest: Offsets,
-    /// The keys with *unseen* messages: an acknowledged send has a higher offset than all polls.
+    /// The keys with *unseen* messages: those acknowledged at an offset that no poll has reached.
     unseen: BTreeMap<i64, Progress>,
 }
 
@@ -21,7 +21,7 @@ struct Progress {
 }
 
 impl KnownOffsets {
-    /// Each key's highest known offset, or -1 if polls only returned it empty.
+    /// Each key's highest known offset, or -1 if polls have only ever returned it empty.
     pub fn highest(&self) -> &Offsets {
         &self.highest
     }

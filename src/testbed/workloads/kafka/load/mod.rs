@@ -8,23 +8,23 @@
 //! | send | `send` | `send` |
 //! | poll | `poll` | `poll`, then `commit_offsets` if the reply has entries |
 //! | assign | `list_committed_offsets` | `list_committed_offsets`; none before the final polls |
-//! | crash | `crash` | none: a new client without keys replaces the client |
+//! | crash | `crash` | none: the client is replaced by a new one with no keys |
 //!
 //! - One operation in 64 is an assign. It names one key and, with probability 1/3, also every key
 //!   with *unseen* messages, which no poll has returned. The other operations are split evenly
 //!   between sends and polls.
 //! - A client polls only its assigned keys. Before its first assign, `offsets` is `{}`.
-//! - A client keeps its position in a key that it reassigns, and polls new keys from 0. Maelstrom's
+//! - A client keeps its position when it reassigns a key, and polls new keys from 0. Maelstrom's
 //!   clients request the committed offsets but ignore them.
-//! - An assign that times out has failed. Any other timeout is an unknown outcome, and the client
-//!   is replaced.
+//! - An assign that times out counts as failed. Any other timeout is an unknown outcome, and the
+//!   client is replaced.
 //! - A poll fails if its commit does, but the client's positions still advance.
 //! - After the quiet period, each client crashes, assigns all keys, and polls them from the start,
 //!   five times a second on average. It stops once it has reached each key's highest known offset,
 //!   or after 10 s. If a poll times out, the client has no keys for the rest of the run.
 //!
 //! All of these count towards messages per operation. Afterwards, the testbed lists all committed
-//! offsets at each node for its own rules, which is not counted.
+//! offsets at each node to check its own rules. Those requests are not counted.
 
 mod bodies;
 mod known;
@@ -69,13 +69,13 @@ const MAX_RECORDED: usize = 40;
 #[derive(Debug, Default)]
 pub struct Kafka {
     pool: Pool,
-    /// The key of a send or poll that an assign postponed, with the send's message.
+    /// The operation that was postponed for an assign: its key and, for a send, its message.
     postponed: Option<(i64, Option<i64>)>,
     clients: BTreeMap<usize, Client>,
     known: KnownOffsets,
     /// The highest acknowledged offset of each key.
     accepted: Offsets,
-    /// A snapshot of `accepted` from the end of a fault. A node with these entries also has all
+    /// A snapshot of `accepted` taken when a fault ends. A node with these entries also has all
     /// earlier ones.
     required: Offsets,
     checker: Log,
@@ -95,7 +95,7 @@ const COMMIT: usize = 2;
 const ASSIGN: usize = 3;
 const CRASH: usize = 4;
 
-/// The highest offset of each key; -1 for a key without entries.
+/// The highest offset for each key, or -1 if it has no entries.
 fn highest_offsets(shown: &Entries) -> Offsets {
     let highest = |entries: &Vec<(i64, i64)>| entries.iter().map(|entry| entry.0).max();
     shown
@@ -111,17 +111,14 @@ fn offsets_to_commit(shown: &Entries) -> Offsets {
     offsets
 }
 
-/// The key and the message of a send.
 fn sent_entry(send: &Operation) -> (i64, i64) {
     (send.id, send.fields[1].1.as_int().unwrap_or_default())
 }
 
-/// The offsets in a poll or a commit.
 fn requested_offsets(operation: &Operation) -> Offsets {
     read_offsets(&operation.fields[0].1).unwrap_or_default()
 }
 
-/// Raises the offset of `key` to at least `offset`.
 fn raise(offsets: &mut Offsets, key: i64, offset: i64) {
     let last = offsets.entry(key).or_insert(offset);
     *last = offset.max(*last);
@@ -135,7 +132,7 @@ impl Kafka {
         }
     }
 
-    /// Returns an assign in place of an operation on `key`.
+    /// Draws an assign to run in place of an operation on `key`.
     fn draw_assign(&self, key: i64, rng: &mut Rng) -> Operation {
         let mut keys = vec![key];
         if rng.chance(UNSEEN_ASSIGNS) {
@@ -309,7 +306,7 @@ impl Load for Kafka {
                 self.checker.begin_send(id, key, message);
             }
             POLL => self.checker.begin_poll(id, &requested_offsets(operation)),
-            // Only a story commits without a poll.
+            // Only stories commit without polling first.
             COMMIT => self.checker.begin_commit(&requested_offsets(operation)),
             _ => {}
         }

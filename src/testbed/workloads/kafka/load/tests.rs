@@ -7,7 +7,7 @@ use crate::workloads::tests::{encode_body, executed, problems};
 struct Logs {
     entries: Entries,
     committed: Offsets,
-    /// The most entries that a reply has per key.
+    /// The maximum number of entries per key in a reply.
     page: Option<usize>,
 }
 
@@ -67,8 +67,8 @@ impl Logs {
     }
 }
 
-/// Runs the load and returns its problems. Before each request, `damage` gets the logs, the node
-/// and the request.
+/// Runs the load and returns its problems. Before each request, `damage` is called with the logs,
+/// the node and the request.
 fn run(page: Option<usize>, mut damage: impl FnMut(&mut Logs, usize, &Json<'_>)) -> Vec<String> {
     let mut logs = Logs {
         page,
@@ -81,17 +81,17 @@ fn run(page: Option<usize>, mut damage: impl FnMut(&mut Logs, usize, &Json<'_>))
 }
 
 #[test]
-fn nodes_that_share_a_log_are_valid() {
+fn nodes_that_share_a_log_pass() {
     assert_eq!(run(None, |_, _, _| ()), [""; 0]);
 }
 
 #[test]
-fn nodes_that_paginate_are_valid() {
+fn nodes_that_paginate_replies_pass() {
     assert_eq!(run(Some(3), |_, _, _| ()), [""; 0]);
 }
 
 #[test]
-fn polls_and_commits_match_maelstroms_frequencies() {
+fn poll_and_commit_rates_match_maelstrom() {
     let (mut polls, mut keys, mut commits) = (0, 0, 0);
     run(None, |_, _, request| {
         match request.get("type").and_then(Json::as_str) {
@@ -103,7 +103,7 @@ fn polls_and_commits_match_maelstroms_frequencies() {
             _ => {}
         }
     });
-    // Maelstrom's clients sent 992 polls for 2310 keys and 184 commits in a run of 15 s.
+    // In a 15 s run, Maelstrom's clients sent 184 commits and 992 polls covering 2310 keys.
     assert!((1.2..4.5).contains(&(f64::from(keys as u32) / f64::from(polls))));
     assert!((0.1..0.3).contains(&(f64::from(commits) / f64::from(polls))));
 }
@@ -155,7 +155,7 @@ fn reply(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operatio
     follow_up
 }
 
-/// Draws operations until one is of this kind. The others get no reply.
+/// Draws operations until it gets one of this kind, leaving the others unanswered.
 fn next(load: &mut Kafka, rng: &mut Rng, kind: usize) -> Operation {
     std::iter::repeat_with(|| load.next_operation(0, rng))
         .find(|operation| operation.kind == kind)
@@ -163,7 +163,7 @@ fn next(load: &mut Kafka, rng: &mut Rng, kind: usize) -> Operation {
 }
 
 #[test]
-fn a_client_polls_no_keys_before_its_first_assign_and_after_a_crash() {
+fn new_and_crashed_clients_have_no_keys_to_poll() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
     let none = vec![("offsets", Json::Object(vec![]))];
     assert_eq!(next(&mut load, &mut rng, POLL).fields, none);
@@ -184,7 +184,7 @@ fn a_client_polls_no_keys_before_its_first_assign_and_after_a_crash() {
 }
 
 #[test]
-fn a_poll_commits_the_last_offsets_with_messages() {
+fn a_poll_commits_the_last_offset_of_each_nonempty_key() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
     let poll = next(&mut load, &mut rng, POLL);
     let shown = r#"{"type":"poll_ok","msgs":{"1":[[3,1],[4,2]],"2":[]}}"#;
@@ -200,7 +200,7 @@ fn a_poll_commits_the_last_offsets_with_messages() {
 }
 
 #[test]
-fn an_assign_may_name_the_keys_with_unseen_messages() {
+fn an_assign_may_include_keys_with_unseen_messages() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
     load.known.handle_send(70, 3);
     load.known.handle_send(71, 3);
@@ -231,7 +231,7 @@ fn final_polls_stop_at_the_highest_known_offsets() {
 }
 
 #[test]
-fn recovery_needs_the_last_accepted_entry_of_each_key() {
+fn recovery_requires_the_last_accepted_entry_for_each_key() {
     let load = Kafka {
         required: Offsets::from([(1, 4), (2, 0)]),
         ..Kafka::default()

@@ -26,8 +26,8 @@ const VALUES: u64 = 5;
 /// The testbed uses [`MORE_PROCESSES`] instead.
 const MAX_PROCESSES: usize = 20;
 
-/// How many replacement clients a key may have if its group exceeds [`MAX_PROCESSES`]. This matches
-/// the allowance with five nodes.
+/// The number of replacement clients allowed per key when its group exceeds [`MAX_PROCESSES`]. This
+/// matches the allowance with five nodes.
 const MORE_PROCESSES: usize = 10;
 
 /// The minimum client timeout.
@@ -59,7 +59,6 @@ pub struct LinKv {
     problems: Problems,
 }
 
-/// The number of clients in a group.
 fn group_size(nodes: usize) -> usize {
     nodes * super::GROUP.clients
 }
@@ -72,7 +71,6 @@ impl LinKv {
         }
     }
 
-    /// The key for a client's next operation.
     fn key(&mut self, client: usize) -> i64 {
         let size = group_size(self.nodes);
         while self.groups.len() <= client / size {
@@ -106,7 +104,6 @@ impl LinKv {
         }
     }
 
-    /// Begins a write or a compare-and-set.
     fn begin_change(&mut self, key: i64, action: Action) -> Operation {
         let (kind, values) = match action {
             Action::Cas(from, to) => (CAS, vec![("from", from), ("to", to)]),
@@ -142,7 +139,7 @@ impl Load for LinKv {
         Some(MIN_TIMEOUT.max(latency * TIMEOUT_LATENCIES))
     }
 
-    /// The first group's readers and writers form two pools. Every other group forms one.
+    /// The first group has separate reader and writer pools. Every other group is a single pool.
     fn part(&self, client: usize) -> usize {
         match client / self.nodes {
             half @ (0 | 1) => half,
@@ -177,7 +174,7 @@ impl Load for LinKv {
     }
 
     /// Reads each group's last written key at every node. Maelstrom makes no final reads here, so
-    /// these serve only our own rules.
+    /// these are only used by our own rules.
     fn final_operation(&mut self, client: usize, count: usize) -> Option<Operation> {
         let mut written = self.groups.iter().filter_map(|group| group.written);
         let key = written.nth(count).filter(|_| client < self.nodes)?;

@@ -1,7 +1,6 @@
 use super::*;
 use crate::workloads::tests::executed;
 
-/// The kind and key of each client's next operation.
 fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(usize, i64)> {
     let mut rng = Rng::new(1, "clients");
     let next = |&client| {

@@ -19,11 +19,11 @@ use super::models::{Consistency, Cycle, Order};
 use crate::workloads::AnomalyKind;
 use crate::workloads::transactions::graph;
 
-/// How many edges the shortest-cycle search may follow across all components, although it always
-/// completes one search per component. A hundred million edges take about a second.
+/// The total edge budget for the shortest-cycle search. At least one search per component always
+/// completes. A hundred million edges take about a second.
 const MAX_STEPS: usize = 100_000_000;
 
-/// More dependencies than this would take over half a gibibyte.
+/// The cap on stored dependencies. Any more would take over half a gibibyte.
 const MAX_EDGES: usize = 5_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,10 +81,9 @@ type Step<R> = (usize, usize, Edge<R>);
 
 /// A search state: twice the transaction's number, plus 1 if a [`Kind::ReadWrite`] edge was
 /// followed. The extra bit only matters for [`Cycle::ReadSkew`] and [`Cycle::LongFork`], which
-/// restrict those edges.
+/// restrict such edges.
 type State = usize;
 
-/// Which edges a cycle may use.
 #[derive(Clone, Copy)]
 struct Rule {
     cycle: Cycle,
@@ -125,7 +124,6 @@ impl<R: Copy> Dependencies<R> {
             next: spans.iter().map(|span| span.as_ref()?.ended).collect(),
             count: 0,
         };
-        // Each client's last transaction.
         let mut sessions: BTreeMap<usize, usize> = BTreeMap::new();
         for (number, span) in spans.iter().enumerate() {
             let Some(span) = span else { continue };
@@ -189,7 +187,7 @@ impl<R: Copy> Dependencies<R> {
         let mut found: Vec<Vec<Step<R>>> = Vec::new();
         for order in Order::ALL {
             for cycle in Cycle::ALL {
-                // The search for a wider rule finds these cycles, too.
+                // Skip cycles that the search for a broader rule will find anyway.
                 let is_covered = match (cycle, order) {
                     (_, Order::Session) => models.forbids(cycle, Order::RealTime),
                     (Cycle::ReadSkew, _) => models.forbids(Cycle::LongFork, order),
@@ -229,8 +227,8 @@ impl<R: Copy> Dependencies<R> {
         };
         let rule = Rule { cycle, ..rule };
         let count = self.edges.len();
-        // After the transactions' states, add a node for each start time. It points to its
-        // transaction and to the next start time.
+        // After the transaction states, add one node per start time, pointing to its transaction
+        // and to the next start time.
         let point = |number: usize| 2 * count + number;
         let mut successors: Vec<Vec<usize>> = Vec::with_capacity(3 * count);
         for (number, edges) in self.edges.iter().enumerate() {
@@ -258,7 +256,6 @@ impl<R: Copy> Dependencies<R> {
     }
 }
 
-/// Searches for a component's shortest cycle.
 struct Search<'a, R> {
     graph: &'a Dependencies<R>,
     /// Whether each state is in the current component.
@@ -286,18 +283,18 @@ impl<'a, R: Copy> Search<'a, R> {
         let is_skew = rule.cycle == Cycle::ReadSkew;
         let mut starts: Vec<(Reverse<usize>, State)> = Vec::new();
         for &state in component {
-            // The search for a read skew moves between both states of a transaction.
+            // A read skew search can visit both of a transaction's states.
             let first = if is_skew { state / 2 * 2 } else { state };
             self.is_member[first..=first + usize::from(is_skew)].fill(true);
             let edges = self.graph.edges[state / 2]
                 .iter()
                 .filter(|edge| match rule.cycle {
-                    // A read skew has exactly one such edge, and the search begins there.
+                    // A read skew has exactly one rw edge, so start the search there.
                     Cycle::ReadSkew => edge.kind == Kind::ReadWrite,
                     _ => edge.to < state / 2 && rule.allows(edge.kind),
                 });
             // Every cycle has an edge back to an earlier transaction. Start with the longest such
-            // edge, which shows the problem best.
+            // edge, since it illustrates the problem best.
             let back = edges.map(|edge| (state / 2).saturating_sub(edge.to)).max();
             starts.extend(back.map(|back| (Reverse(back), first)));
         }
@@ -335,8 +332,8 @@ impl<'a, R: Copy> Search<'a, R> {
         let count = self.graph.edges.len();
         let mut queue = VecDeque::from([(start, 0)]);
         let mut touched = Vec::new();
-        // For even and odd states: all transactions from this number up have been reached through
-        // real-time edges.
+        // Indexed by state parity. Every transaction from this number up has already been reached
+        // via a real-time edge.
         let mut later = [count; 2];
         while let Some((state, length)) = queue.pop_front() {
             if length == max || self.reached[target].is_some() {
@@ -381,7 +378,7 @@ impl<'a, R: Copy> Search<'a, R> {
     }
 }
 
-/// A cycle's kind, and the weakest time order that forbids it.
+/// Returns a cycle's kind and the weakest time order that forbids it.
 fn classify<R>(steps: &[Step<R>]) -> (Cycle, Order) {
     let has = |kind| steps.iter().any(|(.., edge)| edge.kind == kind);
     let is_read_write = |index: usize| steps[index % steps.len()].2.kind == Kind::ReadWrite;
@@ -401,7 +398,7 @@ fn classify<R>(steps: &[Step<R>]) -> (Cycle, Order) {
     (cycle, order)
 }
 
-/// Longer cycles are not explained step by step.
+/// The longest cycle that is explained step by step.
 const MAX_EXPLAINED: usize = 4;
 
 /// Describes a cycle, ending with the step that goes furthest back. For a long cycle, only that

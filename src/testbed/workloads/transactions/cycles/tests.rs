@@ -2,7 +2,6 @@ use super::*;
 use crate::workloads::{OperationId, Problems};
 use crate::world::rng::Rng;
 
-/// Describes everything as an empty string.
 struct NoDescription;
 
 impl Describe<()> for NoDescription {
@@ -15,7 +14,6 @@ impl Describe<()> for NoDescription {
     }
 }
 
-/// Whether `report_cycles` reports a cycle.
 fn has_cycle(dependencies: &Dependencies<()>, models: &str) -> bool {
     let mut anomalies = Anomalies::default();
     let models = Consistency::parse(models).expect("names");
@@ -25,7 +23,6 @@ fn has_cycle(dependencies: &Dependencies<()>, models: &str) -> bool {
     !problems.all().is_empty()
 }
 
-/// The transitive closure of `edges`.
 fn closure(count: usize, edges: &[(usize, usize)]) -> Vec<Vec<bool>> {
     let mut reaches = vec![vec![false; count]; count];
     edges

@@ -13,7 +13,7 @@ use crate::workloads::{AnomalyKind, Problems};
 /// Why one transaction depends on another. The first field is the key.
 #[derive(Clone, Copy, Debug)]
 pub enum Reason {
-    /// The second transaction read a list that ends with this element from the first.
+    /// The second transaction read a list ending in this element, which the first one appended.
     Read(i64, i64),
     /// The two transactions appended these elements, in this order.
     Appended(i64, i64, i64),
@@ -108,7 +108,7 @@ impl<'a> Analysis<'a> {
         }
     }
 
-    /// Reports intermediate reads: lists that end between two appends of another transaction.
+    /// Reports intermediate reads: lists that end between two appends by another transaction.
     pub fn check_intermediate_reads(&mut self) {
         for (number, key, version) in self.reads() {
             if let Some(last) = self.history.versions.last(version)
@@ -177,7 +177,7 @@ impl<'a> Analysis<'a> {
             Some(Span { client, ended })
         });
         let mut dependencies = Dependencies::new(&spans.collect::<Vec<_>>());
-        // The readers of each list, by its last element.
+        // The transactions that read each list, keyed by the list's last element.
         let mut readers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
         for (number, key, version) in self.reads() {
             let last = history.versions.last(version);

@@ -52,7 +52,6 @@ impl Lists {
         }
     }
 
-    /// Reports a duplicate element in a list.
     fn check_duplicates(&mut self, node: &str, number: usize, key: i64, elements: &[i64]) {
         let mut once = BTreeSet::new();
         if let Some(twice) = elements.iter().find(|element| !once.insert(**element)) {
@@ -65,7 +64,6 @@ impl Lists {
         }
     }
 
-    /// Reports a list that contradicts the transaction's earlier steps.
     fn check_expected(
         &mut self,
         node: &str,

@@ -1,7 +1,7 @@
 //! The `txn-list-append` checker: transactions on lists must satisfy the chosen models.
 //!
 //! Each element is appended to a key only once, so a list reveals which transactions wrote the key
-//! before the read, and in what order. The verdict should match that of Elle 0.2.2, which Maelstrom
+//! before the read, and in what order. The verdict should agree with Elle 0.2.2, which Maelstrom
 //! uses. A transaction without a reply may have happened, and counts once a read returns one of its
 //! elements.
 //!
@@ -16,7 +16,7 @@
 //! - Two reads of a key disagree on the order.
 //! - Aborted read (G1a): a list contains an element from a transaction that failed with a definite
 //!   error. If another append follows it, that is a dirty update.
-//! - Intermediate read (G1b): a list ends between two appends of one transaction.
+//! - Intermediate read (G1b): a list ends between two appends by the same transaction.
 //! - A transaction reads an element before appending it, or a list that contradicts its own earlier
 //!   steps.
 //! - Lost update: two transactions read the same version of a key and append to it.
@@ -26,8 +26,8 @@
 //!
 //! # Cost
 //!
-//! The time is nearly linear in the total number of elements in all replies. Memory grows more
-//! slowly, because lists share their common prefixes ([`versions`]).
+//! The running time is nearly linear in the total number of elements in all replies. Memory grows
+//! more slowly, because lists share their common prefixes ([`versions`]).
 
 mod analysis;
 mod answer;
@@ -48,12 +48,11 @@ use versions::{VersionId, Versions};
 /// One step of a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// A key, and the elements that were read from it.
+    /// A key and the elements read from it.
     Read(i64, Vec<i64>),
-    /// A key, and the element to append.
+    /// A key and the element to append.
     Append(i64, i64),
-    /// A step whose value is neither an integer nor a list of integers. Only replies can have
-    /// these.
+    /// A step whose value is neither an integer nor a list of integers. Only occurs in replies.
     Other(i64),
 }
 
@@ -62,7 +61,7 @@ pub enum Step {
 pub struct Lists {
     models: Consistency,
     txns: Vec<Txn>,
-    /// The requested steps of each transaction that has no reply yet.
+    /// The requested steps for each transaction that is still awaiting a reply.
     requested: BTreeMap<usize, Vec<Step>>,
     versions: Versions,
     /// Each final read, as (node, key, elements).
@@ -91,13 +90,13 @@ enum StoredStep {
 
 #[derive(Debug, PartialEq)]
 enum Outcome {
-    /// The outcome is unknown, perhaps only for now.
+    /// The outcome is unknown, at least for now.
     Open,
-    /// Acknowledged by `node`, at which point `ended` transactions had begun.
+    /// Acknowledged by `node`. `ended` is the number of transactions that had begun by then.
     Done { node: String, ended: usize },
     /// Failed with this definite error.
     Rejected(i64),
-    /// A final read, which Maelstrom does not make.
+    /// A final read. Maelstrom doesn't perform these.
     FinalRead,
 }
 
@@ -263,7 +262,7 @@ impl Describe<Reason> for Lists {
     }
 }
 
-/// How many of a list's elements a problem shows.
+/// The maximum number of list elements shown in a problem.
 const MAX_SHOWN: usize = 8;
 
 /// Formats a list, showing only the end of a long one.

@@ -13,7 +13,7 @@ pub type VersionId = usize;
 #[derive(Debug)]
 pub struct Version {
     pub key: i64,
-    /// The version without the last element. `None` if that list is empty.
+    /// The list minus its last element, or `None` if that would be empty.
     pub before: Option<VersionId>,
     pub last: i64,
     /// The number of elements.
@@ -64,7 +64,7 @@ impl Versions {
         id.map(|id| self.all[id].last)
     }
 
-    /// A version and all versions before it, newest first.
+    /// Iterates over a version and its ancestors, newest first.
     pub fn ancestors(&self, id: Option<VersionId>) -> impl Iterator<Item = VersionId> {
         std::iter::successors(id, |&id| self.all[id].before)
     }

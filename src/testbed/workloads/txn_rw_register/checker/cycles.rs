@@ -26,7 +26,7 @@ enum Reason {
 type Edges = BTreeMap<(usize, usize), Reason>;
 
 impl HistoryAnalysis<'_> {
-    /// The ww and wr dependencies. `with_final` adds the ww edges implied by the final reads.
+    /// The ww and wr dependencies. `with_final` adds the ww edges inferred from the final reads.
     fn edges(&self, with_final: bool) -> [Edges; 2] {
         let [mut ww, mut wr] = [Edges::new(), Edges::new()];
         for (number, reads) in self.reads.iter().enumerate() {
@@ -58,8 +58,8 @@ impl HistoryAnalysis<'_> {
         [ww, wr]
     }
 
-    /// Reports the cycles that Maelstrom would find, then those that need the final reads. Returns
-    /// whether there were any of the first kind.
+    /// Reports the cycles that Maelstrom would find, then any that depend on the final reads.
+    /// Returns `true` if Maelstrom would find one.
     pub(super) fn check_cycles(&mut self) -> bool {
         let mut reported = BTreeSet::new();
         let mut has_cycles = false;
@@ -110,8 +110,8 @@ impl HistoryAnalysis<'_> {
     }
 
     /// Reports transactions that read a value before writing it, and so depend on themselves. Elle
-    /// calls that circular information flow only if the transaction is also on a cycle with others,
-    /// which may include *rw* edges.
+    /// classifies this as circular information flow only if the transaction is also part of a
+    /// larger cycle, which may include *rw* edges.
     fn check_early_reads(&mut self, dependencies: &Edges, reported: &mut BTreeSet<usize>) {
         let early: Vec<_> = self
             .reads
@@ -157,7 +157,6 @@ impl HistoryAnalysis<'_> {
     }
 }
 
-/// Builds adjacency lists for `count` transactions.
 fn successors(count: usize, edges: impl Iterator<Item = (usize, usize)>) -> Vec<Vec<usize>> {
     let mut successors = vec![Vec::new(); count];
     for (from, to) in edges {
@@ -167,7 +166,6 @@ fn successors(count: usize, edges: impl Iterator<Item = (usize, usize)>) -> Vec<
 }
 
 impl Reason {
-    /// Describes how transaction `to` depends on `from`.
     fn describe(self, from: usize, to: usize) -> String {
         match self {
             Reason::Read(key, value) => {

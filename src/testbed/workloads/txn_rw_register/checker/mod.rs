@@ -3,7 +3,7 @@
 //! It follows Elle's `rw-register` checker, as Maelstrom configures it. Each value is written to a
 //! key only once, so a read identifies its writer. We use Elle's terms:
 //!
-//! - A *version* is a value that a key had. An empty key (`null`) is the oldest version.
+//! - A *version* is a value that a key once held. An empty key (`null`) is the oldest version.
 //! - A transaction's *external* reads are its first read of each key that it has not written
 //!   before. Its *external* writes are its last write to each key.
 //! - A transaction is *committed* if it was acknowledged, or a read returned one of its values.
@@ -20,9 +20,8 @@
 //!   dependencies, where one version overwrites another. G1c also uses *wr* dependencies, where one
 //!   transaction reads another's write.
 //!
-//! [Stronger models](strong) forbid more cycles. The checker finds those that follow from the known
-//! order of versions, as Maelstrom does. Maelstrom also calls a run invalid if Elle cannot analyse
-//! it:
+//! [Stronger models](strong) forbid more cycles. Like Maelstrom, the checker finds the ones implied
+//! by the known version order. Maelstrom also considers a run invalid if Elle cannot analyse it:
 //!
 //! - No transaction depends on another (`empty-transaction-graph`).
 //! - A read returns a value whose write appears in two replies.
@@ -39,8 +38,8 @@
 //!
 //! One more rule applies only to the strict rules below:
 //!
-//! - A version that a node had before a transaction began there is older than the versions that
-//!   this transaction writes. This is Elle's `sequential-keys`, with nodes instead of processes.
+//! - Any version that a node held before starting a transaction is older than the versions that the
+//!   transaction writes. This is Elle's `sequential-keys`, with nodes instead of processes.
 //!
 //! # Strict rules
 //!
@@ -58,17 +57,17 @@
 //! each node executes a transaction atomically on its own state:
 //!
 //! - Two reads of a key in one transaction agree if there is no write between them.
-//! - Atomic visibility: a transaction that reads one of another's writes does not read an older
-//!   version of any other key that it wrote. Such a read is *torn* (a fractured read in Bailis et
-//!   al., "Scalable atomic visibility with RAMP transactions", 2014).
+//! - Atomic visibility: once a transaction sees one of another transaction's writes, it does not
+//!   read an older version of any other key written by that transaction. Such a read is *torn* (a
+//!   fractured read in Bailis et al., "Scalable atomic visibility with RAMP transactions", 2014).
 //! - A node never goes back in time: no read returns an older version than the same node has
 //!   already returned or written.
 //!
 //! # Cost
 //!
-//! The checker stores all transactions and analyses them after the run. The time is nearly linear
-//! in the number of steps. It is superlinear in the number of versions per key, but there are only
-//! a few dozen (`--max-writes-per-key`).
+//! The checker stores all transactions and analyses them after the run. The running time is nearly
+//! linear in the number of steps. It is superlinear in the number of versions per key, but there
+//! are only a few dozen (`--max-writes-per-key`).
 //!
 //! # Stable latency
 //!
@@ -93,11 +92,11 @@ use crate::workloads::{AnomalyKind, Mark, Operation, OperationId, Problems, Verd
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// A key, and the value that was read from it, or `None` if it is empty.
+    /// A key and the value read from it, or `None` if the key was empty.
     Read(i64, Option<i64>),
-    /// A key, and the value to write. Only an incorrect reply has `None` here.
+    /// A key and the value to write. `None` only occurs in incorrect replies.
     Write(i64, Option<i64>),
-    /// A step whose value is neither an integer nor null. Only replies can have these.
+    /// A step whose value is neither an integer nor null. Only occurs in replies.
     Other(i64),
 }
 
@@ -120,7 +119,7 @@ struct Txn {
 
 #[derive(Debug, PartialEq)]
 enum Outcome {
-    /// The outcome is unknown, perhaps only for now.
+    /// The outcome is unknown, at least for now.
     Open,
     Done(Reply),
     /// Failed with this definite error.
@@ -197,7 +196,7 @@ impl Checker for Registers {
         analysis.check_reads();
         analysis.check_final_reads();
         let has_cycles = analysis.check_cycles();
-        // One cycle makes the run invalid, so no more are needed.
+        // One cycle is enough to fail the run, so don't look for more.
         if !has_cycles && !analysis.check_strong_models() {
             analysis.verdict.undecided.push(TOO_MANY.into());
         }
@@ -272,7 +271,7 @@ impl Txn {
         reads
     }
 
-    /// The external writes, by key. Only an incorrect reply has a `None` value.
+    /// The external writes, by key. `None` only occurs in incorrect replies.
     fn written(&self) -> BTreeMap<i64, Option<i64>> {
         self.steps
             .iter()
@@ -283,7 +282,7 @@ impl Txn {
             .collect()
     }
 
-    /// The external writes with a value.
+    /// The external writes, excluding any `None` values.
     fn writes(&self) -> BTreeMap<i64, i64> {
         self.written()
             .into_iter()
@@ -300,7 +299,7 @@ impl Txn {
     }
 }
 
-/// An external read that differs from what its node had before, as (transaction, key, old value,
+/// An external read that differs from the node's previous value, as (transaction, key, old value,
 /// value read).
 type Change = (usize, i64, Option<i64>, Option<i64>);
 
@@ -313,13 +312,13 @@ struct HistoryAnalysis<'a> {
     reads: Vec<BTreeMap<i64, Option<i64>>>,
     /// Each transaction's external writes.
     writes: Vec<BTreeMap<i64, i64>>,
-    /// The transaction that wrote a value to a key, including intermediate values.
+    /// Maps each (key, value) to the transaction that wrote it, including intermediate values.
     writer: BTreeMap<(i64, i64), usize>,
     /// Whether each transaction is committed.
     committed: Vec<bool>,
     /// Each key's value in the final reads, if they all agree.
     last: BTreeMap<i64, Option<i64>>,
-    /// For each (transaction, key written), the node's value when the transaction began.
+    /// The value that the node held when each transaction began, by (transaction, written key).
     previous: BTreeMap<(usize, i64), Option<i64>>,
     changes: Vec<Change>,
     problems: Problems,
@@ -381,8 +380,9 @@ impl<'a> HistoryAnalysis<'a> {
         is_version.then_some(number)
     }
 
-    /// The transactions that overwrote each version: those that read it and then wrote the key, or
-    /// all writers in the case of an empty key. `counts` filters the transactions.
+    /// Maps each version to the transactions that overwrote it, meaning that they read it and then
+    /// wrote the key. For an empty key, that is every writer. `counts` selects which transactions
+    /// to include.
     fn overwriters(
         &self,
         counts: impl Fn(usize) -> bool,
@@ -406,7 +406,7 @@ impl<'a> HistoryAnalysis<'a> {
         self.problems.add_about(found);
     }
 
-    /// Reports a history without any dependency, which Elle cannot analyse.
+    /// Reports a history with no dependencies, which Elle cannot analyse.
     fn check_dependencies(&mut self) {
         let is_done = |number: &usize| self.txns[*number].done().is_some();
         let done = (0..self.txns.len()).filter(is_done);

@@ -12,7 +12,7 @@ impl HistoryAnalysis<'_> {
             let Some(Reply { node, .. }) = txn.done() else {
                 continue;
             };
-            // The value of each key for this transaction, and whether the transaction wrote it.
+            // Each key's value as this transaction sees it, and whether the transaction wrote it.
             let mut known: BTreeMap<i64, (Option<i64>, bool)> = BTreeMap::new();
             for step in &txn.steps {
                 let (key, value) = match *step {
@@ -87,7 +87,7 @@ impl HistoryAnalysis<'_> {
         })
     }
 
-    /// Reports final reads that differ, and writes that they reveal as lost.
+    /// Reports final reads that disagree, and any lost writes they reveal.
     pub(super) fn check_final_reads(&mut self) {
         let mut first: BTreeMap<i64, (&str, Option<i64>)> = BTreeMap::new();
         let mut disagree = BTreeSet::new();
@@ -137,14 +137,14 @@ impl HistoryAnalysis<'_> {
                     }
                     Some(_) => continue,
                 }
-                // The version in the final reads is not the newest one.
+                // The final reads did not return the newest version.
                 self.last.remove(&key);
             }
         }
     }
 
-    /// Reports a write that appears in two replies and that a read returned, which crashes Elle. No
-    /// two requests contain the same write, so one of the replies is wrong.
+    /// Reports a write that was read and appears in two replies, which crashes Elle. No two
+    /// requests contain the same write, so one of the replies must be wrong.
     pub(super) fn check_writers(&mut self) {
         let mut writers: BTreeMap<(i64, Option<i64>), Vec<usize>> = BTreeMap::new();
         for (number, txn) in self.txns.iter().enumerate() {

@@ -1,8 +1,8 @@
 //! The rules for consistency models stronger than read committed.
 //!
-//! These models also forbid cycles in which one transaction overwrites a version that another read.
+//! These models also forbid cycles in which one transaction overwrites a version read by another.
 //! Like Maelstrom, the checker knows only part of the version order, so a run that passes may still
-//! have violated the model. `txn-list-append` finds more.
+//! have violated the model. `txn-list-append` catches more violations.
 
 use std::collections::BTreeMap;
 
@@ -19,14 +19,14 @@ pub enum Reason {
     Read(i64, i64),
     /// The first transaction wrote this value, and the second one read and overwrote it.
     Overwrote(i64, i64),
-    /// The first transaction read this value. The second one read it too, and overwrote it. If the
-    /// key was empty, the second transaction need not have read it, because an empty key is older
-    /// than every value.
+    /// Both transactions read this value, and the second one overwrote it. If the key was empty,
+    /// the second transaction need not have read it, because an empty key is older than every
+    /// value.
     ReadBefore(i64, Option<i64>),
 }
 
 impl HistoryAnalysis<'_> {
-    /// Whether a model requires a time order that constrains some of the transactions.
+    /// Whether the models impose a time order on any of the transactions.
     pub(super) fn has_order(&self) -> bool {
         let order = self.model.order();
         order > Order::Any && !self.time_order().is_empty(order)
@@ -96,7 +96,6 @@ impl HistoryAnalysis<'_> {
         dependencies
     }
 
-    /// Reports reads that disagree with their transaction's earlier steps.
     fn check_own_steps(&self, anomalies: &mut Anomalies) {
         for (number, txn) in self.txns.iter().enumerate() {
             if !self.is_counted(number) {
@@ -180,10 +179,9 @@ mod tests {
     use crate::workloads::transactions::Consistency;
     use crate::workloads::transactions::load::Checker;
 
-    /// Sequential groups of concurrent transactions.
+    /// Groups of concurrent transactions, run one group after another.
     type History<'a> = &'a [&'a [&'a [Step]]];
 
-    /// The problems under Maelstrom's rules.
     fn problems(model: &str, history: History<'_>) -> Vec<String> {
         let mut registers = Registers::new(Consistency::parse(model).expect("a name"));
         for (at, group) in (0..).step_by(10).zip(history) {
@@ -199,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn each_model_forbids_its_anomalies_and_no_others() {
+    fn each_model_forbids_exactly_the_expected_anomalies() {
         let models = [
             "read-committed",
             "read-atomic",
@@ -264,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cycle_is_described_with_its_transactions() {
+    fn a_cycle_description_lists_its_transactions() {
         let history: History<'_> = &[&[&[w(1, 1)]], &[&[nil(1)]]];
         assert_eq!(
             problems("strict-serializable", history),

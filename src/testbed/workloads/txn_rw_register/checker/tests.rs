@@ -16,8 +16,8 @@ pub fn w(key: i64, value: i64) -> Step {
     Step::Write(key, Some(value))
 }
 
-/// Transactions that start every 10 ms, each at a different node, followed by final reads at two
-/// nodes that return `last`.
+/// Builds a history of transactions that start 10 ms apart, each at a different node. Final reads
+/// at two nodes then return `last`.
 fn history(txns: &[&[Step]], last: &[Step]) -> Registers {
     let mut registers = Registers::new(Consistency::READ_COMMITTED);
     for (index, steps) in txns.iter().enumerate() {
@@ -36,7 +36,6 @@ fn history(txns: &[&[Step]], last: &[Step]) -> Registers {
     registers
 }
 
-/// Runs a transaction whose reply has these steps.
 fn run(registers: &mut Registers, at: [u64; 2], node: &str, is_final: bool, steps: &[Step]) {
     let requested = steps.iter().map(|step| match *step {
         Step::Read(key, _) => Step::Read(key, None),
@@ -93,7 +92,7 @@ fn two_reads_of_a_key_in_one_transaction_must_agree() {
 }
 
 #[test]
-fn an_unknown_value_is_a_problem() {
+fn reports_a_read_of_an_unknown_value() {
     assert_eq!(
         problems(&[&[w(1, 1)], &[r(1, 9)]], &[r(1, 1)]),
         ["T1 at n1 read 9 from key 1, which no transaction wrote"]
@@ -150,7 +149,7 @@ fn other_transactions_must_not_read_an_intermediate_value() {
 }
 
 #[test]
-fn overwriting_each_other_is_a_dirty_write() {
+fn mutual_overwrites_are_a_dirty_write() {
     let txns: [&[Step]; 2] = [&[w(1, 1), r(2, 2), w(2, 1)], &[r(1, 1), w(1, 2), w(2, 2)]];
     assert_eq!(
         problems(&txns, &[r(1, 2), r(2, 1)]),
@@ -174,7 +173,7 @@ fn final_reads_that_mix_two_transactions_are_a_dirty_write() {
 }
 
 #[test]
-fn reading_each_other_is_circular_information_flow() {
+fn reading_each_others_writes_is_circular_information_flow() {
     assert_eq!(
         problems(
             &[&[r(2, 1), w(1, 1)], &[r(1, 1), w(2, 1)]],
@@ -282,7 +281,7 @@ fn a_read_of_a_possibly_newer_version_is_not_torn() {
 }
 
 #[test]
-fn a_node_must_not_return_to_an_overwritten_value() {
+fn a_node_must_not_revert_to_an_overwritten_value() {
     let mut registers = history(&[], &[nil(2)]);
     let steps = [[w(1, 1)], [w(1, 2)], [r(1, 1)], [w(1, 3)]];
     for (at, steps) in (10..).step_by(10).zip(&steps) {
@@ -295,7 +294,7 @@ fn a_node_must_not_return_to_an_overwritten_value() {
 }
 
 #[test]
-fn other_nodes_and_overlapping_reads_may_be_stale() {
+fn reads_may_be_stale_if_concurrent_or_on_another_node() {
     let mut registers = history(&[&[w(1, 1)], &[w(1, 2)]], &[r(1, 2)]);
     run(&mut registers, [30, 31], "n0", false, &[r(1, 1)]);
     run(&mut registers, [5, 32], "n1", false, &[r(1, 1)]);
@@ -335,7 +334,7 @@ fn a_final_read_of_an_overwritten_value_breaks_only_our_own_rule() {
 }
 
 #[test]
-fn a_reply_with_different_steps_is_a_problem() {
+fn reports_a_reply_whose_steps_differ_from_the_request() {
     let mut registers = Registers::new(Consistency::READ_COMMITTED);
     let number = registers.begin_txn(0, vec![nil(1), w(2, 5)]);
     let when = [10, 11].map(Mark::at);
@@ -375,7 +374,6 @@ fn stable_latency_ends_when_the_last_stale_read_starts() {
     assert_eq!((verdict.stale(), verdict.never_read), (2, 0));
 }
 
-/// How a transaction ended.
 #[derive(Clone, Copy)]
 enum End {
     Acknowledged,
@@ -386,7 +384,7 @@ enum End {
 /// Sequential transactions.
 type History<'a> = &'a [(End, &'a [Step])];
 
-/// Whether Maelstrom accepts the history under read uncommitted, and under read committed.
+/// Whether Maelstrom accepts the history under read uncommitted and under read committed.
 fn is_valid(txns: History<'_>) -> [bool; 2] {
     ["read-uncommitted", "read-committed"].map(|model| {
         let model = Consistency::parse(model).expect("a name");

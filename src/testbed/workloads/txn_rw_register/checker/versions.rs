@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{HistoryAnalysis, Reply, format_value};
 use crate::workloads::Mark;
 
-/// How many predecessors to follow from a version. A key has only a few dozen, so this just ends
-/// the search if a node's replies form a cycle.
+/// The maximum number of predecessors to follow. A key has only a few dozen versions, so this limit
+/// only matters if a node's replies form a cycle.
 const MAX_CHAIN: usize = 1000;
 
 impl HistoryAnalysis<'_> {
-    /// Finds the value that each node had when a transaction began there.
+    /// Determines the value that each node held at the start of each of its transactions.
     pub(super) fn follow_nodes(&mut self) {
         let mut moments: Vec<(Mark, bool, usize, &str)> = Vec::new();
         for (number, txn) in self.txns.iter().enumerate() {
@@ -45,7 +45,6 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Reports nodes that went back in time.
     pub(super) fn check_node_states(&mut self) {
         for (number, key, had, shown) in std::mem::take(&mut self.changes) {
             let Some(version) = had.filter(|&had| self.is_older(key, shown, had)) else {
@@ -60,15 +59,15 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// The version of `key` that preceded `value`, if known: the one that its writer read, or else
-    /// the one that the writer's node had.
+    /// The version of `key` that preceded `value`, if known. This is the version that its writer
+    /// read or, failing that, the one held by the writer's node.
     pub(super) fn version_before(&self, key: i64, value: i64) -> Option<Option<i64>> {
         let writer = self.version(key, value)?;
         let read = self.reads[writer].get(&key);
         read.or_else(|| self.previous.get(&(writer, key))).copied()
     }
 
-    /// Whether the version `older` of `key` is known to be older than `value`.
+    /// Whether `older` is known to precede `value` in the version order for `key`.
     pub(super) fn is_older(&self, key: i64, older: Option<i64>, value: i64) -> bool {
         let Some(older) = older else {
             return true;
@@ -116,7 +115,7 @@ impl HistoryAnalysis<'_> {
         }
     }
 
-    /// Measures the stable latency of each transaction that had one of its writes read.
+    /// Measures the stable latency of each transaction with at least one write that was read.
     pub(super) fn measure_latencies(&mut self) {
         // For each version, when its first read ended and its last read began.
         let mut shown: BTreeMap<(i64, Option<i64>), (Mark, Mark)> = BTreeMap::new();

@@ -47,14 +47,13 @@ fn verdict(models: &str, history: &str) -> Verdict {
     lists.verdict()
 }
 
-/// The problems under Maelstrom's rules.
 fn problems(models: &str, history: &str) -> Vec<String> {
     verdict(models, history).problems.select(&[Rule::Maelstrom])
 }
 
 #[test]
-fn each_model_forbids_its_anomalies_and_no_others() {
-    // Each column is a model, from weak to strong. An x means that the model forbids the history.
+fn each_model_forbids_exactly_the_expected_anomalies() {
+    // One column per model, weakest first. An x means that the model forbids the history.
     let models = [
         "read-uncommitted",
         "read-committed",
@@ -308,7 +307,7 @@ fn a_final_read_must_include_every_acknowledged_append() {
 }
 
 #[test]
-fn a_reply_with_different_steps_is_a_problem() {
+fn reports_a_reply_whose_steps_differ_from_the_request() {
     let mut lists = Lists::new(Consistency::STRICT_SERIALIZABLE);
     let number = lists.begin_txn(0, steps("rx ay1"));
     lists.handle_txn_ok("n1", number, &steps("rx ay2"));

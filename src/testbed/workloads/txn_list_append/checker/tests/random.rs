@@ -10,7 +10,7 @@ use crate::world::rng::Rng;
 #[derive(Clone, Debug)]
 struct SimpleTxn {
     steps: Vec<Step>,
-    /// How many transactions had begun when it started, and when it ended.
+    /// The number of transactions begun so far, at its start and at its end.
     span: [usize; 2],
     is_done: bool,
 }
@@ -19,7 +19,7 @@ struct SimpleTxn {
 struct Node {
     lists: BTreeMap<i64, Vec<i64>>,
     rng: Rng,
-    /// The probability of a bug in each step.
+    /// The probability that a step triggers a bug.
     bug_rate: f64,
 }
 
