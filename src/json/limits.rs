@@ -1,4 +1,4 @@
-//! Limits for hostile lines: the depth bounds the stack, and the number of values bounds the memory.
+//! Limits for untrusted input: the depth bounds the stack, and the number of values bounds the memory.
 
 /// The maximum nesting depth. It protects the stack, where each level takes under 1 KiB.
 /// Maelstrom's messages need at most 4 (`topology`).
@@ -6,7 +6,7 @@ pub const MAX_DEPTH: usize = 128;
 
 /// The maximum number of values (numbers, strings, arrays, ...) in one document.
 ///
-/// Each takes 32 bytes, and a small array or object about twice that. On the worst lines tried, a
+/// Each takes 32 bytes, and a small array or object about twice that. On the worst inputs tested, a
 /// node peaked at 104 MiB, or 200 MiB for an `echo`, which is copied once. A `read_ok` with this
 /// many integers roughly fills a line.
 pub const MAX_VALUES: usize = 2 << 20;

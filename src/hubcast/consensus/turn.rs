@@ -47,7 +47,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
         self.update_incarnation(from, message.incarnation);
         if message.incarnation < self.durable.incarnations[from] {
-            // The message is void, because its sender has since lost its memory. The sender may not
+            // The message is stale, because its sender has since lost its memory. The sender may not
             // know that it had a later incarnation, so the reply tells it.
             self.retransmit(from);
             return;
@@ -124,7 +124,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         peer.commit = peer.commit.max(Some(commit));
     }
 
-    /// Stores a voter's higher incarnation, which voids the replies from the old one.
+    /// Stores a voter's higher incarnation, which invalidates replies from the old one.
     fn update_incarnation(&mut self, voter: usize, incarnation: u64) {
         let is_present = voter < self.peers.len() && voter != self.own;
         if is_present && incarnation > self.durable.incarnations[voter] {
@@ -145,7 +145,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         }
     }
 
-    /// Sets whether the last message to a voter is still being delivered. Until it is through, the
+    /// Sets whether the last message to a voter is still being delivered. Until it has arrived, the
     /// voter gets no other message, and neither timeouts nor its requests cause a retransmission.
     pub(crate) fn set_receiving(&mut self, voter: usize, is_receiving: bool) {
         self.peers[voter].is_receiving = is_receiving;
@@ -331,7 +331,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     }
 
     /// The commands to forward: all new ones, plus the oldest ones sent but not yet in the log.
-    /// Each ack thus covers for a dropped one at no extra cost.
+    /// Each ack thus makes up for a dropped one at no extra cost.
     fn take_commands(&mut self) -> Vec<C> {
         let log = &self.durable.log;
         let is_in_log = |command: &C| {

@@ -31,7 +31,7 @@ const MAX_FRAME: f64 = 33.0;
 /// A desktop window.
 pub const WIDE: &str = r#"{"width":1280,"height":900,"deviceScaleFactor":1,"mobile":false}"#;
 
-/// A phone's window, with two device pixels per CSS pixel.
+/// A mobile viewport, with two device pixels per CSS pixel.
 pub const NARROW: &str = r#"{"width":390,"height":844,"deviceScaleFactor":2,"mobile":true}"#;
 
 /// A running browser with one open page, and the check results so far.
@@ -71,7 +71,7 @@ impl Page {
         self.check_equal(what, expression, &Json::Bool(true));
     }
 
-    /// Checks that an expression listing faults comes back empty. Wrap what it searches in
+    /// Checks that an expression returns an empty list of problems. Wrap what it searches in
     /// `nonEmpty`, or a stale selector would pass.
     pub fn check_none(&mut self, what: &str, expression: &str) {
         self.check_equal(what, expression, &Json::Array(Vec::new()));

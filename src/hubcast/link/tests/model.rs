@@ -328,7 +328,7 @@ impl End {
         for flight in &mut link.outgoing.flights {
             flight.sent_at = NOW;
             flight.is_resent = false;
-            // All that matters is whether the load is large.
+            // All that matters is whether the payload is large.
             let is_large = link.limits.is_exceeded(Limit::RedundantBytes, flight.load);
             flight.load = if is_large { 1 << 10 } else { 0 };
         }

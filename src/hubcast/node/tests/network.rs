@@ -1,4 +1,4 @@
-//! Whole nodes in virtual time, on a network with broken, slow or narrow links.
+//! Runs complete nodes in virtual time, over broken, slow or low-bandwidth links.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -27,7 +27,7 @@
 /// and twice their difference, exactly.
 const MAX_DIGITS: usize = 15;
 
-/// The shortest repetition worth replacing, in bytes.
+/// The minimum match length, in bytes.
 ///
 /// A distance takes about four letters. This value minimises the standard run's report.
 const MIN_LENGTH: usize = 14;

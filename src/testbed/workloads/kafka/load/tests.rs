@@ -81,12 +81,12 @@ fn run(page: Option<usize>, mut damage: impl FnMut(&mut Logs, usize, &Json<'_>))
 }
 
 #[test]
-fn nodes_that_share_a_log_pass() {
+fn checker_accepts_nodes_with_a_shared_log() {
     assert_eq!(run(None, |_, _, _| ()), [""; 0]);
 }
 
 #[test]
-fn nodes_that_paginate_replies_pass() {
+fn checker_accepts_paginated_replies() {
     assert_eq!(run(Some(3), |_, _, _| ()), [""; 0]);
 }
 
