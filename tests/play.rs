@@ -197,6 +197,10 @@ impl Shown {
 
     /// The verdict that `trace` must print.
     fn verdict(&self, step: &str) -> String {
+        if self.accepted.is_empty() {
+            // Such a story proves nothing, and `trace` has several ways to say so.
+            return "FAIL: ".into();
+        }
         let mut groups: Vec<(String, Vec<String>)> = Vec::new();
         let mut add =
             |node: usize, finding: String| match groups.iter_mut().find(|group| group.0 == finding)

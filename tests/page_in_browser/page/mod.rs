@@ -200,10 +200,18 @@ impl Page {
 
     /// Clicks an element at `place`, an expression for the offset from its top left corner.
     pub fn click_at(&mut self, id: &str, place: &str) {
+        // A smooth scroll may still be running, and would move the target away from the mouse.
         let point = self.eval(&format!(
-            "$('{id}').scrollIntoView({{block: 'center', behavior: 'instant'}});
-             const box = $('{id}').getBoundingClientRect(), [x, y] = {place};
-             [box.left + x, box.top + y]"
+            "(async () => {{
+               let top;
+               do {{
+                 $('{id}').scrollIntoView({{block: 'center', behavior: 'instant'}});
+                 top = scrollY;
+                 await drawn();
+               }} while (scrollY !== top);
+               const box = $('{id}').getBoundingClientRect(), [x, y] = {place};
+               return [box.left + x, box.top + y];
+             }})()"
         ));
         let Some([x, y]) = point.as_array() else {
             panic!("the page has no {id}");
