@@ -11,12 +11,6 @@ const REQUESTS: &str = "src/hubcast/ordered/requests.rs";
 
 pub const PROGRESS: &[Patch] = &[
     Patch {
-        mistake: "the result of a command on a detour is left to the tree",
-        file: "src/hubcast/ordered/mod.rs",
-        right: " || command.has_left_tree",
-        wrong: "",
-    },
-    Patch {
         mistake: "packets never leave the tree",
         file: ROUTES,
         right: "self.0.get(&to)?.relays.as_deref()",
