@@ -152,15 +152,16 @@ fn a_root_keeps_its_guards_while_it_pings_a_dead_hub() {
 fn hub_keeps_its_guards_while_its_parent_is_unresponsive() {
     let mut cluster = Cluster::new(7, 3, 0);
     // The item reaches only n5, which is n2's leaf.
-    cluster.drop_next(2, 0);
-    cluster.drop_next(2, 0);
     cluster.broadcast(2, 1);
-    cluster.run(Duration::from_millis(1101));
     cluster.kill(0);
-    // The hub dies after suspecting the root but before finding a backup hub.
-    let packets = cluster.run(Duration::from_millis(5000));
-    let mut to_guard = packets.iter().filter(|p| (p.src, p.dest) == (2, 5));
-    assert!(to_guard.all(|p| p.segment.watch));
+    cluster.run(Duration::from_millis(1200));
+    // The hub suspects the root during this time.
+    let packets = cluster.run(secs(6));
+    let mut to_guard = packets
+        .iter()
+        .filter(|p| (p.src, p.dest) == (2, 5))
+        .peekable();
+    assert!(to_guard.peek().is_some() && to_guard.all(|p| p.segment.watch));
     cluster.kill(2);
     cluster.run(secs(150));
     assert!(cluster.is_settled());
