@@ -179,8 +179,11 @@ mod tests {
     fn large_states_are_sent_in_parts_when_voters_restart() {
         for workload in [Name::Kafka, Name::LinKv, Name::TxnListAppend] {
             let mut plans = (0..).map(|seed| Plan::draw_for(Some(workload), seed));
+            // The state must be committed before the first fault.
+            let calm = hubcast::time::Instant::from_millis(2000);
+            let is_calm = |plan: &Plan| plan.faults.iter().all(|fault| fault.start > calm);
             let plan = plans
-                .find(|plan| plan.has_large_state && plan.restarts.len() > 2)
+                .find(|plan| plan.has_large_state && plan.restarts.len() > 2 && is_calm(plan))
                 .expect("some plans are like this");
             let statistics = run(&plan).unwrap_or_else(|text| panic!("{text}\n{plan}"));
             assert!(statistics[Counter::Parts] > 2, "{statistics}{plan}");
