@@ -8,8 +8,8 @@ use super::Explanation;
 use super::text::shorten;
 use super::timeline::{Exchanges, Focus};
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::plural;
-use crate::workloads::words::{list, seconds};
+use crate::support::words::plural;
+use crate::support::words::{list, seconds};
 
 /// The item name that selects these operations in `trace`.
 pub const ITEM: &str = "errors";

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use hubcast::time::Instant;
 
-use crate::terminal::{self, Style};
+use crate::support::terminal::{self, Style};
 
 /// The width of a lane, in columns.
 pub const LANE: usize = 5;

@@ -10,8 +10,8 @@ use super::replay::replay;
 use super::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::story::{KEY, Story};
+use crate::support::words::{duration, list, plural, seconds};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::words::{duration, list, plural, seconds};
 
 /// The maximum number of per-node findings to list in a verdict.
 const MAX_CLAUSES: usize = 2;

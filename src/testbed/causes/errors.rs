@@ -6,7 +6,7 @@ use hubcast::message::clip;
 use hubcast::time::Instant;
 
 use crate::recording::reader::Recorded;
-use crate::workloads::words::seconds;
+use crate::support::words::seconds;
 
 /// How long after an event to keep looking for a logged error.
 const MOMENT: Duration = Duration::from_millis(500);

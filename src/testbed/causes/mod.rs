@@ -41,10 +41,10 @@ mod witness;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::args::caller::quote;
 use crate::recording::reader::Recorded;
+use crate::support::args::caller::quote;
+use crate::support::words::list;
 use crate::workloads::CheckId;
-use crate::workloads::words::list;
 use diagram::Sentence;
 use timeline::Timeline;
 use witness::{Witnesses, kafka};

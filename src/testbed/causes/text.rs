@@ -10,8 +10,8 @@ use super::diagram::{self, Sentence, Tone};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
 use crate::nodes::is_echo;
 use crate::recording::reader::{LogLine, Recorded};
-use crate::workloads::plural;
-use crate::workloads::words::{duration, list, seconds};
+use crate::support::words::plural;
+use crate::support::words::{duration, list, seconds};
 
 /// The maximum number of lanes in a diagram.
 const MAX_LANES: usize = 9;

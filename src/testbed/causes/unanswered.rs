@@ -17,8 +17,9 @@ use super::diagram::Sentence;
 use super::timeline::{Exchanges, Focus, count_kinds};
 use crate::recording::event::Trigger;
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded, Unread};
-use crate::workloads::words::{duration, seconds};
-use crate::workloads::{Mark, plural};
+use crate::support::words::plural;
+use crate::support::words::{duration, seconds};
+use crate::workloads::Mark;
 
 /// The minimum number of unanswered requests worth reporting.
 const MIN_UNANSWERED: usize = 2;

@@ -2,10 +2,10 @@
 //!
 //! The text lives in plain files, so that `run.sh` can print it without a build. In those files, a
 //! line such as `@ test crash` starts a section that only the named commands show. The text also
-//! tells the [parser](crate::args) which options exist.
+//! tells the [parser](crate::support::args) which options exist.
 
-use crate::args::caller;
 use crate::run::options;
+use crate::support::args::caller;
 
 /// The overview (`@ help`), plus each command's usage and specific options. Options common to all
 /// runs are in [`options::HELP`].

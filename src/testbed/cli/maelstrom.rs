@@ -2,8 +2,8 @@
 
 use hubcast::workload::Name;
 
-use crate::args::split_node_args;
 use crate::run::options::Options;
+use crate::support::args::split_node_args;
 
 /// Flags that Maelstrom allows to be followed by `true`.
 const FLAGS: [&str; 3] = ["--log-stderr", "--log-net-send", "--log-net-recv"];

@@ -8,8 +8,6 @@ use std::path::PathBuf;
 use hubcast::config::{UsageError, find_similar};
 use hubcast::workload::Name;
 
-use crate::args::lookalikes;
-use crate::args::{self, Arg, caller};
 use crate::commands::challenges::Challenges;
 use crate::commands::picture::Picture;
 use crate::commands::play::Play;
@@ -17,6 +15,8 @@ use crate::commands::serve::Serve;
 use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
 use crate::run::options::{self, Job, Options};
+use crate::support::args::lookalikes;
+use crate::support::args::{self, Arg, caller};
 use help::{accepted_options, command_names, help};
 #[cfg(test)]
 pub use tests::parse_line;

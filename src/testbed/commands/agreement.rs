@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::series::{efficient, measure, metrics};
 use super::{job, open_run_dir, own_program, print};
-use crate::nodes::Failure;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::run;
+use crate::support::failure::Failure;
 
 /// The settings to compare: a name, and the node's arguments.
 const SETTINGS: [(&str, &str); 3] = [

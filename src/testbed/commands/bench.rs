@@ -9,11 +9,11 @@ use std::path::Path;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::args::caller;
-use crate::nodes::Failure;
 use crate::nodes::signals::Group;
 use crate::recording::cleanup;
-use crate::world::rng::Rng;
+use crate::support::args::caller;
+use crate::support::failure::Failure;
+use crate::support::rng::Rng;
 use hubcast::interval_set::IntervalSet;
 use hubcast::json::{Json, Object, encode_str};
 use hubcast::link::Segment;

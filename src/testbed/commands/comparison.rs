@@ -6,11 +6,11 @@
 use std::path::Path;
 
 use super::series::{efficient, measure};
-use crate::nodes::Failure;
 use crate::nodes::program::Program;
 use crate::recording::cleanup;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
+use crate::support::failure::Failure;
 use crate::world::nemesis::Tool;
 
 /// The latency target in the second row, in milliseconds.

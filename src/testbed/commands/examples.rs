@@ -5,8 +5,8 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use crate::nodes::{Failure, with_path};
-use crate::workloads::plural;
+use crate::support::failure::{Failure, with_path};
+use crate::support::words::plural;
 
 /// Builds (name, contents) pairs for files in subdirectories of `src/lesson`.
 macro_rules! files {

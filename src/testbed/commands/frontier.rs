@@ -15,8 +15,8 @@ use std::time::Duration;
 
 use super::open_run_dir;
 use super::series::{efficient, measure, metrics};
-use crate::nodes::Failure;
 use crate::run::options::Options;
+use crate::support::failure::Failure;
 
 /// The latency targets in the first table, in milliseconds. The rate is the default.
 const TARGETS: [u64; 12] = [

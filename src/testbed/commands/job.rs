@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use super::{print, print_error, programs_on_path};
-use crate::args::{caller, lookalikes};
 use crate::nodes::processes::{Processes, build_hint};
-use crate::nodes::{Failure, describe_path, log_warnings, signals};
+use crate::nodes::{log_warnings, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Job, Options};
@@ -19,7 +18,9 @@ use crate::show::report::Layout;
 use crate::show::{self, page, settings};
 use crate::store::RunDir;
 use crate::store::listing::{Listed, describe_program};
-use crate::terminal::Style;
+use crate::support::args::{caller, lookalikes};
+use crate::support::failure::{Failure, describe_path};
+use crate::support::terminal::Style;
 
 /// Runs a job `--test-count` times, and prints the reports. Returns whether to exit with status 0.
 /// As in Jepsen, the first failure ends the series.

@@ -20,12 +20,13 @@ pub mod trace;
 
 use std::path::{Path, PathBuf};
 
-use crate::args::caller;
-use crate::nodes::{Failure, signals};
+use crate::nodes::signals;
 use crate::recording::cleanup::NodeFiles;
 use crate::store::RunDir;
-pub use crate::terminal::print;
-use crate::terminal::{clear_progress, is_interactive};
+use crate::support::args::caller;
+use crate::support::failure::Failure;
+pub use crate::support::terminal::print;
+use crate::support::terminal::{clear_progress, is_interactive};
 pub use stderr::print_error;
 
 /// The path of `hubcast`, which is next to the testbed.

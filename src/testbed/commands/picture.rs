@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use hubcast::config::UsageError;
 
-use crate::args::Arg;
-use crate::args::caller;
 use crate::causes::flights::find_flights;
-use crate::nodes::{Failure, describe_path};
 use crate::recording::reader::Files;
 use crate::show::motion::{Scene, picture};
+use crate::support::args::Arg;
+use crate::support::args::caller;
+use crate::support::failure::{Failure, describe_path};
 
 /// Options for `picture`.
 #[derive(Clone, Debug)]

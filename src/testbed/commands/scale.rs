@@ -4,8 +4,8 @@
 
 use super::open_run_dir;
 use super::series::{efficient, measure, metrics};
-use crate::nodes::Failure;
 use crate::run::options::Options;
+use crate::support::failure::Failure;
 use hubcast::tree::ONE_HUB_LIMIT;
 
 /// Cluster sizes, in nodes.

@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use super::is_interactive;
-use crate::nodes::Failure;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
+use crate::support::failure::Failure;
 
 /// Messages per operation, and the median, p95 and maximum stable latency in milliseconds. All are
 /// 0 for a run without operations.

@@ -2,9 +2,9 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use crate::args::caller;
 use crate::show::report::Layout;
-use crate::terminal;
+use crate::support::args::caller;
+use crate::support::terminal;
 
 /// Words that start a command the user may want to copy, in addition to the testbed's own name.
 const COMMANDS: [&str; 5] = ["chmod", "cargo", "go", "--bin", "#!/usr/bin/env"];

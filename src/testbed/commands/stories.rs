@@ -7,14 +7,15 @@ use std::time::Duration;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::args::{caller, text};
-use crate::nodes::describe_path;
+use crate::causes;
 use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Recorded;
 use crate::run::options::Options;
 use crate::run::result::RunResult;
 use crate::story::{Action, Story};
-use crate::{causes, transcript};
+use crate::support::args::{caller, text};
+use crate::support::failure::describe_path;
+use crate::transcript;
 
 /// How long processes keep running after the last step of a story without an `end`.
 const SETTLE_TIME: Duration = Duration::from_secs(5);

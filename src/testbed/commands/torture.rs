@@ -11,10 +11,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
-use crate::args::{Arg, caller};
+use crate::nodes::locked;
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, locked};
-use crate::terminal::{self, Style};
+use crate::support::args::{Arg, caller};
+use crate::support::failure::Failure;
+use crate::support::terminal::{self, Style};
 use crate::torture::plan::{Plan, shrink};
 use crate::torture::run::run_and_catch_panics;
 use crate::torture::statistics::Statistics;

@@ -15,21 +15,21 @@ use hubcast::workload::Name;
 use super::play::saved_page;
 use super::stories::{find_failed_item, items, read_story, story_options};
 use super::{bin_option, job, open_run_dir, print};
-use crate::args::{Arg, caller};
 use crate::causes;
 use crate::causes::diagram::{Sentence, fill};
 use crate::causes::ending::{Findings, check_ending, describe_read, find_missing};
 use crate::causes::timeline::Exchanges;
-use crate::nodes::Failure;
 use crate::nodes::program::Program;
 use crate::nodes::stalls::suspended_time;
 use crate::recording::reader::{Files, Message, Operation, Outcome, Party, Recorded};
 use crate::store::RunDir;
 use crate::store::listing::Listed;
 use crate::story::{Action, Story};
-use crate::terminal::{Style, paint};
+use crate::support::args::{Arg, caller};
+use crate::support::failure::Failure;
+use crate::support::terminal::{Style, paint};
+use crate::support::words::plural;
 use crate::transcript::{self, picture};
-use crate::workloads::plural;
 
 /// The events in the built-in counter story.
 const ADDS: &str = "0 add n1 1\n0 add n2 2\n2000 read n0\n";

@@ -21,7 +21,7 @@ use std::rc::Rc;
 
 use hubcast::journal;
 
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 /// Page sizes in bytes. Each page survives a crash whole or not at all.
 ///

@@ -22,12 +22,11 @@ pub mod signals;
 pub mod simulation;
 pub mod stalls;
 
-use std::fmt;
 use std::io;
-use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::story::Action;
+use crate::support::failure::Failure;
 use crate::world::network::DropReason;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -121,99 +120,13 @@ pub trait Host {
     }
 }
 
-/// Why a run ended early.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Failure {
-    /// The node that caused the failure, if there is one.
-    pub node: Option<usize>,
-    /// The reason, worded to follow the node's name if there is one.
-    pub text: String,
-    pub kind: FailureKind,
-}
-
-/// The kinds of failure that callers distinguish.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FailureKind {
-    /// The command line is wrong, so nothing was run.
-    Usage,
-    /// A node exited.
-    Died,
-    /// A node did not reply to `init` or `topology` in time.
-    NoReply,
-    /// A node wrote a line that is not a message.
-    MalformedLine,
-    /// The user ended a session of `play`.
-    SessionEnded,
-    Other,
-}
-
 impl Failure {
-    /// A failure not caused by a node.
-    pub fn new(text: impl Into<String>) -> Failure {
-        Failure {
-            node: None,
-            text: text.into(),
-            kind: FailureKind::Other,
-        }
-    }
-
-    /// A usage error, such as a path that does not exist.
-    pub fn usage(text: impl Into<String>) -> Failure {
-        Failure::new(text).with_kind(FailureKind::Usage)
-    }
-
-    pub fn died(node: usize) -> Failure {
-        Failure::of(node, "died").with_kind(FailureKind::Died)
-    }
-
     pub fn no_thread(error: io::Error) -> Failure {
         Failure::new(format!(
             "cannot start a thread: {error}{}",
             processes::error_hint(&error)
         ))
     }
-
-    pub fn with_kind(self, kind: FailureKind) -> Failure {
-        Failure { kind, ..self }
-    }
-
-    /// A failure that a node caused. The text follows the node's name: "n3" + " wrote ...".
-    pub fn of(node: usize, text: impl Into<String>) -> Failure {
-        Failure {
-            node: Some(node),
-            ..Failure::new(text)
-        }
-    }
-}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
-}
-
-impl std::error::Error for Failure {}
-
-impl From<io::Error> for Failure {
-    fn from(error: io::Error) -> Failure {
-        Failure::new(format!("cannot write the run's files: {error}"))
-    }
-}
-
-/// Formats a path as the user typed it, adding the working directory if it is relative.
-pub fn describe_path(path: &Path) -> String {
-    match std::env::current_dir() {
-        Ok(dir) if path.is_relative() => {
-            format!("{} (relative to {})", path.display(), dir.display())
-        }
-        _ => path.display().to_string(),
-    }
-}
-
-/// Adds a path to an I/O error.
-pub fn with_path(path: &Path) -> impl Fn(io::Error) -> io::Error {
-    let path = describe_path(path);
-    move |error| io::Error::new(error.kind(), format!("{path}: {error}"))
 }
 
 /// The timestamp for lines that the testbed prints about a running node.

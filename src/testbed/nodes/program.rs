@@ -7,7 +7,7 @@ use std::fs;
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
-use crate::args::caller;
+use crate::support::args::caller;
 
 /// Which node a program is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use hubcast::time::Instant;
 
-use super::{Failure, Host};
+use super::Host;
+use crate::support::failure::Failure;
 
 /// A node without I/O. It appends its messages to `out`.
 pub trait Node {

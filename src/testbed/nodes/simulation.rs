@@ -11,7 +11,8 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use super::cluster::{Cluster, Step};
-use super::{Failure, Host, NodeLog};
+use super::{Host, NodeLog};
+use crate::support::failure::Failure;
 use hubcast::config::Config;
 use hubcast::event::Event;
 

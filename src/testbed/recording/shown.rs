@@ -160,7 +160,7 @@ impl ReadDecoder {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::world::rng::Rng;
+    use crate::support::rng::Rng;
 
     fn encode(encoder: &mut ReadEncoder, client: usize, values: &[i64]) -> String {
         let mut out = Vec::new();

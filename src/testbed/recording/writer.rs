@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::event::{Event, NodeChange, Step};
 use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES};
-use crate::nodes::with_path;
+use crate::support::failure::with_path;
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
 

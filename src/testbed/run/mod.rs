@@ -16,13 +16,14 @@ pub mod spread;
 
 use std::path::{Path, PathBuf};
 
-use crate::args::caller;
 use crate::causes::{self, MessageBreakdown};
+use crate::nodes::Host;
 use crate::nodes::lesson;
 use crate::nodes::simulation::Simulation;
-use crate::nodes::{Failure, Host};
 use crate::recording::reader::Files;
 use crate::recording::writer::{MAX_FILE, Recording};
+use crate::support::args::caller;
+use crate::support::failure::Failure;
 use crate::workloads::entry;
 use engine::Engine;
 use engine::interactive_steps::InteractiveSteps;

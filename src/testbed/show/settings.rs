@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::report::{Layout, millis};
 use crate::run::options::{self, Job, Options};
-use crate::workloads::words::{list, plural};
+use crate::support::words::{list, plural};
 use crate::world::network::Distribution;
 
 fn seconds(time: Duration) -> String {

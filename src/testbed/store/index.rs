@@ -11,8 +11,9 @@ use std::path::Path;
 use hubcast::json::Json;
 
 use super::listing::{self, Listed};
-use crate::style::{STYLESHEET, header, in_html};
-use crate::workloads::plural;
+use crate::style::{STYLESHEET, header};
+use crate::support::html::in_html;
+use crate::support::words::plural;
 
 /// The maximum number of runs in the list.
 const MAX_RUNS: usize = 1000;

@@ -25,9 +25,9 @@ use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
-use crate::args::caller;
-use crate::nodes::{Failure, with_path};
 use crate::recording::cleanup;
+use crate::support::args::caller;
+use crate::support::failure::{Failure, with_path};
 use eviction::{Kind, MAX_RUNS};
 use listing::{Listed, RUN};
 

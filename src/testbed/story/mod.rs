@@ -22,8 +22,9 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::terminal::strip_controls;
-use crate::workloads::{Load, Operation, join_with_or};
+use crate::support::terminal::strip_controls;
+use crate::support::words::join_with_or;
+use crate::workloads::{Load, Operation};
 
 /// The workloads that stories support. A story uses the first one that supports all its requests.
 const WORKLOADS: [Name; 5] = [

@@ -2,7 +2,7 @@
 //!
 //! Pages embed both, so that a saved page is a single file and fetches nothing.
 
-use crate::terminal::strip_controls;
+use crate::support::html::in_html;
 
 /// The colour variables for both themes, and the rules for cards (`section`), buttons, tables and
 /// the header. Put it in a `<style>` element, before the page's own rules.
@@ -26,13 +26,4 @@ pub fn header(title: &str, subtitle: &str, extra: &str) -> String {
          </header>\n\
          <script>\n{THEME_SCRIPT}</script>\n"
     )
-}
-
-/// Escapes text for use in HTML and SVG, including attributes.
-pub fn in_html(text: &str) -> String {
-    strip_controls(text)
-        .replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
 }

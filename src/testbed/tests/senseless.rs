@@ -17,8 +17,8 @@ use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::run;
 use crate::show::{maelstrom, page};
+use crate::support::rng::Rng;
 use crate::tests::in_scratch_folder;
-use crate::world::rng::Rng;
 
 /// The names that the network accepts in an envelope, in a cluster of three.
 const NAMES: &str = "n0 n1 n2 c0 c1 c2 c6 c9 c11 c01 c+1 seq-kv lin-kv lww-kv lin-tso";

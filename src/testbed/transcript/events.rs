@@ -4,7 +4,7 @@ use hubcast::event::{Direction, Event, SyncCause};
 use hubcast::link::ResendCause;
 
 use super::{Tone, Tracer, cluster};
-use crate::workloads::plural;
+use crate::support::words::plural;
 
 impl Tracer<'_> {
     /// Adds a sentence for each noteworthy log event in a node's turn.

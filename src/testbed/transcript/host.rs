@@ -6,9 +6,10 @@ use hubcast::time::Instant;
 
 use super::packet::Packet;
 use super::{Cause, Tone, Tracer};
+use crate::nodes::Host;
 use crate::nodes::cluster::{self, Step};
-use crate::nodes::{Failure, Host};
 use crate::story::Action;
+use crate::support::failure::Failure;
 use crate::world::network::DropReason;
 
 impl Host for Tracer<'_> {

@@ -9,7 +9,8 @@ use hubcast::workload::broadcast::Broadcast;
 
 use super::packet::{Packet, read_packet};
 use super::{Cause, Kind, Tone, Tracer, Transfer, cluster};
-use crate::nodes::{Failure, Host};
+use crate::nodes::Host;
+use crate::support::failure::Failure;
 
 impl Tracer<'_> {
     /// Delivers a message between nodes.

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use crate::causes::diagram::{Sentence, wrap};
 use crate::story::{Action, Story};
-use crate::style::in_html;
+use crate::support::html::in_html;
 use crate::transcript::{Transcript, Transfer, spaced};
 use hubcast::time::Instant;
 

@@ -4,7 +4,7 @@
 //! active key is twice as likely as the previous one, so some are heavily contended and others are
 //! rarely used. A key is retired after a maximum number of writes.
 
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 /// Parameters for drawing random `kafka` keys and random transactions.
 #[derive(Clone, Copy, Debug)]

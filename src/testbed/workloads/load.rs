@@ -17,7 +17,7 @@ use std::time::Duration;
 use hubcast::json::{Json, Object};
 
 use super::{Mark, Verdict};
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 /// The fields of a JSON object.
 pub type Fields = Vec<(&'static str, Json<'static>)>;

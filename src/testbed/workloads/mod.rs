@@ -39,7 +39,6 @@ pub mod txn_list_append;
 pub mod txn_rw_register;
 pub mod unique_ids;
 mod verdict;
-pub mod words;
 
 use hubcast::workload::Name;
 
@@ -52,7 +51,6 @@ pub use moments::{Mark, Peak};
 pub use problems::{CheckId, Problems, Rule};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};
-pub use words::{MAX_NAMED, join_with_or, name_some, plural, was_or_were};
 
 pub fn create(
     workload: Name,

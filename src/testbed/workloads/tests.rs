@@ -4,7 +4,7 @@ use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
 use super::*;
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 /// The number of operations before the final ones.
 const OPERATIONS: usize = 1000;

@@ -1,9 +1,7 @@
-//! The nodes' environment: the network, faults, Maelstrom's services, CPU stalls, and the
-//! randomness that drives them.
+//! The nodes' environment: the network, faults, Maelstrom's services and CPU stalls.
 
 pub mod nemesis;
 pub mod network;
-pub mod rng;
 pub mod services;
 pub mod stalls;
 pub mod topology;

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 use hubcast::time::Instant;
 
 /// One node's stall schedule.

@@ -13,8 +13,8 @@ use super::{Spread, conclude};
 use crate::causes::Explanation;
 use crate::causes::text::shorten;
 use crate::recording::reader::{Message, Party, content};
+use crate::support::words::{list, name_some, seconds, times};
 use crate::workloads::Mark;
-use crate::workloads::words::{list, name_some, seconds, times};
 
 /// How far a value got towards a node that is missing it. The most informative case comes first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

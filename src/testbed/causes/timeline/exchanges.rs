@@ -12,7 +12,7 @@ use hubcast::time::Instant;
 use super::body::clip;
 use super::ledger::Ledger;
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
-use crate::workloads::words::{list, plural};
+use crate::support::words::{list, plural};
 use crate::world::services::NAMES;
 
 /// The maximum number of message types to name in a sentence.

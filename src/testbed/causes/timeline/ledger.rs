@@ -11,8 +11,8 @@ use hubcast::time::Instant;
 use super::Exchanges;
 use super::body::clip;
 use crate::recording::reader::{Operation, Party, Recorded};
+use crate::support::words::seconds;
 use crate::workloads::Mark;
-use crate::workloads::words::seconds;
 use crate::world::services::NAMES;
 
 /// How far back to search, in operations or in a node's reads of one key.

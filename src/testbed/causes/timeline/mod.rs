@@ -19,8 +19,8 @@ use hubcast::time::Instant;
 
 use super::diagram::Sentence;
 use crate::recording::reader::{Operation, Outage, Outcome, Party, Recorded};
-use crate::terminal;
-use crate::workloads::words::{list, plural, seconds};
+use crate::support::terminal;
+use crate::support::words::{list, plural, seconds};
 use exchanges::list_kinds;
 pub use exchanges::{Exchanges, count_kinds};
 pub use ledger::{Key, key_of};

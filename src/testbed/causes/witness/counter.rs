@@ -14,7 +14,7 @@ use super::{Items, Witness, outcome};
 use crate::causes::replay::find_operation;
 use crate::causes::timeline::{Exchanges, Focus, Key, key_of};
 use crate::recording::reader::{Operation, Outcome, Party, Recorded, content};
-use crate::workloads::words::duration;
+use crate::support::words::duration;
 use crate::workloads::{Contradiction, Problems};
 
 /// The maximum number of nodes whose sums are listed.

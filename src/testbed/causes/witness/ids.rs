@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::{Items, Witness, unquoted};
 use crate::causes::timeline::Exchanges;
 use crate::recording::reader::{Message, Operation, Outcome, Recorded};
+use crate::support::words::times;
 use crate::workloads::Problems;
-use crate::workloads::words::times;
 
 /// Above this, a 64-bit float cannot represent every integer.
 const MAX_EXACT_FLOAT: f64 = (1_u64 << 53) as f64;

@@ -9,7 +9,7 @@ use crate::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::story::KEY;
-use crate::workloads::words::{duration, plural};
+use crate::support::words::{duration, plural};
 use crate::workloads::{AnomalyKind, Contradiction, Problems};
 
 /// The maximum number of offset ranges to list.

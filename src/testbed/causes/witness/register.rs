@@ -7,7 +7,8 @@ use hubcast::json::Json;
 use super::{Items, Witness};
 use crate::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::workloads::{Problems, plural};
+use crate::support::words::plural;
+use crate::workloads::Problems;
 
 /// The maximum number of the checker's operations to show, leaving room for messages in between.
 const MAX_OPERATIONS: usize = 3;

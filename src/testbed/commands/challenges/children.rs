@@ -20,11 +20,12 @@ use super::list::{CHALLENGES, Challenge};
 use super::schedule::Runner;
 use super::scoreboard::notes_width;
 use super::summary::Summary;
-use crate::args::caller;
 use crate::commands::{job, print};
 use crate::nodes::processes::error_hint;
-use crate::nodes::{Failure, signals};
-use crate::terminal;
+use crate::nodes::signals;
+use crate::support::args::caller;
+use crate::support::failure::Failure;
+use crate::support::terminal;
 
 /// The environment variable that marks a process as a child. Its value is `WIDTH:DIRECTORY`: the
 /// wrap width for notes, and the run's directory, which is named after the run.

@@ -5,8 +5,8 @@
 //! latency.
 
 use super::Challenges;
-use crate::nodes::Failure;
 use crate::run::options::{Job, Options};
+use crate::support::failure::Failure;
 
 /// One run of a challenge.
 #[derive(Clone, Copy, Debug)]

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{job, maelstrom, open_run_dir, print};
-use crate::args::{Arg, caller};
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, describe_path};
 use crate::run::options::DEFAULT_SEED;
 use crate::store::listing::{Listed, describe_program};
-use crate::workloads::words::list;
+use crate::support::args::{Arg, caller};
+use crate::support::failure::{Failure, describe_path};
+use crate::support::words::list;
 use children::Children;
 use hubcast::config::UsageError;
 use list::{CHALLENGES, Challenge, numbers};

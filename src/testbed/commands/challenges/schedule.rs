@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::list::Challenge;
 use super::summary::Summary;
-use crate::nodes::Failure;
 use crate::run::result::Outcome;
+use crate::support::failure::Failure;
 
 /// Executes runs in the background.
 pub trait Runner {

@@ -6,13 +6,13 @@ use super::Challenges;
 use super::list::{CHALLENGES, Challenge, numbers};
 use super::schedule::{self, Runner};
 use super::summary::Summary;
-use crate::args::caller;
 use crate::causes::diagram::fill;
 use crate::commands::bin_option;
-use crate::nodes::Failure;
 use crate::run::options::DEFAULT_SEED;
 use crate::run::result::{Outcome, limits};
-use crate::terminal::{self, Style, paint};
+use crate::support::args::caller;
+use crate::support::failure::Failure;
+use crate::support::terminal::{self, Style, paint};
 
 /// The workloads that `torture` has stories for.
 const TORTURE_WORKLOADS: [&str; 3] = ["broadcast", "g-counter", "kafka"];

@@ -2,11 +2,11 @@
 
 use hubcast::json::Json;
 
-use crate::nodes::Failure;
 use crate::run::options::Job;
 use crate::run::result::{Outcome, RunResult, Validity};
 use crate::show::report::Layout;
-use crate::terminal::{self, Style};
+use crate::support::failure::Failure;
+use crate::support::terminal::{self, Style};
 
 /// The cell for a figure that was not measured.
 const NO_FIGURE: &str = "-";

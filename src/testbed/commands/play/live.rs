@@ -13,7 +13,7 @@ use super::{parse_story, read_loss, story, string};
 use crate::commands::job;
 use crate::commands::stories::story_options;
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, FailureKind, cluster, locked, read_log_since, signals};
+use crate::nodes::{cluster, locked, read_log_since, signals};
 use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
@@ -21,7 +21,8 @@ use crate::run::engine::interactive_steps::{InteractiveStep, InteractiveSteps, S
 use crate::run::options::Concurrency;
 use crate::run::run_live;
 use crate::story::MAX_NODES;
-use crate::terminal::strip_controls;
+use crate::support::failure::{Failure, FailureKind};
+use crate::support::terminal::strip_controls;
 
 /// Sessions have no natural end.
 const MAX_TIME: Duration = Duration::from_secs(24 * 3600);

@@ -38,14 +38,15 @@ use super::serve::browser;
 use super::serve::http::{self, Body, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
 use super::{bin_option, job, open_run_dir, print, print_error};
-use crate::args::Arg;
 use crate::causes;
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, locked, signals};
+use crate::nodes::{locked, signals};
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
 use crate::show::page::string;
 use crate::story::{BadLine, Story};
+use crate::support::args::Arg;
+use crate::support::failure::Failure;
 use live::Live;
 pub use page::saved_page;
 

@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::{env, io, thread};
 
-use crate::terminal::is_interactive;
+use crate::support::terminal::is_interactive;
 
 /// Opens `url` with the first command that starts. If none does, the user can open the printed URL.
 pub fn open(url: &str) {

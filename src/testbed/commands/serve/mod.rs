@@ -21,9 +21,9 @@ use std::thread;
 use hubcast::config::UsageError;
 
 use super::print;
-use crate::args::{Arg, caller};
-use crate::nodes::Failure;
 use crate::store::index;
+use crate::support::args::{Arg, caller};
+use crate::support::failure::Failure;
 use http::{Request, Response, Status};
 
 /// The maximum number of concurrent requests. Browsers make up to six.

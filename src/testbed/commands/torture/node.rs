@@ -7,14 +7,14 @@ use std::time::Duration;
 use hubcast::workload::Name;
 
 use super::plays::{Finding, MAX_NODES, Player, Symptom};
-use crate::args::caller::{self, quote_path};
 use crate::causes::diagram::fill;
 use crate::commands::{handle_signals, job, print, stories::story_options};
 use crate::nodes::program::Program;
-use crate::nodes::{Failure, FailureKind, with_path};
 use crate::show::report::Layout;
 use crate::store;
-use crate::terminal::{self, Style, paint};
+use crate::support::args::caller::{self, quote_path};
+use crate::support::failure::{Failure, FailureKind, with_path};
+use crate::support::terminal::{self, Style, paint};
 use crate::torture::stories::{self, BuiltIn, SILENCE};
 
 /// How long a replay stays silent before its final reads, if the first attempt's reads were

@@ -6,8 +6,8 @@ use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use super::{log_path, read_entries};
-use crate::terminal::strip_controls;
-use crate::workloads::{name_some, plural};
+use crate::support::terminal::strip_controls;
+use crate::support::words::{name_some, plural};
 use hubcast::time::Instant;
 
 /// The memory budget in bytes, split equally among a run's logs.

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::sync::Mutex;
 
 use crate::nodes::{NodeLog, locked};
-use crate::terminal::strip_controls;
+use crate::support::terminal::strip_controls;
 use hubcast::time::Instant;
 
 /// Bytes per read: the capacity of a Linux pipe.

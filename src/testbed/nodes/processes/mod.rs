@@ -27,10 +27,11 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::Duration;
 
-use super::{Failure, FailureKind, Host, NodeLog, describe_path, locked, log_path, log_warnings};
+use super::{Host, NodeLog, locked, log_path, log_warnings};
 use crate::nodes::stalls::{Stall, Watch, describe_waits};
 use crate::nodes::{is_reply, memory_limit, signals};
-use crate::workloads::plural;
+use crate::support::failure::{Failure, FailureKind, describe_path};
+use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};
 use hints::{is_plain_script, script_hint};
 use hubcast::json::Json;

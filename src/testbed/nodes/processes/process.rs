@@ -16,7 +16,7 @@ use super::log::{Log, MAX_LAST};
 use super::{EXIT_TIME, EXITING_TIME, wait_for};
 use crate::nodes::signals::{self, Group};
 use crate::nodes::{is_echo, locked};
-use crate::terminal::strip_controls;
+use crate::support::terminal::strip_controls;
 use hubcast::message::clip;
 use hubcast::stdio::{self, Line, Lines};
 

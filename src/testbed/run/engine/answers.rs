@@ -3,8 +3,8 @@
 use super::clients::Request;
 use super::requests::write_fields;
 use super::{Engine, Phase};
-use crate::nodes::Failure;
 use crate::recording::event::{Step, Trigger};
+use crate::support::failure::Failure;
 use crate::workloads::errors::find_error;
 use crate::workloads::{Operation, entry};
 use hubcast::json::Json;

@@ -5,8 +5,8 @@ use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use crate::run::options::{Job, Options};
+use crate::support::rng::Rng;
 use crate::workloads::{Load, Mark, Operation, Repetition};
-use crate::world::rng::Rng;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 

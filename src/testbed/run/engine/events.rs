@@ -1,8 +1,8 @@
 //! Engine events and their handlers.
 
 use super::{Engine, PROGRESS_INTERVAL, Phase};
-use crate::nodes::Failure;
 use crate::story::Action;
+use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
 #[derive(Debug)]

@@ -8,8 +8,8 @@
 
 use super::Engine;
 use super::events::{Event, Packet};
-use crate::nodes::Failure;
 use crate::nodes::queue::Queue;
+use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
 #[derive(Clone, Debug)]

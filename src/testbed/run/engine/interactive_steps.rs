@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::events::Event as Queued;
 use super::{Engine, Phase};
-use crate::nodes::{Failure, FailureKind};
 use crate::recording::event::Event;
 use crate::story::Action;
+use crate::support::failure::{Failure, FailureKind};
 use crate::world::network::DropReason;
 use hubcast::time::Instant;
 

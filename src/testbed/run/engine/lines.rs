@@ -10,9 +10,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::answers::is_integer;
 use super::{Engine, Phase};
-use crate::nodes::{Failure, FailureKind};
 use crate::recording::event::{Event, Trigger};
 use crate::run::options::Job;
+use crate::support::failure::{Failure, FailureKind};
 use hubcast::json::{Json, JsonError, JsonErrorKind};
 use hubcast::message::{clip, likely_cause};
 use hubcast::time::Instant;

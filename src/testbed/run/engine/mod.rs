@@ -36,12 +36,13 @@ mod transport;
 
 use std::time::Duration;
 
+use crate::nodes::Host;
 use crate::nodes::queue::Queue;
-use crate::nodes::{Failure, Host};
 use crate::recording::event;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
+use crate::support::failure::Failure;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{AnomalyKind, Load};
 use clients::{Clients, Request};

@@ -11,7 +11,7 @@ use std::io::{self, Write};
 
 use super::Engine;
 use crate::nodes::time_prefix;
-use crate::terminal::strip_controls;
+use crate::support::terminal::strip_controls;
 use hubcast::time::Instant;
 
 impl Engine<'_> {

@@ -6,10 +6,11 @@ use super::Engine;
 use super::events::Event;
 
 use super::requests::write_fields;
-use crate::nodes::{Failure, cluster};
+use crate::nodes::cluster;
 use crate::run::observer::Observer;
 use crate::run::result::Fault;
 use crate::run::spread::{self, Spread};
+use crate::support::failure::Failure;
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 

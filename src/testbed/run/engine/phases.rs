@@ -10,8 +10,8 @@ use std::time::Duration;
 use super::clients::Request;
 use super::events::Event;
 use super::{Engine, Phase};
-use crate::nodes::Failure;
 use crate::story::Action;
+use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
 /// How often to check whether the load's last operations have finished.

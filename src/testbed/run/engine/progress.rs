@@ -1,8 +1,8 @@
 //! The progress line of a run.
 
 use super::{Engine, PROGRESS_INTERVAL, Phase};
-use crate::terminal;
-use crate::workloads::plural;
+use crate::support::terminal;
+use crate::support::words::plural;
 
 /// Whether and when the progress line is drawn.
 #[derive(Debug)]

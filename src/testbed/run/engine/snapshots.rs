@@ -13,9 +13,9 @@ use std::time::Duration;
 use super::events::Event;
 use super::requests::write_members;
 use super::{CLIENT_TIMEOUT, Engine, Phase};
-use crate::nodes::Failure;
 use crate::recording::event;
 use crate::story::Action;
+use crate::support::failure::Failure;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 

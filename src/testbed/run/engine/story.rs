@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use super::Engine;
 use super::clients::Request;
-use crate::nodes::Failure;
 use crate::recording::event::NodeChange;
 use crate::story::Action;
+use crate::support::failure::Failure;
 use crate::world::nemesis::{FaultStart, Kind, Tool, Victims};
 use hubcast::time::Instant;
 

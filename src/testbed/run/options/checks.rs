@@ -4,7 +4,7 @@ use hubcast::config::UsageError;
 
 use super::nodes::NodeOptions;
 use super::{Concurrency, HELP, Options, WORKLOAD, accepted, node_config};
-use crate::args::{self, caller};
+use crate::support::args::{self, caller};
 use crate::workloads::{self, Group};
 
 /// The maximum number of node processes. Each needs three pipes and three threads.

@@ -15,11 +15,11 @@ use std::time::Duration;
 use hubcast::config::{self, Config, UsageError};
 use hubcast::workload::Name;
 
-use crate::args::{self, caller};
 use crate::nodes::cluster;
 use crate::nodes::processes::DATA_DIR;
 use crate::nodes::program::{Kind, Program};
 use crate::story::Action;
+use crate::support::args::{self, caller};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
 use crate::world::nemesis::Tool;

@@ -1,7 +1,7 @@
 //! A run's title, command line and directory.
 
 use super::{Job, Options};
-use crate::args::caller;
+use crate::support::args::caller;
 
 impl Options {
     /// The title of the run, such as `workload echo`.

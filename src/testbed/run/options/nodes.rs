@@ -9,9 +9,10 @@ use hubcast::config::UsageError;
 use hubcast::message::clip;
 
 use super::Options;
-use crate::args::Arg;
-use crate::args::{caller, text};
-use crate::nodes::{cluster, describe_path};
+use crate::nodes::cluster;
+use crate::support::args::Arg;
+use crate::support::args::{caller, text};
+use crate::support::failure::describe_path;
 use crate::world::services;
 
 /// The maximum number of simulated nodes. The network keeps a byte for each pair of nodes.

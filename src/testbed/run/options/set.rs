@@ -7,8 +7,8 @@ use hubcast::workload::Name;
 
 use super::nodes::NodeOptions;
 use super::{Concurrency, Job, Options};
-use crate::args::Arg;
 use crate::nodes::program::Program;
+use crate::support::args::Arg;
 use crate::workloads;
 use crate::workloads::transactions::Consistency;
 use crate::world::nemesis::Tool;

@@ -3,7 +3,7 @@
 use super::{RunResult, Validity};
 use crate::causes::Cause;
 use crate::run::options::{Job, Options};
-use crate::workloads::plural;
+use crate::support::words::plural;
 use crate::world::nemesis::Tool;
 
 /// A Gossip Glomers challenge's limits, all exclusive.

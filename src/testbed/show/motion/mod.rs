@@ -10,8 +10,8 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use crate::causes::flights::{End, Flight, Flights};
-use crate::style::in_html;
-use crate::workloads::plural;
+use crate::support::html::in_html;
+use crate::support::words::plural;
 use hubcast::time::Instant;
 use layout::{Point, layout};
 

@@ -7,7 +7,7 @@ use super::lines::pack_lines;
 use crate::run::options::Options;
 use crate::run::result::{RunResult, compared, limits};
 use crate::show::settings::settings;
-use crate::terminal::strip_controls;
+use crate::support::terminal::strip_controls;
 use crate::workloads;
 use hubcast::{json, tree};
 

@@ -13,7 +13,7 @@ use super::pack::pack;
 use crate::nodes::read_log;
 use crate::recording::MESSAGES;
 use crate::recording::stream::Stream;
-use crate::terminal::strip_controls;
+use crate::support::terminal::strip_controls;
 
 /// The size limit for the lines in a report, in bytes.
 ///
@@ -86,8 +86,8 @@ mod tests {
     use super::super::pack::unpack;
     use super::*;
     use crate::nodes::NodeLog;
+    use crate::support::rng::Rng;
     use crate::tests::in_scratch_folder;
-    use crate::world::rng::Rng;
     use hubcast::time::Instant;
 
     /// The embedded lines for this recording and n0's log, and whether they are complete.

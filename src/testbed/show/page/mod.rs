@@ -35,8 +35,9 @@ use crate::recording::stream::Stream;
 use crate::run::options::Options;
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::style;
-use crate::style::in_html;
-use crate::workloads::{Verdict, plural};
+use crate::support::html::in_html;
+use crate::support::words::plural;
+use crate::workloads::Verdict;
 use data::{Member, data};
 use hubcast::json::Json;
 

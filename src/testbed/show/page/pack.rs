@@ -186,7 +186,7 @@ mod tests {
         out + rest
     }
 
-    use crate::world::rng::Rng;
+    use crate::support::rng::Rng;
 
     #[test]
     fn repeated_text_becomes_a_back_reference() {

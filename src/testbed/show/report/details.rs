@@ -3,7 +3,8 @@
 use super::Layout;
 use super::text::{nonzero, plural_name};
 use crate::run::result::RunResult;
-use crate::workloads::{Role, plural, quantile};
+use crate::support::words::plural;
+use crate::workloads::{Role, quantile};
 
 impl RunResult {
     /// The sections with reply times and counters.

@@ -2,7 +2,7 @@
 
 use crate::causes::diagram::wrap;
 use crate::run::options::Options;
-use crate::terminal::{self, Style};
+use crate::support::terminal::{self, Style};
 
 /// The layout of a report.
 #[derive(Clone, Copy, Debug)]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::run::result::{Outcome, RunResult};
-use crate::workloads::plural;
+use crate::support::words::plural;
 
 /// A stall this long can time out a request, or delay a value until the final reads.
 const LONG_STALL: Duration = Duration::from_secs(1);

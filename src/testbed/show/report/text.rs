@@ -2,8 +2,9 @@
 
 use super::{Layout, percent};
 use crate::run::result::{Limits, RunResult, limits};
-use crate::terminal::Style;
-use crate::workloads::{Role, plural};
+use crate::support::terminal::Style;
+use crate::support::words::plural;
+use crate::workloads::Role;
 
 impl RunResult {
     /// The full report, for files.

@@ -6,9 +6,10 @@ use super::{Layout, millis, percent};
 use crate::causes::availability::ITEM as ERRORS;
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, deciding, limits};
-use crate::terminal::Style;
-use crate::workloads::words::list;
-use crate::workloads::{Rule, plural};
+use crate::support::terminal::Style;
+use crate::support::words::list;
+use crate::support::words::plural;
+use crate::workloads::Rule;
 use crate::world::nemesis::Tool;
 
 impl Outcome {

@@ -34,10 +34,10 @@ use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
+use crate::support::rng::Rng;
 use crate::tests::in_scratch_folder;
 use crate::world::nemesis::Tool;
 use crate::world::network::{Distribution, Network, NetworkConfig};
-use crate::world::rng::Rng;
 
 const fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)

@@ -7,7 +7,7 @@ use hubcast::consensus::MAX_VOTERS;
 use hubcast::tree;
 
 use super::{FaultEffect, Plan};
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 impl Plan {
     /// Draws a partial partition. In a small cluster it may cut nothing.

@@ -7,7 +7,7 @@ use hubcast::workload::Name;
 
 use super::draw::draw_ms;
 use super::{Fault, Kill, Plan, is_majority};
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 impl Plan {
     /// Draws a plan that wipes or replaces journals, trying a sequence of seeds from `seed` until

@@ -8,7 +8,7 @@ use std::time::Duration;
 use hubcast::limits::{Limit, Limits};
 
 use super::Plan;
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 /// The request cap for runs with small limits, which do not need large bursts.
 const MAX_REQUESTS: usize = 200;

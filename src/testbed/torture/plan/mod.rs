@@ -14,8 +14,8 @@ use hubcast::tree;
 use hubcast::workload::Name;
 
 use crate::nodes::cluster;
+use crate::support::rng::Rng;
 use crate::world::network::{Distribution, NetworkConfig};
-use crate::world::rng::Rng;
 
 mod draw;
 mod graphs;

@@ -15,9 +15,9 @@ use hubcast::workload::Name;
 
 use crate::nodes::cluster;
 use crate::run::options::{Job, Options};
+use crate::support::rng::Rng;
 use crate::torture::plan::Plan;
 use crate::workloads::{Load, LocalEnd, Mark, Operation, Rule};
-use crate::world::rng::Rng;
 
 /// The maximum number of final operations per client. In `lin-kv` each reads a different key, and
 /// reading every key on every node would take longer than the rest of the run.

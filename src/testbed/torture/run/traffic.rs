@@ -11,8 +11,8 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use crate::nodes::cluster;
+use crate::support::rng::Rng;
 use crate::torture::plan::{BULK_KEY_BYTES, Call, Plan};
-use crate::world::rng::Rng;
 
 /// The filler character for bulk values. It appears nowhere else, so copies can be counted.
 pub const VALUE_FILLER: u8 = b'#';

@@ -49,10 +49,10 @@ use hubcast::json::Json;
 use hubcast::message::clip;
 
 use super::element::{Element, Fate};
-use crate::workloads::words::times;
+use crate::support::words::times;
+use crate::support::words::{name_some, plural, was_or_were};
 use crate::workloads::{
-    AnomalyKind, Contradiction, Mark, OperationId, Problems, Rule, StableItem, Verdict, name_some,
-    plural, was_or_were,
+    AnomalyKind, Contradiction, Mark, OperationId, Problems, Rule, StableItem, Verdict,
 };
 
 /// The checker. Operations must be reported in the order they happen.

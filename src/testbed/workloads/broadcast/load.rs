@@ -4,8 +4,8 @@
 use hubcast::json::{Json, Object};
 
 use super::checker::Set;
+use crate::support::rng::Rng;
 use crate::workloads::{AnomalyKind, Load, Operation, Rule, Verdict, count, elements};
-use crate::world::rng::Rng;
 
 /// How `broadcast` and `g-set` differ.
 #[derive(Debug)]

@@ -22,9 +22,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::support::words::join_with_or;
 use crate::workloads::{
     AnomalyKind, Contradiction, Mark, OperationId, Peak, PossibleSums, Problems, Verdict,
-    join_with_or,
 };
 
 /// The number of additions with each delta.

@@ -3,8 +3,8 @@
 use hubcast::json::{Json, Object};
 
 use super::checker::Counter;
+use crate::support::rng::Rng;
 use crate::workloads::{Load, Operation, Verdict};
-use crate::world::rng::Rng;
 
 /// The numbers that clients add.
 #[derive(Debug)]

@@ -7,8 +7,8 @@
 
 use hubcast::json::{Json, Object};
 
+use crate::support::rng::Rng;
 use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
-use crate::world::rng::Rng;
 
 #[derive(Debug, Default)]
 pub struct Echo {

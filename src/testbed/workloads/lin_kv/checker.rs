@@ -13,8 +13,9 @@
 
 use std::collections::BTreeMap;
 
+use crate::support::words::{MAX_NAMED, name_some};
 use crate::workloads::linearizable::{Action, Record, SearchResult, Span, explain, search};
-use crate::workloads::{AnomalyKind, Contradiction, MAX_NAMED, Mark, Problems, Verdict, name_some};
+use crate::workloads::{AnomalyKind, Contradiction, Mark, Problems, Verdict};
 
 /// The total step budget for a run's searches, chosen to keep them under a minute.
 const MAX_STEPS: u64 = 3_000_000_000;

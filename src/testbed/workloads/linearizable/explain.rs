@@ -18,7 +18,8 @@ use hubcast::time::Instant;
 
 use super::Record;
 use super::search::{Action, SearchResult, Span, Value, search};
-use crate::workloads::{OperationId, join_with_or};
+use crate::support::words::join_with_or;
+use crate::workloads::OperationId;
 
 /// The maximum number of operations in an explanation. Only the most recent are shown.
 const MAX_SHOWN: usize = 20;

@@ -1,6 +1,6 @@
 pub use super::search::MAX_FLAGS;
 use super::search::{Action, Limit, SearchResult, Span, Value, search};
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 fn has_order(left: &[Span], value: Value) -> bool {
     if left.iter().all(|operation| operation.ended.is_none()) {

@@ -128,7 +128,7 @@ mod tests {
 
     #[test]
     fn components_match_mutual_reachability() {
-        let mut rng = crate::world::rng::Rng::new(1, "graphs");
+        let mut rng = crate::support::rng::Rng::new(1, "graphs");
         for _ in 0..200 {
             let nodes = 2 + rng.below(7) as usize;
             let mut draw = || rng.below(nodes as u64) as usize;

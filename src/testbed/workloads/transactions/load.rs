@@ -7,11 +7,11 @@ use hubcast::json::{Json, Object};
 
 use super::anomalies::contradict;
 use super::{Consistency, steps};
+use crate::support::rng::Rng;
 use crate::workloads::keys::Pool;
 use crate::workloads::{
     AnomalyKind, KeyDistribution, Load, Mark, Operation, Problems, Verdict, count, elements,
 };
-use crate::world::rng::Rng;
 
 /// A workload's checker. Operations must be reported in the order they happen. Transactions are
 /// numbered from 0.

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::checker::{Registers, Step};
+use crate::support::rng::Rng;
 use crate::workloads::tests::{encode_body, executed, problems};
 use crate::workloads::transactions::load::{Checker, Transactions};
 use crate::workloads::transactions::{Consistency, steps};
 use crate::workloads::{KeyDistribution, Load, Rule};
-use crate::world::rng::Rng;
 
 fn encode_steps(steps: &[Step]) -> Json<'static> {
     let value = |value: Option<i64>| value.map_or(Json::Null, Json::Int);

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 /// A kind of partition. The nemesis chooses from the first six at random. The others happen only if
 /// the user asks for them.

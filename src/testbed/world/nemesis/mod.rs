@@ -24,7 +24,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 pub use kinds::{Kind, Victims, separates_nodes};
 
 /// A type of fault.

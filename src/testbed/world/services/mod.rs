@@ -25,7 +25,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 use hubcast::json::Json;
 use hubcast::message::ErrorCode::{self, KeyDoesNotExist, NotSupported, PreconditionFailed};
 

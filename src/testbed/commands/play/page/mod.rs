@@ -11,7 +11,7 @@ use crate::recording::reader::Files;
 use crate::show::page::string;
 use crate::story::{Action, Story};
 use crate::style::{STYLESHEET, header};
-use crate::terminal::strip_controls;
+use crate::support::terminal::strip_controls;
 
 const TEMPLATE: &str = include_str!("page.html");
 const STYLE: &str = include_str!("page.css");

@@ -9,7 +9,8 @@ use hubcast::interval_set::IntervalSet;
 
 use super::Entries;
 use super::key::KeyLog;
-use crate::workloads::{Problems, name_some, plural, was_or_were};
+use crate::support::words::{name_some, plural, was_or_were};
+use crate::workloads::Problems;
 
 #[derive(Debug, Default)]
 pub struct FinalPolls {

@@ -48,7 +48,8 @@ mod order;
 
 use std::collections::BTreeMap;
 
-use crate::workloads::{Mark, OperationId, Problems, Verdict, name_some, plural};
+use crate::support::words::{name_some, plural};
+use crate::workloads::{Mark, OperationId, Problems, Verdict};
 use committed::Committed;
 use final_polls::FinalPolls;
 use key::KeyLog;

@@ -35,13 +35,13 @@ use std::time::Duration;
 use hubcast::json::{Json, Object};
 use hubcast::message::clip;
 
+use crate::support::rng::Rng;
 use crate::workloads::kafka::checker::{Entries, Log, Offsets};
 use crate::workloads::keys::Pool;
 use crate::workloads::{
     AnomalyKind, Crashes, Fields, KeyDistribution, Load, LocalEnd, Operation, Repetition, Role,
     Rule, Verdict,
 };
-use crate::world::rng::Rng;
 use bodies::{
     encode_offsets, list_request, read_entries, read_offsets, request_with_offsets, send_request,
     unknown_items, wrong_entry,

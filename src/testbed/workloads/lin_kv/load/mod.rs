@@ -13,9 +13,9 @@ use hubcast::json::{Json, Object};
 use hubcast::message::ErrorCode;
 
 use super::checker::Registers;
+use crate::support::rng::Rng;
 use crate::workloads::linearizable::Action;
 use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
-use crate::world::rng::Rng;
 
 /// Clients write values in `0..VALUES`.
 const VALUES: u64 = 5;

@@ -1,6 +1,6 @@
 use super::*;
+use crate::support::rng::Rng;
 use crate::workloads::{OperationId, Problems};
-use crate::world::rng::Rng;
 
 struct NoDescription;
 

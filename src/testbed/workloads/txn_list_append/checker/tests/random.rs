@@ -4,7 +4,7 @@ use crate::workloads::Rule;
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::world::rng::Rng;
+use crate::support::rng::Rng;
 
 /// A transaction, as the brute-force search sees it.
 #[derive(Clone, Debug)]

@@ -8,7 +8,7 @@ pub mod text;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::workloads::join_with_or;
+use crate::support::words::join_with_or;
 use hubcast::config::{UsageError, find_similar, parse_integer};
 
 /// The maximum duration an option accepts, in seconds.

@@ -5,7 +5,7 @@
 //! passes these two words to the node instead of reading them as an option.
 
 use super::caller::quote;
-use crate::args::{STRAY_SPACE_HINT, find_option, split_node_args, takes_value};
+use crate::support::args::{STRAY_SPACE_HINT, find_option, split_node_args, takes_value};
 
 /// A character, its name, and its ASCII equivalent (empty for invisible characters).
 type Lookalike = (char, &'static str, &'static str);

@@ -1,0 +1,12 @@
+//! Keeps text from being read as markup.
+
+use super::terminal::strip_controls;
+
+/// Escapes text for use in HTML and SVG, including attributes.
+pub fn in_html(text: &str) -> String {
+    strip_controls(text)
+        .replace('&', "&amp;")
+        .replace('<', "&lt;")
+        .replace('>', "&gt;")
+        .replace('"', "&quot;")
+}

@@ -1,0 +1,8 @@
+//! Utilities that know nothing about nodes or workloads.
+
+pub mod args;
+pub mod failure;
+pub mod html;
+pub mod rng;
+pub mod terminal;
+pub mod words;
