@@ -26,7 +26,7 @@ fn stories() -> PathBuf {
 
 /// The story that `trace` plays by default.
 fn default_story() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed/story/default.story")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("src/testbed/sim/story/default.story")
 }
 
 fn trace(args: &[&Path]) -> Output {

@@ -1,4 +1,4 @@
-//! Checks the end state of a [story](crate::story) that says `expect all`.
+//! Checks the end state of a [story](crate::sim::story) that says `expect all`.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use super::kafka;
 use super::replay::replay;
 use super::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::story::{KEY, Story};
+use crate::sim::story::{KEY, Story};
 use crate::support::words::{duration, list, plural, seconds};
 use crate::workloads::transactions::Consistency;
 

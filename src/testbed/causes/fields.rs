@@ -28,8 +28,8 @@ use super::item_index::ItemIndex;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Message, Party, Recorded, content};
 use crate::recording::shown::Shown;
+use crate::sim::world::services;
 use crate::workloads::Mark;
-use crate::world::services;
 
 /// The fraction of a field's numbers that may break a rule, since nodes have bugs.
 const MAX_CONTRADICTIONS: f64 = 0.002;

@@ -8,8 +8,8 @@ use hubcast::time::Instant;
 use super::Explanation;
 use super::diagram::{self, Sentence, Tone};
 use super::timeline::{Exchanges, Focus, MAX_MESSAGES, Timeline};
-use crate::nodes::is_echo;
 use crate::recording::reader::{LogLine, Recorded};
+use crate::sim::nodes::is_echo;
 use crate::support::words::plural;
 use crate::support::words::{duration, list, seconds};
 

@@ -6,8 +6,6 @@ use std::path::{Path, PathBuf};
 
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use super::{print, print_error, programs_on_path};
-use crate::nodes::processes::{Processes, build_hint};
-use crate::nodes::{log_warnings, signals};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Job, Options};
@@ -16,6 +14,8 @@ use crate::run::{run, run_virtual};
 use crate::show::maelstrom::{INVALID, last_line};
 use crate::show::report::Layout;
 use crate::show::{self, page, settings};
+use crate::sim::nodes::processes::{Processes, build_hint};
+use crate::sim::nodes::{log_warnings, signals};
 use crate::store::RunDir;
 use crate::store::listing::{Listed, describe_program};
 use crate::support::args::{caller, lookalikes};

@@ -20,8 +20,8 @@ pub mod trace;
 
 use std::path::{Path, PathBuf};
 
-use crate::nodes::signals;
 use crate::recording::cleanup::NodeFiles;
+use crate::sim::nodes::signals;
 use crate::store::RunDir;
 use crate::support::args::caller;
 use crate::support::failure::Failure;

@@ -8,11 +8,11 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use crate::causes;
-use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Recorded;
 use crate::run::options::Options;
 use crate::run::result::RunResult;
-use crate::story::{Action, Story};
+use crate::sim::nodes::program::{Kind, Program};
+use crate::sim::story::{Action, Story};
 use crate::support::args::{caller, text};
 use crate::support::failure::describe_path;
 use crate::transcript;

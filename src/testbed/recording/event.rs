@@ -29,8 +29,8 @@ use std::time::Duration;
 use hubcast::json::{self, Json, Object};
 use hubcast::time::Instant;
 
-use crate::nodes::stalls::Stall;
-use crate::world::network::DropReason;
+use crate::sim::nodes::stalls::Stall;
+use crate::sim::world::network::DropReason;
 
 /// Something that happened in a run.
 ///

@@ -10,9 +10,9 @@ use hubcast::time::Instant;
 use super::event::{Event, NodeChange, Step, Trigger};
 use super::reader::Files;
 use super::stream::Stream;
-use crate::nodes::stalls::Stall;
+use crate::sim::nodes::stalls::Stall;
+use crate::sim::world::network::DropReason;
 use crate::tests::in_scratch_folder;
-use crate::world::network::DropReason;
 
 impl Stream {
     pub fn from_text(text: impl AsRef<[u8]>) -> Stream {

@@ -8,8 +8,8 @@ use hubcast::workload::Name;
 
 use super::options::{Job, Options};
 use super::result::{RunResult, Validity, deciding, silence};
+use crate::sim::world::nemesis::Tool;
 use crate::workloads::Role;
-use crate::world::nemesis::Tool;
 
 /// The fraction of broadcasts that may vanish before the message count becomes misleading.
 const MAX_DROPPED: f64 = 0.01;

@@ -17,11 +17,11 @@ pub mod spread;
 use std::path::{Path, PathBuf};
 
 use crate::causes::{self, MessageBreakdown};
-use crate::nodes::Host;
-use crate::nodes::lesson;
-use crate::nodes::simulation::Simulation;
 use crate::recording::reader::Files;
 use crate::recording::writer::{MAX_FILE, Recording};
+use crate::sim::nodes::Host;
+use crate::sim::nodes::lesson;
+use crate::sim::nodes::simulation::Simulation;
 use crate::support::args::caller;
 use crate::support::failure::Failure;
 use crate::workloads::entry;
@@ -167,14 +167,14 @@ pub fn run_virtual(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sim::world::topology::Topology;
     use crate::tests::in_scratch_folder;
-    use crate::world::topology::Topology;
 
     fn run_flood(job: Job, topology: Topology) -> (RunResult, Options) {
         let options = Options {
             topology,
             virtual_time: true,
-            bin: Some(crate::nodes::program::Program::resolve("flood")),
+            bin: Some(crate::sim::nodes::program::Program::resolve("flood")),
             ..Options::new(job)
         };
         let (result, _) = in_scratch_folder(|dir| {

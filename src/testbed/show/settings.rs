@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::report::{Layout, millis};
 use crate::run::options::{self, Job, Options};
+use crate::sim::world::network::Distribution;
 use crate::support::words::{list, plural};
-use crate::world::network::Distribution;
 
 fn seconds(time: Duration) -> String {
     format!("{} s", time.as_secs_f64())

@@ -5,10 +5,10 @@ use std::time::Duration;
 use crate::commands::series::{efficient, measure, metrics};
 use crate::run::options::Options;
 use crate::run::result::{Outcome, Validity};
+use crate::sim::world::network::Distribution;
 use crate::support::rng::Rng;
 use crate::test_size::full_or_reduced;
 use crate::tests::in_scratch_folder;
-use crate::world::network::Distribution;
 
 /// The minimum number of operations per run. Half of them are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;

@@ -11,12 +11,12 @@ use hubcast::workload::Name;
 
 use crate::causes;
 use crate::cli::{self, Command};
-use crate::nodes::sans_io::{Cluster, Node};
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::options::Options;
 use crate::run::run;
 use crate::show::{maelstrom, page};
+use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::support::rng::Rng;
 use crate::tests::in_scratch_folder;
 

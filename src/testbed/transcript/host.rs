@@ -6,11 +6,11 @@ use hubcast::time::Instant;
 
 use super::packet::Packet;
 use super::{Cause, Tone, Tracer};
-use crate::nodes::Host;
-use crate::nodes::cluster::{self, Step};
-use crate::story::Action;
+use crate::sim::nodes::Host;
+use crate::sim::nodes::cluster::{self, Step};
+use crate::sim::story::Action;
+use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
-use crate::world::network::DropReason;
 
 impl Host for Tracer<'_> {
     fn now(&self) -> Instant {

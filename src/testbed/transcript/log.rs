@@ -7,7 +7,7 @@ use hubcast::json::Json;
 use hubcast::workload::log::Log;
 
 use super::{Tone, Tracer, spaced};
-use crate::story::KEY;
+use crate::sim::story::KEY;
 
 impl Tracer<'_> {
     /// Describes the events that a node logged about its peers and its journal.

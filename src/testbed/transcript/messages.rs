@@ -9,7 +9,7 @@ use hubcast::workload::broadcast::Broadcast;
 
 use super::packet::{Packet, read_packet};
 use super::{Cause, Kind, Tone, Tracer, Transfer, cluster};
-use crate::nodes::Host;
+use crate::sim::nodes::Host;
 use crate::support::failure::Failure;
 
 impl Tracer<'_> {

@@ -1,6 +1,6 @@
 //! Runs a story on a few nodes and describes each event: `./run.sh trace [FILE]`.
 //!
-//! **The story.** A [story](crate::story) scripts the clients' requests and the faults. The nodes
+//! **The story.** A [story](crate::sim::story) scripts the clients' requests and the faults. The nodes
 //! are the same as in any other run, and run in virtual time.
 //!
 //! **The transcript.** Each line shows the time, a space-time diagram (one lane per node, with time
@@ -37,20 +37,20 @@ use hubcast::workload::broadcast::Broadcast;
 
 use crate::causes::diagram::{self, Sentence, Tone};
 use crate::causes::ending::Findings;
-use crate::nodes::simulation::Simulation;
-use crate::nodes::{Host, cluster};
 use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::RunResult;
-use crate::story::{Action, Story};
+use crate::sim::nodes::simulation::Simulation;
+use crate::sim::nodes::{Host, cluster};
+use crate::sim::story::{Action, Story};
+use crate::sim::world::network::NetworkConfig;
 use crate::support::failure::Failure;
 use crate::workloads::Operation;
-use crate::world::network::NetworkConfig;
 use packet::Packet;
 
 /// The story to run if the user doesn't specify one.
-pub const DEFAULT_STORY: &str = include_str!("../story/default.story");
+pub const DEFAULT_STORY: &str = include_str!("../sim/story/default.story");
 
 /// How long in-memory nodes may keep running after the last event if the story has no `end`.
 /// Without this limit, a node that stays cut off would be probed forever.

@@ -9,7 +9,7 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use crate::causes::diagram::{Sentence, wrap};
-use crate::story::{Action, Story};
+use crate::sim::story::{Action, Story};
 use crate::support::html::in_html;
 use crate::transcript::{Transcript, Transfer, spaced};
 use hubcast::time::Instant;

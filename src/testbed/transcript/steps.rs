@@ -1,7 +1,7 @@
 //! Describes story steps: client requests and faults.
 
 use super::{Tone, Tracer};
-use crate::story::Action;
+use crate::sim::story::Action;
 
 impl Tracer<'_> {
     /// Describes a step just before it is executed.

@@ -20,11 +20,11 @@ use super::fields::{Carriers, Item, Read, find_carriers};
 use super::replay::replay;
 use super::{Cause, Explainer, Explanation, MAX_ITEMS, group_by_failure};
 use crate::recording::reader::{Message, Operation, Outcome, Party, Recorded};
+use crate::sim::world::network::DropReason;
 use crate::support::words::plural;
 use crate::support::words::{duration, seconds};
 use crate::workloads::Mark;
 use crate::workloads::transactions::Consistency;
-use crate::world::network::DropReason;
 
 /// Events at most this far apart share a sentence.
 const SAME_MOMENT: Duration = Duration::from_millis(5);

@@ -8,7 +8,7 @@ use super::{Items, Witness, outcome, unquoted};
 use crate::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
-use crate::story::KEY;
+use crate::sim::story::KEY;
 use crate::support::words::{duration, plural};
 use crate::workloads::{AnomalyKind, Contradiction, Problems};
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{job, maelstrom, open_run_dir, print};
-use crate::nodes::program::Program;
 use crate::run::options::DEFAULT_SEED;
+use crate::sim::nodes::program::Program;
 use crate::store::listing::{Listed, describe_program};
 use crate::support::args::{Arg, caller};
 use crate::support::failure::{Failure, describe_path};

@@ -11,12 +11,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitStatus, Stdio};
 
 use super::{own_program, programs_on_path};
-use crate::nodes::processes::with_absolute_paths;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
+use crate::sim::nodes::processes::with_absolute_paths;
+use crate::sim::world::network::Distribution;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};
-use crate::world::network::Distribution;
 
 /// The environment variable that holds the path of the real Maelstrom.
 const VARIABLE: &str = "MAELSTROM";

@@ -12,15 +12,15 @@ use super::story::Sent;
 use super::{parse_story, read_loss, story, string};
 use crate::commands::job;
 use crate::commands::stories::story_options;
-use crate::nodes::program::Program;
-use crate::nodes::{cluster, locked, read_log_since, signals};
 use crate::recording::cleanup::NodeFiles;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::run::engine::interactive_steps::{InteractiveStep, InteractiveSteps, StepReply};
 use crate::run::options::Concurrency;
 use crate::run::run_live;
-use crate::story::MAX_NODES;
+use crate::sim::nodes::program::Program;
+use crate::sim::nodes::{cluster, locked, read_log_since, signals};
+use crate::sim::story::MAX_NODES;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::terminal::strip_controls;
 

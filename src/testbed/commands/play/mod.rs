@@ -1,6 +1,6 @@
 //! `play`: the playground, where the user sends requests to a small cluster and injects faults.
 //!
-//! Each action becomes a line in a [story](crate::story). With built-in nodes, the browser sends
+//! Each action becomes a line in a [story](crate::sim::story). With built-in nodes, the browser sends
 //! the whole story on every step and gets back a recording, so any moment can be revisited and
 //! changed. With processes, the run continues while the user acts ([`live`]). The server keeps the
 //! latest story, so it survives a reload.
@@ -39,12 +39,12 @@ use super::serve::http::{self, Body, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
 use super::{bin_option, job, open_run_dir, print, print_error};
 use crate::causes;
-use crate::nodes::program::Program;
-use crate::nodes::{locked, signals};
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
 use crate::show::page::string;
-use crate::story::{BadLine, Story};
+use crate::sim::nodes::program::Program;
+use crate::sim::nodes::{locked, signals};
+use crate::sim::story::{BadLine, Story};
 use crate::support::args::Arg;
 use crate::support::failure::Failure;
 use live::Live;

@@ -11,11 +11,11 @@ use hubcast::time::Instant;
 
 use super::body::Body;
 use super::{Message, Operation, Outage, Outcome, Partition, Party, Recorded, Unread};
-use crate::nodes::stalls::Stall;
 use crate::recording::event::{Event, NodeChange, Step};
 use crate::recording::shown::ReadDecoder;
 use crate::recording::stream::{Span, Stream};
 use crate::recording::{HISTORY, MESSAGES};
+use crate::sim::nodes::stalls::Stall;
 use crate::support::failure::describe_path;
 use crate::workloads::Mark;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::story::Action;
+use crate::sim::story::Action;
 
 /// A `lose` or `cut` event that has not dropped a message yet.
 #[derive(Debug)]

@@ -1,7 +1,7 @@
 //! Engine events and their handlers.
 
 use super::{Engine, PROGRESS_INTERVAL, Phase};
-use crate::story::Action;
+use crate::sim::story::Action;
 use crate::support::failure::Failure;
 use hubcast::time::Instant;
 

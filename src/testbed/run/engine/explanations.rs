@@ -4,12 +4,12 @@ use std::io;
 
 use super::Engine;
 use super::faults::State;
-use crate::nodes::is_reply;
 use crate::recording::event::Event;
+use crate::sim::nodes::is_reply;
+use crate::sim::world::services::key_in_words;
 use crate::support::failure::{Failure, FailureKind};
 use crate::support::words::{MAX_NAMED, plural};
 use crate::workloads::{Rule, Verdict};
-use crate::world::services::key_in_words;
 use hubcast::json::Json;
 use hubcast::message::clip;
 

@@ -11,15 +11,15 @@ use super::answers::unexpected;
 use super::events::{Event, Packet};
 use super::requests::no_reply;
 use super::{Engine, INIT_TIMEOUT};
-use crate::nodes::cluster;
 use crate::recording::event::{self, NodeChange};
 use crate::run::options::Options;
 use crate::run::result::Fault;
 use crate::run::spread;
+use crate::sim::nodes::cluster;
+use crate::sim::world::nemesis::{FaultStart, FaultStep, Nemesis, Tool, separates_nodes};
+use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
-use crate::world::nemesis::{FaultStart, FaultStep, Nemesis, Tool, separates_nodes};
-use crate::world::network::DropReason;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 

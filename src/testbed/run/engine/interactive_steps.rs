@@ -6,9 +6,9 @@ use std::time::Duration;
 use super::events::Event as Queued;
 use super::{Engine, Phase};
 use crate::recording::event::Event;
-use crate::story::Action;
+use crate::sim::story::Action;
+use crate::sim::world::network::DropReason;
 use crate::support::failure::{Failure, FailureKind};
-use crate::world::network::DropReason;
 use hubcast::time::Instant;
 
 /// How often a run checks for input.

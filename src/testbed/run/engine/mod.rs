@@ -36,12 +36,12 @@ mod transport;
 
 use std::time::Duration;
 
-use crate::nodes::Host;
-use crate::nodes::queue::Queue;
 use crate::recording::event;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, KindCounts, RunResult};
+use crate::sim::nodes::Host;
+use crate::sim::nodes::queue::Queue;
 use crate::support::failure::Failure;
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{AnomalyKind, Load};

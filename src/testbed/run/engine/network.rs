@@ -7,11 +7,11 @@ use super::lines::malformed;
 use super::requests::{write_fields, write_members};
 use super::transport::MAX_IN_FLIGHT;
 use super::{Engine, Phase};
-use crate::nodes::cluster;
 use crate::recording::event;
+use crate::sim::nodes::cluster;
+use crate::sim::world::network::DropReason;
+use crate::sim::world::services;
 use crate::support::failure::Failure;
-use crate::world::network::DropReason;
-use crate::world::services;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 

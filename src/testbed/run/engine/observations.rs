@@ -6,10 +6,10 @@ use super::Engine;
 use super::events::Event;
 
 use super::requests::write_fields;
-use crate::nodes::cluster;
 use crate::run::observer::Observer;
 use crate::run::result::Fault;
 use crate::run::spread::{self, Spread};
+use crate::sim::nodes::cluster;
 use crate::support::failure::Failure;
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
@@ -175,11 +175,11 @@ mod tests {
     use std::collections::VecDeque;
 
     use super::*;
-    use crate::nodes::Host;
     use crate::recording::writer::Recording;
     use crate::run::options::{Job, Options};
+    use crate::sim::nodes::Host;
+    use crate::sim::world::nemesis::Tool;
     use crate::tests::in_scratch_folder;
-    use crate::world::nemesis::Tool;
 
     /// Broadcast nodes that store nothing and read from a service on startup.
     struct Forgetful {

@@ -1,13 +1,13 @@
-//! Performs the steps of a [story](crate::story), which replace the random load and faults.
+//! Performs the steps of a [story](crate::sim::story), which replace the random load and faults.
 
 use std::time::Duration;
 
 use super::Engine;
 use super::clients::Request;
 use crate::recording::event::NodeChange;
-use crate::story::Action;
+use crate::sim::story::Action;
+use crate::sim::world::nemesis::{FaultStart, Kind, Tool, Victims};
 use crate::support::failure::Failure;
-use crate::world::nemesis::{FaultStart, Kind, Tool, Victims};
 use hubcast::time::Instant;
 
 impl Engine<'_> {

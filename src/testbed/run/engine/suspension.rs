@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::Engine;
-use crate::nodes::stalls::{SUSPENSION, suspended_time};
+use crate::sim::nodes::stalls::{SUSPENSION, suspended_time};
 use hubcast::time::Instant;
 
 impl Engine<'_> {

@@ -2,8 +2,8 @@ use crate::workloads::Rule;
 use std::collections::VecDeque;
 
 use super::*;
-use crate::nodes::cluster;
 use crate::run::options::Job;
+use crate::sim::nodes::cluster;
 use crate::tests::in_scratch_folder;
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -204,7 +204,7 @@ fn lww_kv_diverges_only_with_all_quirks() {
         let words: Vec<String> = words.split_whitespace().map(String::from).collect();
         let options = Options::new(Job::Test).with(&words).expect("options");
         let mut services = transport::Transport::new(&options).services;
-        let names = crate::world::services::NAMES;
+        let names = crate::sim::world::services::NAMES;
         let lww_kv = names
             .iter()
             .position(|name| *name == "lww-kv")

@@ -9,8 +9,8 @@ use super::events::Packet;
 use super::inbox::Inbox;
 use crate::run::options::Options;
 use crate::run::result::Counts;
-use crate::world::network::Network;
-use crate::world::services::{self, Services};
+use crate::sim::world::network::Network;
+use crate::sim::world::services::{self, Services};
 use hubcast::json::Json;
 
 /// The maximum number of bytes in flight between servers.

@@ -1,8 +1,8 @@
 //! Builds a run's fault schedule, and picks a seed that makes it effective.
 
 use super::{Job, Options};
+use crate::sim::world::nemesis::{Kind, Nemesis, Tool, separates_nodes};
 use crate::support::rng::Rng;
-use crate::world::nemesis::{Kind, Nemesis, Tool, separates_nodes};
 
 /// How many seeds `test` tries before it settles for one that may separate no nodes.
 const MAX_SEED_TRIES: u64 = 1000;

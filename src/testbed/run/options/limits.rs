@@ -6,8 +6,8 @@ use hubcast::config::Config;
 use hubcast::tree;
 
 use super::{Job, Options, node_config};
-use crate::nodes::stalls;
-use crate::world::network::Distribution;
+use crate::sim::nodes::stalls;
+use crate::sim::world::network::Distribution;
 
 /// hubcast's latency target, and the limits that follow from it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

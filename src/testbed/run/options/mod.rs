@@ -15,16 +15,16 @@ use std::time::Duration;
 use hubcast::config::{self, Config, UsageError};
 use hubcast::workload::Name;
 
-use crate::nodes::cluster;
-use crate::nodes::processes::DATA_DIR;
-use crate::nodes::program::{Kind, Program};
-use crate::story::Action;
+use crate::sim::nodes::cluster;
+use crate::sim::nodes::processes::DATA_DIR;
+use crate::sim::nodes::program::{Kind, Program};
+use crate::sim::story::Action;
+use crate::sim::world::nemesis::Tool;
+use crate::sim::world::network::NetworkConfig;
+use crate::sim::world::topology::Topology;
 use crate::support::args::{self, caller};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
-use crate::world::nemesis::Tool;
-use crate::world::network::NetworkConfig;
-use crate::world::topology::Topology;
 
 pub use checks::NOT_IN_MEMORY;
 pub use concurrency::Concurrency;

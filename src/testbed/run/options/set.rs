@@ -7,13 +7,13 @@ use hubcast::workload::Name;
 
 use super::nodes::NodeOptions;
 use super::{Concurrency, Job, Options};
-use crate::nodes::program::Program;
+use crate::sim::nodes::program::Program;
+use crate::sim::world::nemesis::Tool;
+use crate::sim::world::network::Distribution;
+use crate::sim::world::topology::Topology;
 use crate::support::args::Arg;
 use crate::workloads;
 use crate::workloads::transactions::Consistency;
-use crate::world::nemesis::Tool;
-use crate::world::network::Distribution;
-use crate::world::topology::Topology;
 
 impl Options {
     /// Sets one option. Node naming options are collected in `nodes`.

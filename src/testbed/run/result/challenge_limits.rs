@@ -3,8 +3,8 @@
 use super::{RunResult, Validity};
 use crate::causes::Cause;
 use crate::run::options::{Job, Options};
+use crate::sim::world::nemesis::Tool;
 use crate::support::words::plural;
-use crate::world::nemesis::Tool;
 
 /// A Gossip Glomers challenge's limits, all exclusive.
 #[derive(Clone, Copy, Debug)]

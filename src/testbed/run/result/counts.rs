@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::nodes::stalls::Stall;
+use crate::sim::nodes::stalls::Stall;
+use crate::sim::world::nemesis::Tool;
 use crate::workloads::{Problems, Role};
-use crate::world::nemesis::Tool;
 use hubcast::time::Instant;
 
 /// Counts of messages between servers.
@@ -137,7 +137,7 @@ pub struct Counts {
     pub links: BTreeMap<String, i64>,
     /// In chronological order.
     pub faults: Vec<Fault>,
-    /// How many of the partitions [separated nodes](crate::world::nemesis::separates_nodes).
+    /// How many of the partitions [separated nodes](crate::sim::world::nemesis::separates_nodes).
     pub separations: usize,
     /// The periods when the run was starved of CPU.
     pub stalls: Vec<Stall>,

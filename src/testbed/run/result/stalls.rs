@@ -5,8 +5,8 @@ use std::time::Duration;
 use hubcast::time::Instant;
 
 use super::{Metric, RunResult, quantiles};
-use crate::nodes::stalls::Stall;
 use crate::run::options::Options;
+use crate::sim::nodes::stalls::Stall;
 use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 
 /// The minimum time a stall can keep delaying values after it ends.

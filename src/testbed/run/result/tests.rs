@@ -1,8 +1,8 @@
 use super::*;
-use crate::nodes::stalls::Stall;
 use crate::show::report::Layout;
+use crate::sim::nodes::stalls::Stall;
+use crate::sim::world::nemesis::Tool;
 use crate::workloads::StableItem;
-use crate::world::nemesis::Tool;
 use hubcast::time::Instant;
 
 /// A valid run with this maximum latency.
@@ -295,7 +295,7 @@ fn frequent_stalls_do_not_excuse_large_overruns() {
 #[test]
 fn a_node_that_batches_for_650_ms_never_passes_3d() {
     let options = Options {
-        bin: Some(crate::nodes::program::Program::resolve("node")),
+        bin: Some(crate::sim::nodes::program::Program::resolve("node")),
         ..Options::new(Job::Challenge("3d"))
     };
     for length in [11, 119, 5300] {

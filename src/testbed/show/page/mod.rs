@@ -177,7 +177,7 @@ mod tests {
         let options = Options {
             nodes: 3,
             virtual_time: true,
-            bin: bin.map(crate::nodes::program::Program::resolve),
+            bin: bin.map(crate::sim::nodes::program::Program::resolve),
             ..Options::new(Job::Partition)
         };
         let result = RunResult::new(&options, Counts::default(), Verdict::default());

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::floor;
 use crate::causes::MessageBreakdown;
 use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, RunResult, Validity, compared};
+use crate::sim::world::nemesis::Tool;
 use crate::workloads::quantile;
-use crate::world::nemesis::Tool;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 

@@ -6,11 +6,11 @@ use super::{Layout, millis, percent};
 use crate::causes::availability::ITEM as ERRORS;
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, deciding, limits};
+use crate::sim::world::nemesis::Tool;
 use crate::support::terminal::Style;
 use crate::support::words::list;
 use crate::support::words::plural;
 use crate::workloads::Rule;
-use crate::world::nemesis::Tool;
 
 impl Outcome {
     /// The style of the verdict's label.

@@ -8,8 +8,8 @@ use hubcast::time::Instant;
 
 use super::Bug::Program;
 use super::{ALL, Case, Fail, Pass, VALID, check, maelstrom, run_nodes, seeds, strict};
-use crate::nodes::sans_io::Node;
 use crate::run::options::{Job, Options};
+use crate::sim::nodes::sans_io::Node;
 use crate::workloads::Verdict;
 
 /// A run with enough operations per key to expose each bug.

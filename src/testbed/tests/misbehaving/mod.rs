@@ -36,11 +36,11 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::cli::{self, Command};
-use crate::nodes::sans_io::{Cluster, Node};
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Options};
 use crate::run::result::RunResult;
 use crate::run::run;
+use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::support::failure::Failure;
 use crate::tests::in_scratch_folder;
 use message::{Effect, Message};

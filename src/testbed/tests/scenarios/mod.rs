@@ -27,17 +27,17 @@ use hubcast::message::Message;
 use hubcast::time::Instant;
 use hubcast::workload::broadcast::Broadcast;
 
-use crate::nodes::cluster::{self, Cluster, Step};
+use crate::sim::nodes::cluster::{self, Cluster, Step};
 use crate::workloads::quantile;
 
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
+use crate::sim::world::nemesis::Tool;
+use crate::sim::world::network::{Distribution, Network, NetworkConfig};
 use crate::support::rng::Rng;
 use crate::tests::in_scratch_folder;
-use crate::world::nemesis::Tool;
-use crate::world::network::{Distribution, Network, NetworkConfig};
 
 const fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)

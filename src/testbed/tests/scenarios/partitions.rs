@@ -6,14 +6,14 @@ use std::ops::RangeInclusive;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-use crate::nodes::cluster::line;
-use crate::nodes::sans_io::{Cluster, Node};
 use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
 use crate::show::report::Layout;
+use crate::sim::nodes::cluster::line;
+use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::test_size::full_or_reduced;
 use crate::tests::in_scratch_folder;
 

@@ -17,7 +17,7 @@ use hubcast::workload::txn::Txn;
 use hubcast::workload::unique_ids::UniqueIds;
 
 use super::plan::Plan;
-use crate::nodes::cluster::downcast;
+use crate::sim::nodes::cluster::downcast;
 use merging::MergeChecker;
 use set::SetChecker;
 

@@ -13,9 +13,9 @@ use hubcast::time::Instant;
 use hubcast::tree;
 use hubcast::workload::Name;
 
-use crate::nodes::cluster;
+use crate::sim::nodes::cluster;
+use crate::sim::world::network::{Distribution, NetworkConfig};
 use crate::support::rng::Rng;
-use crate::world::network::{Distribution, NetworkConfig};
 
 mod draw;
 mod graphs;

@@ -7,7 +7,7 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::{MAX_DELAY, Plan};
-use crate::world::network::{Distribution, JVM_MAX};
+use crate::sim::world::network::{Distribution, JVM_MAX};
 
 /// The time allowed for all values to reach all nodes after a
 /// [simple partition](Plan::is_simple_partition).

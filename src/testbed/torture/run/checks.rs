@@ -7,9 +7,9 @@ use hubcast::link::LinkState;
 use hubcast::time::Instant;
 
 use super::Run;
-use crate::nodes::cluster;
+use crate::sim::nodes::cluster;
+use crate::sim::world::network::Distribution;
 use crate::torture::statistics::Counter;
-use crate::world::network::Distribution;
 
 impl Run<'_> {
     /// Checks a node after its turn. This is the end of a step.

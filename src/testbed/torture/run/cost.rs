@@ -14,7 +14,7 @@ use hubcast::workload::{Name, Workload};
 
 use super::Run;
 use super::traffic::{KEY_FILLER, VALUE_FILLER};
-use crate::nodes::cluster::downcast;
+use crate::sim::nodes::cluster::downcast;
 use crate::torture::plan::{Call, REQUEST_BYTES};
 use crate::torture::statistics::Counter;
 

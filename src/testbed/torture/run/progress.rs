@@ -9,9 +9,9 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 
 use super::traffic::Exchange;
+use crate::sim::world::network::Distribution;
 use crate::torture::plan::{CLIENT_TIMEOUT, Call, Fault, FaultEffect, Plan, is_majority};
 use crate::torture::statistics::{Counter, Statistics};
-use crate::world::network::Distribution;
 
 /// One request in this many may be slow, or fail during a fault. A node cannot tell a slow route
 /// from a broken one, and must try the better route again now and then.

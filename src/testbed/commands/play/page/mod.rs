@@ -6,10 +6,10 @@ use super::explain_why;
 use crate::causes;
 use crate::causes::diagram::Sentence;
 use crate::commands::stories::items;
-use crate::nodes::program::{Kind, Program};
 use crate::recording::reader::Files;
 use crate::show::page::string;
-use crate::story::{Action, Story};
+use crate::sim::nodes::program::{Kind, Program};
+use crate::sim::story::{Action, Story};
 use crate::style::{STYLESHEET, header};
 use crate::support::terminal::strip_controls;
 

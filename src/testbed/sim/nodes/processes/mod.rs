@@ -28,8 +28,8 @@ use std::thread;
 use std::time::Duration;
 
 use super::{Host, NodeLog, locked, log_path, log_warnings};
-use crate::nodes::stalls::{Stall, Watch, describe_waits};
-use crate::nodes::{is_reply, memory_limit, signals};
+use crate::sim::nodes::stalls::{Stall, Watch, describe_waits};
+use crate::sim::nodes::{is_reply, memory_limit, signals};
 use crate::support::failure::{Failure, FailureKind, describe_path};
 use crate::support::words::plural;
 pub use hints::{build_hint, error_hint};

@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind, Read, Write};
 use std::sync::Mutex;
 
-use crate::nodes::{NodeLog, locked};
+use crate::sim::nodes::{NodeLog, locked};
 use crate::support::terminal::strip_controls;
 use hubcast::time::Instant;
 
@@ -104,7 +104,7 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::nodes::log_path;
+    use crate::sim::nodes::log_path;
     use crate::tests::in_scratch_folder;
 
     #[test]

@@ -7,10 +7,10 @@ use hubcast::time::Instant;
 use super::program::Kind;
 use super::sans_io::{Cluster, Node};
 
-#[path = "../../flood.rs"]
+#[path = "../../../flood.rs"]
 #[allow(dead_code)] // The testbed does not call `main`.
 mod flood;
-#[path = "../../star.rs"]
+#[path = "../../../star.rs"]
 #[allow(dead_code)] // The testbed does not call `main`.
 mod star;
 use flood::Flood;

@@ -28,9 +28,9 @@ use hubcast::node::{AnyNode, Node, create_node_with_limits};
 use hubcast::time::Instant;
 use hubcast::workload::Workload;
 
-use crate::nodes::disk::Disk;
-use crate::nodes::queue::Queue;
-use crate::world::stalls::Processor;
+use crate::sim::nodes::disk::Disk;
+use crate::sim::nodes::queue::Queue;
+use crate::sim::world::stalls::Processor;
 
 /// One second in epoch units (microseconds).
 const SECOND: u64 = 1_000_000;

@@ -25,9 +25,9 @@ pub mod stalls;
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::story::Action;
+use crate::sim::story::Action;
+use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
-use crate::world::network::DropReason;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 pub use node_log::{NodeLog, is_echo, log_path, log_warnings, read_log, read_log_since};

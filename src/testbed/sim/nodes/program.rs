@@ -49,8 +49,8 @@ impl Program {
             Err(_) => !in_other_project && is_our_name(&path, source),
         };
         let kind = match path.file_name().and_then(|name| name.to_str()) {
-            Some("flood") if is_ours(include_str!("../../flood.rs")) => Kind::Flood,
-            Some("star") if is_ours(include_str!("../../star.rs")) => Kind::Star,
+            Some("flood") if is_ours(include_str!("../../../flood.rs")) => Kind::Flood,
+            Some("star") if is_ours(include_str!("../../../star.rs")) => Kind::Star,
             Some("hubcast") if !path.exists() || contains(&path, "--within-ms") => Kind::Hubcast,
             _ => Kind::External,
         };

@@ -324,7 +324,7 @@ impl journal::Disk for Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nodes::cluster::downcast;
+    use crate::sim::nodes::cluster::downcast;
     use hubcast::config::Config;
     use hubcast::journal::{Disk as _, Journal};
     use hubcast::node::{AnyNode, create_node};

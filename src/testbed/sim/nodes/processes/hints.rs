@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use crate::nodes::memory_limit;
+use crate::sim::nodes::memory_limit;
 
 /// How many bytes to read when diagnosing a script; enough for most first lines.
 const MAX_START: u64 = 200;

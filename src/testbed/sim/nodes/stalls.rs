@@ -317,7 +317,7 @@ impl Threads {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nodes::signals::Group;
+    use crate::sim::nodes::signals::Group;
 
     const fn ms(millis: u64) -> Duration {
         Duration::from_millis(millis)
