@@ -8,16 +8,16 @@ use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use super::{print, print_error, programs_on_path};
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
+use crate::report::maelstrom::{INVALID, last_line};
+use crate::report::store::RunDir;
+use crate::report::store::listing::{Listed, describe_program};
+use crate::report::summary::Layout;
+use crate::report::{self, page, settings};
 use crate::run::options::{self, Job, Options};
 use crate::run::result::RunResult;
 use crate::run::{run, run_virtual};
-use crate::show::maelstrom::{INVALID, last_line};
-use crate::show::report::Layout;
-use crate::show::{self, page, settings};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::{log_warnings, signals};
-use crate::store::RunDir;
-use crate::store::listing::{Listed, describe_program};
 use crate::support::args::{caller, lookalikes};
 use crate::support::failure::{Failure, describe_path};
 use crate::support::terminal::Style;
@@ -224,7 +224,7 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
     result.verdict.warnings.extend(warnings);
     recording.write_file("results.json", &format!("{}\n", result.to_json()))?;
     page::write(&result, dir)?;
-    show::maelstrom::write(&result, &report(&result, dir, Layout::FILE), dir)?;
+    report::maelstrom::write(&result, &report(&result, dir, Layout::FILE), dir)?;
     match signals::signal_received() {
         Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
         None => Ok(result),

@@ -1,4 +1,4 @@
-//! `picture`: draws one or two runs as an [animation](crate::show::motion), for a README.
+//! `picture`: draws one or two runs as an [animation](crate::report::motion), for a README.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -7,7 +7,7 @@ use hubcast::config::UsageError;
 
 use crate::causes::flights::find_flights;
 use crate::recording::reader::Files;
-use crate::show::motion::{Scene, picture};
+use crate::report::motion::{Scene, picture};
 use crate::support::args::Arg;
 use crate::support::args::caller;
 use crate::support::failure::{Failure, describe_path};

@@ -2,7 +2,7 @@
 
 use std::io::{self, IsTerminal, Write};
 
-use crate::show::report::Layout;
+use crate::report::summary::Layout;
 use crate::support::args::caller;
 use crate::support::terminal;
 

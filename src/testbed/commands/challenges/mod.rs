@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::{job, maelstrom, open_run_dir, print};
+use crate::report::store::listing::{Listed, describe_program};
 use crate::run::options::DEFAULT_SEED;
 use crate::sim::nodes::program::Program;
-use crate::store::listing::{Listed, describe_program};
 use crate::support::args::{Arg, caller};
 use crate::support::failure::{Failure, describe_path};
 use crate::support::words::list;
@@ -233,7 +233,7 @@ pub fn main(challenges: &Challenges) -> Result<bool, Failure> {
     };
     let print = |text: &str| print(&job::shorten_paths(text, &dir.path));
     let all_pages = caller::is_hubcast()
-        .then(|| crate::store::index_path(&caller::runs_dir()))
+        .then(|| crate::report::store::index_path(&caller::runs_dir()))
         .flatten()
         .unwrap_or_else(|| dir.path.join("*/report.html"));
     scoreboard::run(challenges, &mut children, link_page, &all_pages, print)

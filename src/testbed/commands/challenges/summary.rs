@@ -2,9 +2,9 @@
 
 use hubcast::json::Json;
 
+use crate::report::summary::Layout;
 use crate::run::options::Job;
 use crate::run::result::{Outcome, RunResult, Validity};
-use crate::show::report::Layout;
 use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
 

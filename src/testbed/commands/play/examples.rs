@@ -2,7 +2,7 @@
 
 use hubcast::workload::Name;
 
-use crate::show::page::string;
+use crate::report::page::string;
 use crate::sim::nodes::program::{Kind, Program};
 
 /// Pairs a title with the contents of a story file, given by its path from the repository root. The

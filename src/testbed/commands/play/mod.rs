@@ -41,7 +41,7 @@ use super::{bin_option, job, open_run_dir, print, print_error};
 use crate::causes;
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
-use crate::show::page::string;
+use crate::report::page::string;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::{locked, signals};
 use crate::sim::story::{BadLine, Story};

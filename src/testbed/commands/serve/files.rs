@@ -5,7 +5,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use super::http::{Body, Response, Status};
-use crate::store::index;
+use crate::report::store::index;
 
 /// MIME types by extension. Results and logs are plain text, so that browsers display them.
 const TYPES: [(&str, &str); 12] = [

@@ -21,7 +21,7 @@ use std::thread;
 use hubcast::config::UsageError;
 
 use super::print;
-use crate::store::index;
+use crate::report::store::index;
 use crate::support::args::{Arg, caller};
 use crate::support::failure::Failure;
 use http::{Request, Response, Status};

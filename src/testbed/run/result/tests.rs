@@ -1,5 +1,5 @@
 use super::*;
-use crate::show::report::Layout;
+use crate::report::summary::Layout;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::Tool;
 use crate::workloads::StableItem;

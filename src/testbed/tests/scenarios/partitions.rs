@@ -7,11 +7,11 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use crate::recording::writer::Recording;
+use crate::report::summary::Layout;
 use crate::run::engine::Engine;
 use crate::run::options::{Job, Options};
 use crate::run::result::{RunResult, Validity};
 use crate::run::run_virtual;
-use crate::show::report::Layout;
 use crate::sim::nodes::cluster::line;
 use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::test_size::full_or_reduced;

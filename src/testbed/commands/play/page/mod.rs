@@ -7,10 +7,10 @@ use crate::causes;
 use crate::causes::diagram::Sentence;
 use crate::commands::stories::items;
 use crate::recording::reader::Files;
-use crate::show::page::string;
+use crate::report::page::string;
+use crate::report::style::{STYLESHEET, header};
 use crate::sim::nodes::program::{Kind, Program};
 use crate::sim::story::{Action, Story};
-use crate::style::{STYLESHEET, header};
 use crate::support::terminal::strip_controls;
 
 const TEMPLATE: &str = include_str!("page.html");

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::report::{Layout, millis};
+use super::summary::{Layout, millis};
 use crate::run::options::{self, Job, Options};
 use crate::sim::world::network::Distribution;
 use crate::support::words::{list, plural};

@@ -4,9 +4,9 @@ use std::io;
 use std::path::Path;
 
 use super::lines::pack_lines;
+use crate::report::settings::settings;
 use crate::run::options::Options;
 use crate::run::result::{RunResult, compared, limits};
-use crate::show::settings::settings;
 use crate::support::terminal::strip_controls;
 use crate::workloads;
 use hubcast::{json, tree};

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::show::maelstrom::Edn;
-use crate::show::maelstrom::history::Op;
+use crate::report::maelstrom::Edn;
+use crate::report::maelstrom::history::Op;
 use hubcast::json::Json;
 
 /// How many unseen messages are listed per key.
@@ -198,7 +198,7 @@ impl Topic {
 
 #[cfg(test)]
 mod tests {
-    use crate::show::maelstrom::statistics::tests::results;
+    use crate::report::maelstrom::statistics::tests::results;
     use hubcast::workload::Name;
 
     #[test]

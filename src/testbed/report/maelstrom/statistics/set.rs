@@ -7,9 +7,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::Pairs;
+use crate::report::maelstrom::Edn;
+use crate::report::maelstrom::history::Op;
 use crate::run::result::QUANTILES;
-use crate::show::maelstrom::Edn;
-use crate::show::maelstrom::history::Op;
 use crate::workloads::broadcast::element::{Element, Fate};
 use crate::workloads::{OperationId, Verdict, quantile};
 
@@ -135,7 +135,7 @@ fn quantiles(values: &[(i64, Element)]) -> Option<Edn> {
 
 #[cfg(test)]
 mod tests {
-    use crate::show::maelstrom::statistics::tests::results_with;
+    use crate::report::maelstrom::statistics::tests::results_with;
     use crate::workloads::broadcast::checker::Set;
     use crate::workloads::{Mark, OperationId};
     use hubcast::workload::Name;

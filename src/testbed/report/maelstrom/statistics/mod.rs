@@ -168,7 +168,7 @@ fn log_results(log: &log::Log, verdict: &Verdict) -> Pairs {
 mod tests {
     use super::*;
     use crate::recording::stream::Stream;
-    use crate::show::maelstrom::history::Processes;
+    use crate::report::maelstrom::history::Processes;
 
     /// The results for a three-client `history.jsonl`.
     pub fn results(workload: Name, history: &str) -> String {

@@ -11,7 +11,7 @@ use std::path::Path;
 use hubcast::json::Json;
 
 use super::listing::{self, Listed};
-use crate::style::{STYLESHEET, header};
+use crate::report::style::{STYLESHEET, header};
 use crate::support::html::in_html;
 use crate::support::words::plural;
 

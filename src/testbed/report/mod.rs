@@ -3,5 +3,7 @@
 pub mod maelstrom;
 pub mod motion;
 pub mod page;
-pub mod report;
 pub mod settings;
+pub mod store;
+pub mod style;
+pub mod summary;
