@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::{comparison, is_interactive, maelstrom, open_run_dir, own_program};
 use super::{print, print_error, programs_on_path};
+use crate::explain::ExplainedRun;
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::writer::Recording;
 use crate::report::maelstrom::{INVALID, last_line};
@@ -14,7 +15,6 @@ use crate::report::store::listing::{Listed, describe_program};
 use crate::report::summary::Layout;
 use crate::report::{self, page, settings};
 use crate::run::options::{self, Job, Options};
-use crate::run::result::RunResult;
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::{log_warnings, signals};
@@ -164,7 +164,7 @@ pub fn with_maelstrom(mut options: Options) -> Result<Options, Failure> {
 }
 
 /// Executes a run in `dir`, and adds it to the list of runs.
-pub fn execute(options: &Options, dir: &RunDir) -> Result<RunResult, Failure> {
+pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure> {
     let result = execute_in(options, &dir.path);
     let verdict = result
         .as_ref()
@@ -179,7 +179,7 @@ pub fn execute(options: &Options, dir: &RunDir) -> Result<RunResult, Failure> {
 }
 
 /// Executes a run in `dir`, without listing it.
-pub fn execute_in(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
+pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure> {
     let mut options = options.clone();
     if options.maelstrom {
         return run_on_maelstrom(options, dir);
@@ -198,8 +198,9 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
     let options = &options;
     // The progress line would overwrite other lines.
     let show_progress = is_interactive(&io::stderr()) && !options.logs_to_stderr();
-    let (mut result, recording) = if options.virtual_time {
-        run_virtual(options, recording, Some(dir), show_progress)?
+    let explain = |(result, recording)| (ExplainedRun::new(result, dir), recording);
+    let (mut explained, recording) = if options.virtual_time {
+        explain(run_virtual(options, recording, Some(dir), show_progress)?)
     } else {
         super::handle_signals();
         let _node_files = NodeFiles::watch(dir);
@@ -217,17 +218,19 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<RunResult, Failure> {
                 _ => failure,
             }
         })?;
+        // Whatever the nodes log when their stdin closes is not part of the run.
+        let explained = explain(finished);
         nodes.stop();
-        finished
+        explained
     };
     let warnings = log_warnings(dir, &options.node_ids());
-    result.verdict.warnings.extend(warnings);
-    recording.write_file("results.json", &format!("{}\n", result.to_json()))?;
-    page::write(&result, dir)?;
-    report::maelstrom::write(&result, &report(&result, dir, Layout::FILE), dir)?;
+    explained.result.verdict.warnings.extend(warnings);
+    recording.write_file("results.json", &format!("{}\n", explained.to_json()))?;
+    page::write(&explained, dir)?;
+    report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)?;
     match signals::signal_received() {
         Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
-        None => Ok(result),
+        None => Ok(explained),
     }
 }
 
@@ -238,7 +241,7 @@ pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Proc
 }
 
 /// The report, followed by where to find the run's files.
-fn report(result: &RunResult, dir: &Path, layout: Layout) -> String {
+fn report(result: &ExplainedRun, dir: &Path, layout: Layout) -> String {
     let text = result.report(layout);
     if result.options.maelstrom {
         format!(
@@ -254,7 +257,7 @@ fn report_page(dir: &Path) -> String {
     dir.join("report.html").display().to_string()
 }
 
-fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<RunResult, Failure> {
+fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Failure> {
     // `./run.sh` reuses the run's directory, and Maelstrom deletes nothing.
     if options.needs_data_dir() {
         let data = dir.join("data");
@@ -266,7 +269,7 @@ fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<RunResult, Failu
             cleanup::delete_journal(&data, &node);
         }
     }
-    maelstrom::run(&options, &find_node(&options)?, dir)
+    maelstrom::run(&options, &find_node(&options)?, dir).map(ExplainedRun::from)
 }
 
 /// A hint for a `--bin` that is a command rather than a path. Like Maelstrom, the testbed only

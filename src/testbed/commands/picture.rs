@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use hubcast::config::UsageError;
 
-use crate::causes::flights::find_flights;
+use crate::explain::causes::flights::find_flights;
 use crate::recording::reader::Files;
 use crate::report::motion::{Scene, picture};
 use crate::support::args::Arg;

@@ -7,15 +7,15 @@ use std::time::Duration;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::causes;
+use crate::explain::ExplainedRun;
+use crate::explain::causes;
+use crate::explain::transcript;
 use crate::recording::reader::Recorded;
 use crate::run::options::Options;
-use crate::run::result::RunResult;
 use crate::sim::nodes::program::{Kind, Program};
 use crate::sim::story::{Action, Story};
 use crate::support::args::{caller, text};
 use crate::support::failure::describe_path;
-use crate::transcript;
 
 /// How long processes keep running after the last step of a story without an `end`.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
@@ -108,7 +108,7 @@ fn hubcast_args(story: &Story, program: Option<&Program>, dir: &Path) -> Vec<Str
 }
 
 /// Finds an item that shows why the story failed, if there is one.
-pub fn find_failed_item(result: &RunResult, run: &Recorded<'_>) -> Option<String> {
+pub fn find_failed_item(result: &ExplainedRun, run: &Recorded<'_>) -> Option<String> {
     let cause = result
         .causes
         .first()

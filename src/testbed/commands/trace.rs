@@ -15,10 +15,11 @@ use hubcast::workload::Name;
 use super::play::saved_page;
 use super::stories::{find_failed_item, items, read_story, story_options};
 use super::{bin_option, job, open_run_dir, print};
-use crate::causes;
-use crate::causes::diagram::{Sentence, fill};
-use crate::causes::ending::{Findings, check_ending, describe_read, find_missing};
-use crate::causes::timeline::Exchanges;
+use crate::explain::causes;
+use crate::explain::causes::diagram::{Sentence, fill};
+use crate::explain::causes::ending::{Findings, check_ending, describe_read, find_missing};
+use crate::explain::causes::timeline::Exchanges;
+use crate::explain::transcript::{self, picture};
 use crate::recording::reader::{Files, Message, Operation, Outcome, Party, Recorded};
 use crate::report::store::RunDir;
 use crate::report::store::listing::Listed;
@@ -29,7 +30,6 @@ use crate::support::args::{Arg, caller};
 use crate::support::failure::Failure;
 use crate::support::terminal::{Style, paint};
 use crate::support::words::plural;
-use crate::transcript::{self, picture};
 
 /// The events in the built-in counter story.
 const ADDS: &str = "0 add n1 1\n0 add n2 2\n2000 read n0\n";

@@ -185,10 +185,6 @@ impl Recording {
         self.messages.room.is_none() || self.history.room.is_none()
     }
 
-    pub fn folder(&self) -> &Path {
-        &self.dir
-    }
-
     /// Writes a file into the run's directory.
     pub fn write_file(&self, name: &str, text: &str) -> io::Result<()> {
         fs::write(self.dir.join(name), text)

@@ -14,27 +14,17 @@ pub mod options;
 pub mod result;
 pub mod spread;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use crate::causes::{self, MessageBreakdown};
-use crate::recording::reader::Files;
 use crate::recording::writer::{MAX_FILE, Recording};
 use crate::sim::nodes::Host;
 use crate::sim::nodes::lesson;
 use crate::sim::nodes::simulation::Simulation;
-use crate::support::args::caller;
 use crate::support::failure::Failure;
-use crate::workloads::entry;
 use engine::Engine;
 use engine::interactive_steps::InteractiveSteps;
-use options::{Job, Options};
-use result::{Check, Metric, Outcome, RunResult, Validity};
-
-/// The largest recording to analyse for causes, in bytes. This size takes a few seconds.
-const MAX_EXPLAINED: u64 = 100_000_000;
-
-/// The height of a challenge's timeline, chosen so that the whole failure fits in 24 lines.
-const CHALLENGE_ROWS: usize = 12;
+use options::Options;
+use result::RunResult;
 
 /// Runs a test on this host's nodes.
 ///
@@ -58,7 +48,6 @@ pub fn run(
             MAX_FILE >> 30
         ));
     }
-    explain(&mut result, recording.folder());
     Ok((result, recording))
 }
 
@@ -76,66 +65,6 @@ pub fn run_live(
     let mut engine = Engine::new(options, options.create_load(), nodes, recording, false);
     engine.interactive_steps = Some(steps);
     engine.run().map(drop)
-}
-
-/// Analyses the recording to find the causes of problems and, for a user's node, the message
-/// breakdown. Adds a note instead if the recording is too large.
-fn explain(result: &mut RunResult, dir: &Path) {
-    // Strip any trailing slash.
-    let path: PathBuf = dir.components().collect();
-    let command = format!(
-        "{} {}",
-        caller::adapt_text("./run.sh trace"),
-        caller::quote_path(&path)
-    );
-    let is_slow =
-        |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
-    result.trace_command = result.checks().iter().any(is_slow).then(|| command.clone());
-    // A timeout is worth explaining even if the run is valid.
-    let needs_causes = result.validity == Validity::NotValid
-        || result.counts.timeouts > 0
-        || !result.is_available();
-    let needs_breakdown =
-        result.options.bin.is_some() && entry(result.options.workload).has_integer_items;
-    if !(needs_causes || needs_breakdown) {
-        return;
-    }
-    let Ok(files) = Files::read(dir) else {
-        return;
-    };
-    if files.size() > MAX_EXPLAINED {
-        result.verdict.notes.push(format!(
-            "the messages were not analysed, because the recording has {} MB and the limit is {} \
-             MB; use a shorter --time-limit, or {}",
-            files.size() / 1_000_000,
-            MAX_EXPLAINED / 1_000_000,
-            caller::adapt_text("./run.sh trace")
-        ));
-        return;
-    }
-    let mut run = files.parse();
-    run.consistency = result.options.consistency();
-    run.timeline_lines = matches!(result.options.job, Job::Challenge(_)).then_some(CHALLENGE_ROWS);
-    if needs_causes {
-        let items = result.verdict.problems.items();
-        result.causes = causes::causes(&run, &items, &command);
-        let lacks_successes = result.lacks_successes();
-        if result.causes.is_empty()
-            && let Some((check, problem)) = result.leading_violation()
-        {
-            let cause = causes::broken_rule(&run, check, problem, &command);
-            result.causes.extend(cause);
-        }
-        if lacks_successes && let Some(mut cause) = causes::unsuccessful_operations(&run, &command)
-        {
-            // One example is enough.
-            cause.timeline.take_if(|_| !result.causes.is_empty());
-            result.causes.push(cause);
-        }
-    }
-    if needs_breakdown {
-        result.breakdown = MessageBreakdown::new(&run);
-    }
 }
 
 /// Runs hubcast's or the lesson's nodes in memory, on a virtual clock. hubcast's logs go to `dir`,
@@ -166,6 +95,7 @@ pub fn run_virtual(
 
 #[cfg(test)]
 mod tests {
+    use super::options::Job;
     use super::*;
     use crate::sim::world::topology::Topology;
     use crate::tests::in_scratch_folder;

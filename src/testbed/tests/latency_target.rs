@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::commands::series::{efficient, measure, metrics};
+use crate::explain::ExplainedRun;
 use crate::run::options::Options;
 use crate::run::result::{Outcome, Validity};
 use crate::sim::world::network::Distribution;
@@ -58,7 +59,7 @@ fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
             (result.validity, result.target_outcome()),
             (Validity::Valid, Some(Outcome::Pass)),
             "{options:?}\n{}",
-            result.text()
+            ExplainedRun::from(result.clone()).text()
         );
     }
 }

@@ -9,8 +9,9 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 use hubcast::workload::Name;
 
-use crate::causes;
 use crate::cli::{self, Command};
+use crate::explain::ExplainedRun;
+use crate::explain::causes;
 use crate::recording::reader::Files;
 use crate::recording::writer::Recording;
 use crate::report::{maelstrom, page};
@@ -215,6 +216,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
             return false;
         }
     };
+    let result = ExplainedRun::new(result, dir);
     Json::parse(result.to_json().to_string().as_bytes()).expect("results.json is JSON");
     page::write(&result, dir).expect("a report");
     maelstrom::write(&result, &result.text(), dir).expect("Maelstrom's files");

@@ -2,9 +2,10 @@
 
 use hubcast::json::Json;
 
+use crate::explain::ExplainedRun;
 use crate::report::summary::Layout;
 use crate::run::options::Job;
-use crate::run::result::{Outcome, RunResult, Validity};
+use crate::run::result::{Outcome, Validity};
 use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
 
@@ -34,7 +35,7 @@ pub struct Summary {
 
 impl Summary {
     /// Summarizes a run. The notes wrap at `width` columns.
-    pub fn new(run: &Result<RunResult, Failure>, width: usize) -> Summary {
+    pub fn new(run: &Result<ExplainedRun, Failure>, width: usize) -> Summary {
         let layout = Layout {
             width,
             is_colored: false,

@@ -28,7 +28,7 @@ impl<F: FnMut(&Options) -> Result<RunResult, Failure>> schedule::Runner for Fake
 
     fn wait(&mut self) -> Result<(&'static str, Summary), Failure> {
         let run = self.running.pop().expect("a run in progress");
-        let result = (self.run)(&run.options(self.challenges)?);
+        let result = (self.run)(&run.options(self.challenges)?).map(Into::into);
         let line = Summary::new(&result, scoreboard::notes_width(run.id)).encode();
         Ok((run.id, Summary::decode(&line).expect("a summary")))
     }

@@ -2,15 +2,15 @@
 
 use std::io;
 
-use crate::causes::diagram::Sentence;
 use crate::commands::stories::story_options;
+use crate::explain::causes::diagram::Sentence;
+use crate::explain::transcript;
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
 use crate::recording::writer::Recording;
 use crate::run::run_virtual;
 use crate::sim::nodes::program::Program;
 use crate::sim::story::Story;
-use crate::transcript;
 
 /// Runs a story against hubcast or one of the lesson's nodes. Returns the recording and, for
 /// hubcast only, the transcript's sentences.

@@ -38,7 +38,7 @@ use super::serve::browser;
 use super::serve::http::{self, Body, Request, Response, Status};
 use super::stories::{is_in_memory, read_story, story_options};
 use super::{bin_option, job, open_run_dir, print, print_error};
-use crate::causes;
+use crate::explain::causes;
 use crate::recording::reader::Files;
 use crate::recording::scratch::Scratch;
 use crate::report::page::string;

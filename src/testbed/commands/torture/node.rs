@@ -7,8 +7,8 @@ use std::time::Duration;
 use hubcast::workload::Name;
 
 use super::plays::{Finding, MAX_NODES, Player, Symptom};
-use crate::causes::diagram::fill;
 use crate::commands::{handle_signals, job, print, stories::story_options};
+use crate::explain::causes::diagram::fill;
 use crate::report::store;
 use crate::report::summary::Layout;
 use crate::sim::nodes::program::Program;

@@ -10,13 +10,14 @@ use std::time::{Duration, Instant};
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
-use crate::causes::diagram::fill;
-use crate::causes::{self, ending};
 use crate::commands::{job, stories::find_failed_item, stories::story_options};
+use crate::explain::ExplainedRun;
+use crate::explain::causes::diagram::fill;
+use crate::explain::causes::{self, ending};
+use crate::explain::transcript::findings;
 use crate::recording::cleanup::{self, NodeFiles};
 use crate::recording::reader::{Files, Operation, Recorded};
 use crate::recording::writer::Recording;
-use crate::run::result::RunResult;
 use crate::run::{run, run_virtual};
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::signals;
@@ -24,7 +25,6 @@ use crate::sim::nodes::stalls::suspended_time;
 use crate::support::failure::Failure;
 use crate::support::terminal;
 use crate::torture::stories::BuiltIn;
-use crate::transcript::findings;
 use crate::workloads::errors::find_error;
 use crate::workloads::{AnomalyKind, Rule};
 
@@ -181,16 +181,19 @@ impl Player<'_> {
             let mut recording = Recording::create(dir)?;
             recording.has_values = true;
             recording.has_begun = Arc::clone(has_begun);
+            let explain = |(result, _)| ExplainedRun::new(result, dir);
             let ended = if options.virtual_time {
-                run_virtual(&options, recording, None, false)
+                run_virtual(&options, recording, None, false).map(explain)
             } else {
                 let program = job::find_program(Some(self.program))?;
                 let _node_files = NodeFiles::watch(dir);
                 let mut nodes = job::start_nodes(&options, &program, dir)?;
-                run(&options, &mut nodes, recording, false).inspect(|_| nodes.stop())
+                run(&options, &mut nodes, recording, false)
+                    .map(explain)
+                    .inspect(|_| nodes.stop())
             };
             match ended {
-                Ok((result, _)) => {
+                Ok(result) => {
                     let finding = check(story, &result, dir)?;
                     let was_suspended = !suspended_time(&result.counts.stalls).is_zero();
                     if finding.is_none() || !was_suspended || starts == MAX_STARTS {
@@ -229,7 +232,7 @@ impl Finding {
 }
 
 /// Checks the recording of a story as `expect all` does.
-fn check(story: &BuiltIn, result: &RunResult, dir: &Path) -> Result<Option<Finding>, Failure> {
+fn check(story: &BuiltIn, result: &ExplainedRun, dir: &Path) -> Result<Option<Finding>, Failure> {
     let files = Files::read(dir).map_err(Failure::new)?;
     let run = files.parse();
     let problems = ending::check_ending(&story.parsed, &run, findings(result)).problems;
@@ -251,7 +254,7 @@ fn check(story: &BuiltIn, result: &RunResult, dir: &Path) -> Result<Option<Findi
     }))
 }
 
-fn find_symptom(story: &BuiltIn, result: &RunResult, run: &Recorded<'_>) -> Symptom {
+fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> Symptom {
     use AnomalyKind::{LostValue, NothingStable, UnpolledMessage, UnseenMessage, WrongSum};
     const ABSENCES: [AnomalyKind; 5] = [
         LostValue,

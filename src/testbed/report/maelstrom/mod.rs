@@ -15,7 +15,8 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
-use crate::run::result::{RunResult, Validity};
+use crate::explain::ExplainedRun;
+use crate::run::result::Validity;
 use edn::Edn;
 use statistics::Statistics;
 
@@ -27,7 +28,7 @@ pub const INVALID: &str = "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻";
 const UNDECIDED: &str = "Errors occurred during analysis, but no anomalies found. ಠ~ಠ";
 
 /// The line that Maelstrom would print last for this result.
-pub fn last_line(result: &RunResult) -> &'static str {
+pub fn last_line(result: &ExplainedRun) -> &'static str {
     match result.validity {
         Validity::Undecided => UNDECIDED,
         _ if result.exits_successfully() => VALID,
@@ -40,7 +41,7 @@ pub fn last_line(result: &RunResult) -> &'static str {
 /// # Errors
 ///
 /// If a file cannot be read or written.
-pub fn write(result: &RunResult, report: &str, dir: &Path) -> io::Result<()> {
+pub fn write(result: &ExplainedRun, report: &str, dir: &Path) -> io::Result<()> {
     let mut statistics = Statistics::new(result.options.workload, &result.verdict);
     let is_complete = history::write(result.options.clients(), dir, |index, op, details| {
         statistics.handle_event(index, op, details);

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::time::Duration;
 
-use crate::causes::flights::{End, Flight, Flights};
+use crate::explain::causes::flights::{End, Flight, Flights};
 use crate::support::html::in_html;
 use crate::support::words::plural;
 use hubcast::time::Instant;

@@ -4,9 +4,10 @@ use std::io;
 use std::path::Path;
 
 use super::lines::pack_lines;
+use crate::explain::ExplainedRun;
 use crate::report::settings::settings;
 use crate::run::options::Options;
-use crate::run::result::{RunResult, compared, limits};
+use crate::run::result::{compared, limits};
 use crate::support::terminal::strip_controls;
 use crate::workloads;
 use hubcast::{json, tree};
@@ -25,7 +26,7 @@ pub type Member = (&'static str, String);
 /// # Errors
 ///
 /// If the recording cannot be read.
-pub fn data(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<String> {
+pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
     let names = options.node_ids();
     let workload = workloads::entry(options.workload);
@@ -66,7 +67,7 @@ pub fn data(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<S
 }
 
 /// The members that describe the whole run: options, results and verdict.
-fn run_members(result: &RunResult) -> Vec<Member> {
+fn run_members(result: &ExplainedRun) -> Vec<Member> {
     let options = &result.options;
     let bounds = compared(options).iter().map(|limits| {
         let (per_op, median, maximum) = (limits.messages_per_op, limits.median, limits.maximum);

@@ -6,10 +6,10 @@ use std::path::Path;
 use super::data::{Member, list, string, strings};
 use super::lines::MAX_LINES;
 use super::pack::pack;
-use crate::causes::diagram::Sentence;
-use crate::causes::{self, Explainer};
+use crate::explain::ExplainedRun;
+use crate::explain::causes::diagram::Sentence;
+use crate::explain::causes::{self, Explainer};
 use crate::recording::reader::{Files, Recorded};
-use crate::run::result::RunResult;
 
 /// The size limit for explanations before packing, in bytes. The standard run fits in full.
 const MAX_EXPLANATIONS: usize = 400_000;
@@ -27,7 +27,7 @@ const LAST_READ: &str = ":read";
 
 /// The explanations and each item's messages; empty if the recording is too long or the workload
 /// has no explanations.
-pub fn members(result: &RunResult, dir: &Path) -> Vec<Member> {
+pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
     let Ok(files) = Files::read(dir) else {
         return Vec::new();
     };
@@ -60,7 +60,7 @@ pub fn members(result: &RunResult, dir: &Path) -> Vec<Member> {
 
 /// The items that a reader is likely to pick: those with a problem, then the slowest. A node that
 /// got a stale read from `seq-kv` has its own explanation.
-fn wanted(result: &RunResult, wrong: &[String]) -> Vec<String> {
+fn wanted(result: &ExplainedRun, wrong: &[String]) -> Vec<String> {
     let causes = result.causes.iter().map(|cause| cause.item.clone());
     let mut stable: Vec<_> = result.verdict.stable.iter().collect();
     stable.sort_by_key(|item| std::cmp::Reverse(item.latency));

@@ -12,7 +12,7 @@
 //!
 //! **Traces.** The report shows what happened to an item, for any node. The reader picks the item
 //! in a chart or below the problems, and a failed run opens with the trace of its first cause. The
-//! [`explanations`] come from [`causes`](crate::causes), which also finds the items in other
+//! [`explanations`] come from [`causes`](crate::explain::causes), which also finds the items in other
 //! programs' messages.
 //!
 //! **Other programs.** Their messages keep their own types, and travel along the links that the
@@ -29,6 +29,7 @@ use std::fs;
 use std::io;
 use std::path::Path;
 
+use crate::explain::ExplainedRun;
 use crate::recording::MESSAGES;
 use crate::recording::event::Event;
 use crate::recording::stream::Stream;
@@ -69,7 +70,7 @@ const SCRIPT: &str = script!(
 /// # Errors
 ///
 /// If a file cannot be read or written.
-pub fn write(result: &RunResult, dir: &Path) -> io::Result<()> {
+pub fn write(result: &ExplainedRun, dir: &Path) -> io::Result<()> {
     let traces = explanations::members(result, dir);
     fs::write(dir.join("report.html"), page(result, dir, traces)?)
 }
@@ -102,7 +103,7 @@ pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result
         counts.server.total += u64::from(!is_client("src") && !is_client("dest"));
         Ok(())
     })?;
-    let result = RunResult::new(options, counts, Verdict::default());
+    let result = ExplainedRun::from(RunResult::new(options, counts, Verdict::default()));
     // The report opens where the run ended.
     let ended = vec![("has_failed", "true".into())];
     fs::write(dir.join("report.html"), page(&result, dir, ended)?)
@@ -121,7 +122,7 @@ fn empty_counts(options: &Options) -> Counts {
 }
 
 /// Renders a run's report. `others` are the optional members of its data.
-fn page(result: &RunResult, dir: &Path, others: Vec<Member>) -> io::Result<String> {
+fn page(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<String> {
     let options = &result.options;
     let title = format!(
         "{}, {}, seed {}",
@@ -180,7 +181,11 @@ mod tests {
             bin: bin.map(crate::sim::nodes::program::Program::resolve),
             ..Options::new(Job::Partition)
         };
-        let result = RunResult::new(&options, Counts::default(), Verdict::default());
+        let result = ExplainedRun::from(RunResult::new(
+            &options,
+            Counts::default(),
+            Verdict::default(),
+        ));
         in_scratch_folder(|dir| {
             fs::create_dir_all(dir).expect("a directory");
             fs::write(dir.join("messages.jsonl"), recording).expect("a recording");

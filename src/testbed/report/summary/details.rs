@@ -2,11 +2,11 @@
 
 use super::Layout;
 use super::text::{nonzero, plural_name};
-use crate::run::result::RunResult;
+use crate::explain::ExplainedRun;
 use crate::support::words::plural;
 use crate::workloads::{Role, quantile};
 
-impl RunResult {
+impl ExplainedRun {
     /// The sections with reply times and counters.
     pub(super) fn details(&self, layout: Layout) -> [String; 2] {
         [self.operations_table(), self.counters(layout)]

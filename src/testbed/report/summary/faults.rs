@@ -1,11 +1,12 @@
 //! The table of a run's faults and how long the nodes took to recover from each.
 
 use super::Layout;
-use crate::run::result::{Fault, RunResult};
+use crate::explain::ExplainedRun;
+use crate::run::result::Fault;
 use crate::run::spread;
 use crate::workloads::quantile;
 
-impl RunResult {
+impl ExplainedRun {
     /// One row per fault. `--verbose` adds the median, and how values spread during each fault.
     pub(super) fn faults_table(&self, layout: Layout) -> String {
         // If there is only one type of fault, name it in the header instead of in every row.

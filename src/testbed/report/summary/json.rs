@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use super::floor;
-use crate::causes::MessageBreakdown;
-use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, RunResult, Validity, compared};
+use crate::explain::ExplainedRun;
+use crate::explain::causes::MessageBreakdown;
+use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
 use crate::sim::world::nemesis::Tool;
 use crate::workloads::quantile;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
-impl RunResult {
+impl ExplainedRun {
     /// The content of `results.json`.
     pub fn to_json(&self) -> Json<'static> {
         let (counts, options) = (&self.counts, &self.options);

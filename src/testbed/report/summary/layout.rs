@@ -1,6 +1,6 @@
 //! How a report is laid out: its width, its colours and its level of detail.
 
-use crate::causes::diagram::wrap;
+use crate::explain::causes::diagram::wrap;
 use crate::run::options::Options;
 use crate::support::terminal::{self, Style};
 

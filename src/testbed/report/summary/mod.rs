@@ -6,8 +6,11 @@ mod json;
 mod layout;
 mod stalls;
 mod target;
+#[cfg(test)]
+mod tests;
 mod text;
 mod verdict;
+mod warnings;
 
 use std::time::Duration;
 

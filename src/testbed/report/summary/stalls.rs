@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use crate::run::result::{Outcome, RunResult};
+use crate::explain::ExplainedRun;
+use crate::run::result::Outcome;
 use crate::support::words::plural;
 
 /// A stall this long can time out a request, or delay a value until the final reads.
 const LONG_STALL: Duration = Duration::from_secs(1);
 
-impl RunResult {
+impl ExplainedRun {
     /// Warns about stalls that may have changed the verdict.
     pub fn stall_warning(&self) -> Option<String> {
         let has_long_stall = self.counts.stalls.iter().any(|it| it.time >= LONG_STALL);
@@ -24,7 +25,7 @@ impl RunResult {
         ))
     }
 
-    /// Describes stalls that don't merit a [warning](RunResult::stall_warning), for `--verbose`.
+    /// Describes stalls that don't merit a [warning](ExplainedRun::stall_warning), for `--verbose`.
     pub fn stall_note(&self) -> Option<String> {
         if self.stall_warning().is_some() {
             return None;

@@ -1,7 +1,8 @@
 //! The table rows for hubcast's latency target, used in the terminal and the HTML report.
 
 use super::millis;
-use crate::run::result::{Check, Metric, Outcome, RunResult};
+use crate::explain::ExplainedRun;
+use crate::run::result::{Check, Metric, Outcome};
 
 /// A row of the metrics table.
 pub struct TargetRow {
@@ -13,7 +14,7 @@ pub struct TargetRow {
     pub remark: String,
 }
 
-impl RunResult {
+impl ExplainedRun {
     /// The latency target and whether the run met it, followed by the latencies that were checked
     /// separately, if any. Unless `is_verbose`, rows appear only if the target is impossible, or if
     /// it is checked and a value took longer.

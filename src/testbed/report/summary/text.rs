@@ -1,12 +1,13 @@
 //! The printed report: faults, metrics, a one-line summary, and the verdict.
 
 use super::{Layout, percent};
-use crate::run::result::{Limits, RunResult, limits};
+use crate::explain::ExplainedRun;
+use crate::run::result::{Limits, limits};
 use crate::support::terminal::Style;
 use crate::support::words::plural;
 use crate::workloads::Role;
 
-impl RunResult {
+impl ExplainedRun {
     /// The full report, for files.
     pub fn text(&self) -> String {
         self.report(Layout::FILE)

@@ -3,9 +3,10 @@
 use hubcast::workload::Name;
 
 use super::{Layout, millis, percent};
-use crate::causes::availability::ITEM as ERRORS;
+use crate::explain::ExplainedRun;
+use crate::explain::causes::availability::ITEM as ERRORS;
 use crate::run::options::Job;
-use crate::run::result::{Check, Metric, Outcome, RunResult, Validity, deciding, limits};
+use crate::run::result::{Check, Metric, Outcome, Validity, deciding, limits};
 use crate::sim::world::nemesis::Tool;
 use crate::support::terminal::Style;
 use crate::support::words::list;
@@ -23,7 +24,7 @@ impl Outcome {
     }
 }
 
-impl RunResult {
+impl ExplainedRun {
     /// The sentence after the verdict's label, plus any other problems if the run failed.
     fn reasons(&self) -> (String, Vec<String>) {
         match self.outcome() {

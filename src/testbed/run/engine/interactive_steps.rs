@@ -19,7 +19,7 @@ pub enum InteractiveStep {
     Step(Action),
     /// Drops the in-flight message with this `id` in the recording.
     Lose(u64),
-    /// Reads every node's values, for a value's [trace](crate::causes).
+    /// Reads every node's values, for a value's [trace](crate::explain::causes).
     Read,
     End,
 }

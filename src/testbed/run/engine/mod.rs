@@ -104,7 +104,7 @@ pub struct Engine<'a> {
     pub interactive_steps: Option<&'a InteractiveSteps>,
     /// Whether the story's clock waits for the user's first step.
     waits_for_input: bool,
-    /// Whether the nodes [describe](crate::transcript) each event. If so, events are handled one at
+    /// Whether the nodes [describe](crate::explain::transcript) each event. If so, events are handled one at
     /// a time, and the run ends when the load does.
     pub is_described: bool,
     progress: Progress,

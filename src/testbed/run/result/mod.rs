@@ -1,19 +1,16 @@
 //! The result of a run, from the testbed or from the real Maelstrom.
 //!
-//! It is built once, when the run ends. `show` renders it as text, `results.json` and HTML.
+//! It is built once, when the run ends. `report` renders it as text, `results.json` and HTML.
 
 mod challenge_limits;
 mod counts;
 mod outcome;
 mod stalls;
 mod target;
-#[cfg(test)]
-mod tests;
 
 use std::time::Duration;
 
 use super::options::{Job, Options};
-use crate::causes::{Cause, MessageBreakdown};
 use crate::workloads::{CheckId, Problems, Role, Rule, Verdict, entry, quantile};
 pub use challenge_limits::{Limits, compared, deciding, limits};
 pub use counts::{Counts, Fault, KindCounts};
@@ -45,14 +42,6 @@ pub struct RunResult {
     pub validity: Validity,
     /// Why the run is invalid, one sentence each.
     pub problems: Vec<String>,
-    /// The causes of item-level problems, most frequent first. Empty if the run is valid or no
-    /// cause was found.
-    pub causes: Vec<Cause>,
-    /// The command that traces the slowest value, if a latency is over its limit.
-    pub trace_command: Option<String>,
-    /// What the messages between nodes were for. Only for a user's node whose values can be
-    /// recognised in its messages.
-    pub breakdown: Option<MessageBreakdown>,
     /// Messages between servers per client operation; `None` if there was no operation.
     pub messages_per_op: Option<f64>,
     /// The [`QUANTILES`] of the stable latency in milliseconds; `None` if no value became stable.
@@ -93,9 +82,6 @@ impl RunResult {
             options: options.clone(),
             validity,
             problems,
-            causes: Vec::new(),
-            trace_command: None,
-            breakdown: None,
             messages_per_op: (counts.ops > 0)
                 .then(|| counts.server.total as f64 / counts.ops as f64),
             stable_latency: quantiles(&verdict.stable_latencies()),
@@ -106,12 +92,12 @@ impl RunResult {
         }
     }
 
-    /// The problems that the [causes](RunResult::causes) do not explain.
-    pub fn unexplained_problems(&self) -> Vec<String> {
+    /// The problems that remain once those about items have been explained.
+    pub fn problems_without_items(&self) -> Vec<String> {
         let list =
             |checked: &Problems| violations(&self.options, &self.counts, &self.verdict, checked);
         // If the checker found nothing, the problems are gaps in the evidence, which have no items.
-        if self.causes.is_empty() || list(&self.verdict.problems).is_empty() {
+        if list(&self.verdict.problems).is_empty() {
             return self.problems.clone();
         }
         list(&self.verdict.problems.without_items())
@@ -135,17 +121,6 @@ impl RunResult {
         let is_required = !is_own || (is_strict && !self.counts.has_crashes());
         let share = self.availability.filter(|_| is_required);
         share.is_none_or(|part| part >= self.options.availability)
-    }
-
-    /// Whether the run fails because too few operations succeeded.
-    pub fn lacks_successes(&self) -> bool {
-        let has_few = self
-            .counts
-            .kinds_with(Role::Required)
-            .any(|kind| kind.outcomes.ok < kind.outcomes.all());
-        let has_no_witness = self.validity == Validity::NotValid && self.causes.is_empty();
-        !self.is_available()
-            || (has_few && has_no_witness && self.verdict.problems.items().is_empty())
     }
 
     /// Whether enough operations succeeded.

@@ -1,10 +1,10 @@
 //! Checks a failed run's output: the timeline backs up the headline, and both fit on one screen.
 
 use super::{Bug, Case, Fail, run_nodes};
-use crate::causes::Cause;
 use crate::commands::challenges::Summary;
+use crate::explain::ExplainedRun;
+use crate::explain::causes::Cause;
 use crate::run::options::Job;
-use crate::run::result::RunResult;
 
 /// A number that follows one of these words must appear in a timeline message.
 const NOUNS: [&str; 7] = [
@@ -12,7 +12,7 @@ const NOUNS: [&str; 7] = [
 ];
 
 /// Checks each cause that has a timeline.
-pub fn check_headline(result: &RunResult) {
+pub fn check_headline(result: &ExplainedRun) {
     for cause in &result.causes {
         let Some(timeline) = cause.timeline.as_ref().filter(|it| !it.rows.is_empty()) else {
             continue;

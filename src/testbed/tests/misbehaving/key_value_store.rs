@@ -102,7 +102,9 @@ fn run_with_partitions(variant: Variant, seed: u64) -> (Verdict, u64) {
     );
     let words: Vec<String> = words.split_whitespace().map(String::from).collect();
     let options = Options::new(Job::Test).with(&words).expect("options");
-    let result = run_nodes(&options, move || Store::start(variant)).expect("a run");
+    let result = run_nodes(&options, move || Store::start(variant))
+        .expect("a run")
+        .result;
     (result.verdict, result.counts.timeouts)
 }
 

@@ -36,9 +36,9 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::cli::{self, Command};
+use crate::explain::ExplainedRun;
 use crate::recording::writer::Recording;
 use crate::run::options::{self, Options};
-use crate::run::result::RunResult;
 use crate::run::run;
 use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::support::failure::Failure;
@@ -135,11 +135,12 @@ const SETTINGS: [&str; 2] = ["--within-ms", "20"];
 fn run_nodes(
     options: &Options,
     start: impl Fn() -> Box<dyn Node> + 'static,
-) -> Result<RunResult, Failure> {
+) -> Result<ExplainedRun, Failure> {
     let mut nodes = Cluster::new(options.nodes, start);
     in_scratch_folder(|dir| {
         let recording = Recording::create(dir)?;
         let (result, _) = run(options, &mut nodes, recording, false)?;
+        let result = ExplainedRun::new(result, dir);
         replay::check_recording(options, &result, dir);
         agreement::check_headline(&result);
         Ok(result)

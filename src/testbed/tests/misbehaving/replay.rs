@@ -4,7 +4,7 @@ use std::path::Path;
 
 use hubcast::workload::Name;
 
-use crate::causes::replay::{find_operation, replay};
+use crate::explain::causes::replay::{find_operation, replay};
 use crate::recording::reader::{Files, Recorded};
 use crate::run::options::Options;
 use crate::run::result::RunResult;

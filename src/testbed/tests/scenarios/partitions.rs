@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use hubcast::json::Json;
 use hubcast::time::Instant;
 
+use crate::explain::ExplainedRun;
 use crate::recording::writer::Recording;
 use crate::report::summary::Layout;
 use crate::run::engine::Engine;
@@ -72,16 +73,19 @@ fn parse(job: Job, args: &str) -> Options {
     Options::new(job).with(&args).expect("valid options")
 }
 
-fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> RunResult {
-    in_scratch_folder(|dir| run(Recording::create(dir).expect("a directory")).0)
+fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> ExplainedRun {
+    in_scratch_folder(|dir| {
+        let (result, _) = run(Recording::create(dir).expect("a directory"));
+        ExplainedRun::new(result, dir)
+    })
 }
 
-fn run_built_in(options: &Options) -> RunResult {
+fn run_built_in(options: &Options) -> ExplainedRun {
     run_with(|recording| run_virtual(options, recording, None, false).expect("a run"))
 }
 
 /// Runs [`SendOnce`] in place of the program in `options`.
-fn run_send_once(options: &Options) -> RunResult {
+fn run_send_once(options: &Options) -> ExplainedRun {
     run_with(|recording| {
         let mut nodes = Cluster::new(options.nodes, || Box::new(SendOnce::default()));
         let engine = Engine::new(options, options.create_load(), &mut nodes, recording, false);
@@ -194,11 +198,11 @@ fn the_verdicts_partition_count_matches_the_table() {
 fn a_valid_run_warns_if_most_requests_failed() {
     let mut result = run_built_in(&parse(Job::Test, TEST));
     for (share, is_expected) in [(1.0, false), (0.5, false), (0.49, true)] {
-        result.availability = Some(share);
+        result.result.availability = Some(share);
         assert_eq!(has_warning(&result, "most requests failed"), is_expected);
     }
 }
 
-fn has_warning(result: &RunResult, start: &str) -> bool {
+fn has_warning(result: &ExplainedRun, start: &str) -> bool {
     result.warnings().iter().any(|text| text.starts_with(start))
 }

@@ -3,9 +3,9 @@
 use hubcast::time::Instant;
 
 use super::explain_why;
-use crate::causes;
-use crate::causes::diagram::Sentence;
 use crate::commands::stories::items;
+use crate::explain::causes;
+use crate::explain::causes::diagram::Sentence;
 use crate::recording::reader::Files;
 use crate::report::page::string;
 use crate::report::style::{STYLESHEET, header};

@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome};
-use crate::causes::replay::replay;
-use crate::causes::timeline::Exchanges;
+use crate::explain::causes::replay::replay;
+use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Recorded};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::transactions::models::Cycle;

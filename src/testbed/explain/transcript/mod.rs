@@ -35,8 +35,8 @@ use hubcast::time::Instant;
 use hubcast::workload::Name;
 use hubcast::workload::broadcast::Broadcast;
 
-use crate::causes::diagram::{self, Sentence, Tone};
-use crate::causes::ending::Findings;
+use crate::explain::causes::diagram::{self, Sentence, Tone};
+use crate::explain::causes::ending::Findings;
 use crate::recording::writer::Recording;
 use crate::run::engine::Engine;
 use crate::run::options::{Concurrency, Job, Options};
@@ -50,7 +50,7 @@ use crate::workloads::Operation;
 use packet::Packet;
 
 /// The story to run if the user doesn't specify one.
-pub const DEFAULT_STORY: &str = include_str!("../sim/story/default.story");
+pub const DEFAULT_STORY: &str = include_str!("../../sim/story/default.story");
 
 /// How long in-memory nodes may keep running after the last event if the story has no `end`.
 /// Without this limit, a node that stays cut off would be probed forever.

@@ -1,5 +1,5 @@
 use super::*;
-use crate::causes::tests::sample::Sample;
+use crate::explain::causes::tests::sample::Sample;
 
 const READ: &str = r#""op":"read","key":7"#;
 

@@ -11,8 +11,8 @@ use std::time::Duration;
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome};
-use crate::causes::replay::find_operation;
-use crate::causes::timeline::{Exchanges, Focus, Key, key_of};
+use crate::explain::causes::replay::find_operation;
+use crate::explain::causes::timeline::{Exchanges, Focus, Key, key_of};
 use crate::recording::reader::{Operation, Outcome, Party, Recorded, content};
 use crate::support::words::duration;
 use crate::workloads::{Contradiction, Problems};

@@ -1,6 +1,6 @@
 //! A builder for small test recordings.
 
-use crate::causes::{Explanation, explain};
+use crate::explain::causes::{Explanation, explain};
 use crate::recording::reader::{Files, Recorded};
 
 /// A recording with two or more nodes. All times are in milliseconds.

@@ -1,5 +1,5 @@
-use crate::causes::Explanation;
-use crate::causes::tests::sample::Sample;
+use crate::explain::causes::Explanation;
+use crate::explain::causes::tests::sample::Sample;
 
 const READ: &str = r#""op":"read""#;
 const WRITE_OK: &str = r#""type":"write_ok""#;

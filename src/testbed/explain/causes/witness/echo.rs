@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Items, Witness, outcome};
-use crate::causes::timeline::Exchanges;
+use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::Recorded;
 use crate::workloads::{Contradiction, Mark, Problems};
 

@@ -1,18 +1,24 @@
 use super::*;
-use crate::report::summary::Layout;
+use crate::explain::ExplainedRun;
+use crate::run::options::{Job, Options};
+use crate::run::result::{Counts, Fault, Outcome, RunResult, Validity};
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::Tool;
-use crate::workloads::StableItem;
+use crate::workloads::{StableItem, Verdict};
 use hubcast::time::Instant;
 
+fn explain(options: &Options, counts: Counts, verdict: Verdict) -> ExplainedRun {
+    RunResult::new(options, counts, verdict).into()
+}
+
 /// A valid run with this maximum latency.
-fn result(max: u64, options: &Options) -> RunResult {
-    RunResult {
+fn result(max: u64, options: &Options) -> ExplainedRun {
+    ExplainedRun::from(RunResult {
         messages_per_op: Some(1.0),
         stable_latency: Some([0, 250, 350, 390, max]),
         availability: Some(1.0),
         ..RunResult::new(options, Counts::default(), Verdict::default())
-    }
+    })
 }
 
 /// Options for a virtual `efficient` run with these node arguments.
@@ -50,7 +56,7 @@ fn a_run_fails_as_undecided_if_a_checker_gives_up() {
         for problem in problems {
             verdict.problems.add((*problem).into());
         }
-        let result = RunResult::new(&Options::new(Job::Workload), Counts::default(), verdict);
+        let result = explain(&Options::new(Job::Workload), Counts::default(), verdict);
         assert!(!result.passes());
         (result.text(), result.to_json().to_string())
     };
@@ -71,10 +77,10 @@ fn a_run_fails_below_the_required_availability() {
             availability,
             ..Options::new(Job::Workload)
         };
-        RunResult {
+        ExplainedRun::from(RunResult {
             availability: Some(0.95),
-            ..result(390, &options)
-        }
+            ..result(390, &options).result
+        })
     };
     assert!(with_95_percent(0.9).passes() && !with_95_percent(1.0).passes());
     let text = with_95_percent(0.97).verdict_text(Layout::FILE);
@@ -102,7 +108,7 @@ fn the_table_shows_the_target_even_if_it_is_impossible() {
 
 /// A run with these stalls, each as (end, length) in milliseconds. It has ten values, 1 s apart,
 /// and the last one is late.
-fn stalled(options: &Options, stalls: &[(u64, u64)]) -> RunResult {
+fn stalled(options: &Options, stalls: &[(u64, u64)]) -> ExplainedRun {
     let at = Instant::from_millis;
     let latency = |value| Duration::from_millis(if value == 9 { 700 } else { 300 });
     let stable = (0..10).map(|value| StableItem {
@@ -124,7 +130,7 @@ fn stalled(options: &Options, stalls: &[(u64, u64)]) -> RunResult {
         stalls: stalls.iter().map(stall).collect(),
         ..Counts::default()
     };
-    RunResult::new(options, counts, verdict)
+    explain(options, counts, verdict)
 }
 
 /// The terminal layout without `--verbose`.
@@ -159,7 +165,7 @@ fn harmless_stalls_are_shown_only_with_verbose() {
 fn warns_about_a_long_stall_if_values_were_lost() {
     for (length, is_warning) in [(999, false), (1000, true)] {
         let mut result = stalled(&Options::new(Job::Partition), &[(9300, length)]);
-        (result.validity, result.verdict.lost) = (Validity::NotValid, vec![10]);
+        (result.result.validity, result.result.verdict.lost) = (Validity::NotValid, vec![10]);
         let text = result.report(BRIEF);
         assert!(text.contains(", 1 value lost\n"), "{text}");
         assert_eq!(text.contains("why the run failed"), is_warning, "{text}");
@@ -168,10 +174,12 @@ fn warns_about_a_long_stall_if_values_were_lost() {
 
 #[test]
 fn a_missed_target_is_excused_if_stalls_explain_it() {
-    let with_maximum = |max, stalls: &[(u64, u64)]| RunResult {
-        messages_per_op: Some(2.0),
-        stable_latency: Some([0, 300, max, max, max]),
-        ..stalled(&Options::new(Job::Efficient), stalls)
+    let with_maximum = |max, stalls: &[(u64, u64)]| {
+        ExplainedRun::from(RunResult {
+            messages_per_op: Some(2.0),
+            stable_latency: Some([0, 300, max, max, max]),
+            ..stalled(&Options::new(Job::Efficient), stalls).result
+        })
     };
     let excused = with_maximum(450, &FREQUENT_STALLS);
     let text = excused.report(BRIEF);
@@ -194,7 +202,7 @@ fn a_missed_target_is_excused_if_stalls_explain_it() {
 
 /// An `efficient` result with this one-way latency. The value at `late_at` takes `took`; all others
 /// take 390 ms. The first value is known at 1000 ms. All times are in milliseconds.
-fn with_late_value(latency: u64, late_at: u64, took: u64) -> RunResult {
+fn with_late_value(latency: u64, late_at: u64, took: u64) -> ExplainedRun {
     let mut options = options("");
     options.network.latency = Duration::from_millis(latency);
     let stable =
@@ -209,7 +217,7 @@ fn with_late_value(latency: u64, late_at: u64, took: u64) -> RunResult {
         stable: stable.into(),
         ..Verdict::default()
     };
-    RunResult::new(&options, Counts::default(), verdict)
+    explain(&options, Counts::default(), verdict)
 }
 
 #[test]
@@ -234,13 +242,17 @@ fn only_the_first_round_trip_may_exceed_the_target() {
 fn a_stall_explains_only_the_late_values_near_it() {
     for (end, outcome) in [(3100, Outcome::Pass), (8100, Outcome::Fail)] {
         let mut late = with_late_value(190, 3000, 500);
-        late.verdict.stable[0].latency = Duration::from_millis(440);
-        late.counts.stalls.push(Stall {
+        late.result.verdict.stable[0].latency = Duration::from_millis(440);
+        late.result.counts.stalls.push(Stall {
             node: None,
             end: Instant::from_millis(end),
             time: Duration::from_millis(100),
         });
-        let result = RunResult::new(&late.options, late.counts, late.verdict);
+        let result = explain(
+            &late.result.options,
+            late.result.counts,
+            late.result.verdict,
+        );
         assert_eq!(result.outcome(), outcome, "{}", result.text());
     }
 }
@@ -277,11 +289,11 @@ fn a_late_value_is_inconclusive_only_near_a_stall() {
 #[test]
 fn frequent_stalls_do_not_excuse_large_overruns() {
     let outcome = |messages, median, max| {
-        let result = RunResult {
+        let result = ExplainedRun::from(RunResult {
             messages_per_op: Some(messages),
             stable_latency: Some([0, median, max, max, max]),
-            ..stalled(&Options::new(Job::Efficient), &FREQUENT_STALLS)
-        };
+            ..stalled(&Options::new(Job::Efficient), &FREQUENT_STALLS).result
+        });
         (result.outcome(), result.exits_successfully())
     };
     assert_eq!(outcome(2.0, 300, 400), (Outcome::Pass, true));
@@ -301,10 +313,10 @@ fn a_node_that_batches_for_650_ms_never_passes_3d() {
     for length in [11, 119, 5300] {
         for count in 0..10 {
             let stalls: Vec<_> = (0..count).map(|k| (9300 - k * 1000, length)).collect();
-            let result = RunResult {
+            let result = ExplainedRun::from(RunResult {
                 stable_latency: Some([0, 420, 700, 740, 752]),
-                ..stalled(&options, &stalls)
-            };
+                ..stalled(&options, &stalls).result
+            });
             assert!(!result.passes(), "{stalls:?}");
         }
     }
@@ -330,18 +342,22 @@ fn test_enforces_challenge_limits_only_with_strict() {
 fn median_recovery_averages_the_middle_two() {
     let median = |times: &[u64]| {
         let mut result = result(390, &options(""));
-        result.counts.faults.extend(times.iter().map(|&time| Fault {
-            tool: Tool::Partition,
-            kind: "one",
-            nodes: Vec::new(),
-            start: Instant::from_millis(0),
-            end: None,
-            recovery: Some(Duration::from_millis(time)),
-            was_interrupted: false,
-            accepted: 0,
-            spread_times: Vec::new(),
-            is_unobservable: false,
-        }));
+        result
+            .result
+            .counts
+            .faults
+            .extend(times.iter().map(|&time| Fault {
+                tool: Tool::Partition,
+                kind: "one",
+                nodes: Vec::new(),
+                start: Instant::from_millis(0),
+                end: None,
+                recovery: Some(Duration::from_millis(time)),
+                was_interrupted: false,
+                accepted: 0,
+                spread_times: Vec::new(),
+                is_unobservable: false,
+            }));
         result.median_recovery()
     };
     assert_eq!(median(&[1143, 38]), Some(Duration::from_micros(590_500)));

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::ops::Range;
 
-use crate::causes::diagram::{Sentence, wrap};
+use crate::explain::causes::diagram::{Sentence, wrap};
+use crate::explain::transcript::{Transcript, Transfer, spaced};
 use crate::sim::story::{Action, Story};
 use crate::support::html::in_html;
-use crate::transcript::{Transcript, Transfer, spaced};
 use hubcast::time::Instant;
 
 /// The widest image that a README displays without scaling. All sizes here are in pixels.
@@ -35,7 +35,7 @@ const FLIGHT: u64 = 56;
 /// An upper bound on the average character width, even in a wide font.
 const CHAR_WIDTH: usize = 8;
 
-/// The name, colour and dash pattern of each [kind](crate::transcript::Kind) of message, in order.
+/// The name, colour and dash pattern of each [kind](crate::explain::transcript::Kind) of message, in order.
 const KINDS: [(&str, &str, &str); 5] = [
     ("delta", "#0072b2", "none"),
     ("ack alone", "#008565", "6 3"),
@@ -328,8 +328,8 @@ impl Picture {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::explain::transcript::run_story;
     use crate::tests::in_scratch_folder;
-    use crate::transcript::run_story;
 
     #[test]
     fn escapes_story_text() {

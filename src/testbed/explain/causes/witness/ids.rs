@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Items, Witness, unquoted};
-use crate::causes::timeline::Exchanges;
+use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::{Message, Operation, Outcome, Recorded};
 use crate::support::words::times;
 use crate::workloads::Problems;

@@ -2,7 +2,7 @@
 //!
 //! Every sentence is a fact from the recording. Before claiming that a value was never sent, we
 //! search all messages for it, including those that only
-//! [mention](crate::causes::fields::Carriers::mentions) it.
+//! [mention](crate::explain::causes::fields::Carriers::mentions) it.
 
 use std::collections::BTreeSet;
 
@@ -10,8 +10,8 @@ use hubcast::json::Json;
 use hubcast::time::Instant;
 
 use super::{Spread, conclude};
-use crate::causes::Explanation;
-use crate::causes::text::shorten;
+use crate::explain::causes::Explanation;
+use crate::explain::causes::text::shorten;
 use crate::recording::reader::{Message, Party, content};
 use crate::support::words::{list, name_some, seconds, times};
 use crate::workloads::Mark;

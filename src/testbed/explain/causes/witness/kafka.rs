@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Items, Witness, outcome, unquoted};
-use crate::causes::timeline::Exchanges;
+use crate::explain::causes::timeline::Exchanges;
 use crate::recording::event::read_pair;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::sim::story::KEY;

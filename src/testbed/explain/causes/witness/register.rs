@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use hubcast::json::Json;
 
 use super::{Items, Witness};
-use crate::causes::timeline::Exchanges;
+use crate::explain::causes::timeline::Exchanges;
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::support::words::plural;
 use crate::workloads::Problems;

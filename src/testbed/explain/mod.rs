@@ -1,0 +1,141 @@
+//! Explains runs after the fact.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`causes`] | what happened to an item and why, from the recording of any node |
+//! | [`transcript`] | a story played by hubcast's nodes, described event by event |
+
+pub mod causes;
+pub mod transcript;
+
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+
+use crate::recording::reader::{Files, Recorded};
+use crate::run::options::Job;
+use crate::run::result::{Check, Metric, Outcome, RunResult, Validity};
+use crate::support::args::caller;
+use crate::workloads::{Role, entry};
+use causes::{Cause, MessageBreakdown};
+
+/// The largest recording to analyse for causes, in bytes. This size takes a few seconds.
+const MAX_EXPLAINED: u64 = 100_000_000;
+
+/// The height of a challenge's timeline, chosen so that the whole failure fits in 24 lines.
+const CHALLENGE_ROWS: usize = 12;
+
+/// A run's result, to which it dereferences, and what the recording says about it.
+#[derive(Clone, Debug)]
+pub struct ExplainedRun {
+    pub result: RunResult,
+    /// The causes of item-level problems, most frequent first. Empty if the run is valid or no
+    /// cause was found.
+    pub causes: Vec<Cause>,
+    /// The command that traces the slowest value, if a latency is over its limit.
+    pub trace_command: Option<String>,
+    /// What the messages between nodes were for. Only for a user's node whose values can be
+    /// recognised in its messages.
+    pub breakdown: Option<MessageBreakdown>,
+}
+
+impl From<RunResult> for ExplainedRun {
+    /// For a run without a recording.
+    fn from(result: RunResult) -> ExplainedRun {
+        ExplainedRun {
+            result,
+            causes: Vec::new(),
+            trace_command: None,
+            breakdown: None,
+        }
+    }
+}
+
+impl Deref for ExplainedRun {
+    type Target = RunResult;
+
+    fn deref(&self) -> &RunResult {
+        &self.result
+    }
+}
+
+impl ExplainedRun {
+    /// Analyses the recording in `dir` to find the causes of problems and, for a user's node, the
+    /// message breakdown. Adds a note instead if the recording is too large.
+    pub fn new(result: RunResult, dir: &Path) -> ExplainedRun {
+        let mut this = ExplainedRun::from(result);
+        let trace = caller::adapt_text("./run.sh trace");
+        // Strip any trailing slash.
+        let path: PathBuf = dir.components().collect();
+        let command = format!("{trace} {}", caller::quote_path(&path));
+        let is_slow =
+            |check: &Check| check.metric != Metric::Messages && check.outcome == Outcome::Fail;
+        this.trace_command = this.checks().iter().any(is_slow).then(|| command.clone());
+        // A timeout is worth explaining even if the run is valid.
+        let needs_causes =
+            this.validity == Validity::NotValid || this.counts.timeouts > 0 || !this.is_available();
+        let needs_breakdown =
+            this.options.bin.is_some() && entry(this.options.workload).has_integer_items;
+        if !(needs_causes || needs_breakdown) {
+            return this;
+        }
+        let Ok(files) = Files::read(dir) else {
+            return this;
+        };
+        if files.size() > MAX_EXPLAINED {
+            this.result.verdict.notes.push(format!(
+                "the messages were not analysed, because the recording has {} MB and the limit is \
+                 {} MB; use a shorter --time-limit, or {trace}",
+                files.size() / 1_000_000,
+                MAX_EXPLAINED / 1_000_000,
+            ));
+            return this;
+        }
+        let mut run = files.parse();
+        run.consistency = this.options.consistency();
+        run.timeline_lines =
+            matches!(this.options.job, Job::Challenge(_)).then_some(CHALLENGE_ROWS);
+        if needs_causes {
+            this.find_causes(&run, &command);
+        }
+        if needs_breakdown {
+            this.breakdown = MessageBreakdown::new(&run);
+        }
+        this
+    }
+
+    fn find_causes(&mut self, run: &Recorded<'_>, command: &str) {
+        self.causes = causes::causes(run, &self.verdict.problems.items(), command);
+        let lacks_successes = self.lacks_successes();
+        if self.causes.is_empty()
+            && let Some((check, problem)) = self.result.leading_violation()
+        {
+            self.causes
+                .extend(causes::broken_rule(run, check, problem, command));
+        }
+        if lacks_successes && let Some(mut cause) = causes::unsuccessful_operations(run, command) {
+            // One example is enough.
+            cause.timeline.take_if(|_| !self.causes.is_empty());
+            self.causes.push(cause);
+        }
+    }
+
+    /// The problems that the causes do not explain.
+    pub fn unexplained_problems(&self) -> Vec<String> {
+        if self.causes.is_empty() {
+            self.problems.clone()
+        } else {
+            self.problems_without_items()
+        }
+    }
+
+    /// Whether the run fails because too few operations succeeded.
+    pub fn lacks_successes(&self) -> bool {
+        let has_few = self
+            .counts
+            .kinds_with(Role::Required)
+            .any(|kind| kind.outcomes.ok < kind.outcomes.all());
+        let has_no_witness = self.validity == Validity::NotValid && self.causes.is_empty();
+        !self.is_available()
+            || (has_few && has_no_witness && self.verdict.problems.items().is_empty())
+    }
+}
