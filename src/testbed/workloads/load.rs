@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use hubcast::json::{Json, Object};
 
-use super::{Mark, Verdict};
+use super::{Kind, Mark, Profile, Verdict};
 use crate::support::rng::Rng;
 
 /// The fields of a JSON object.
@@ -25,10 +25,9 @@ pub type Fields = Vec<(&'static str, Json<'static>)>;
 /// A client operation.
 ///
 /// The load sets the first group of fields. The rest are filled in when a client executes it.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Operation {
-    /// An index into [`Load::kinds`].
-    pub kind: usize,
+    pub kind: Kind,
     /// Whether the operation has no effect on the nodes (Jepsen's *idempotent*). If so, a missing
     /// reply counts as a failure rather than an unknown outcome.
     pub is_idempotent: bool,
@@ -54,6 +53,22 @@ pub struct Operation {
 }
 
 impl Operation {
+    pub fn new(kind: Kind) -> Operation {
+        Operation {
+            kind,
+            is_idempotent: false,
+            id: 0,
+            fields: Vec::new(),
+            recorded: None,
+            local_end: None,
+            client: 0,
+            node: String::new(),
+            is_final: false,
+            begun: Mark::default(),
+            ended: Mark::default(),
+        }
+    }
+
     /// The fields to record in the history, excluding the operation's kind.
     pub fn recorded_fields(&self) -> &[(&'static str, Json<'static>)] {
         self.recorded.as_ref().unwrap_or(&self.fields)
@@ -68,54 +83,9 @@ pub enum LocalEnd {
     Crash,
 }
 
-/// How the report treats a kind of operation.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Role {
-    /// At least one such operation must succeed. Otherwise the run is invalid.
-    #[default]
-    Required,
-    /// The run can be valid even if no such operation succeeds.
-    Optional,
-    /// A follow-up request within another operation, not counted separately.
-    SubRequest,
-}
-
-/// How often clients crash.
-#[derive(Clone, Copy, Debug)]
-pub struct Crashes {
-    /// The mean time between crashes, per client.
-    pub interval: Duration,
-    /// The index of `crash` in [`Load::kinds`].
-    pub kind: usize,
-}
-
-/// A schedule for final operations that repeat regardless of their outcomes.
-#[derive(Clone, Copy, Debug)]
-pub struct Repetition {
-    /// The mean time between starts. An operation also waits for the previous one to end.
-    pub pause: Duration,
-    /// How long clients may keep starting operations, counted from the run's first final operation.
-    pub limit: Duration,
-}
-
 /// A workload's clients and checker.
 pub trait Load: Debug {
-    /// The operation kinds, in report order. Each is named after its request's `type`.
-    fn kinds(&self) -> &'static [&'static str];
-
-    fn role(&self, _kind: usize) -> Role {
-        Role::Required
-    }
-
-    /// `None` if clients never crash.
-    fn crashes(&self) -> Option<Crashes> {
-        None
-    }
-
-    /// Whether each node gets a `topology` message before the load, as in Maelstrom's `broadcast`.
-    fn has_topology(&self) -> bool {
-        false
-    }
+    fn profile(&self) -> Profile;
 
     /// The pool that a client belongs to. Jepsen first picks a pool for each operation, and the
     /// clients within a pool take turns.
@@ -128,18 +98,12 @@ pub trait Load: Debug {
 
     /// Rebuilds a recorded operation so that it can be checked again. `request` holds its [recorded
     /// fields](Operation::recorded_fields). Returns `None` if any are missing.
-    fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation>;
+    fn replay(&mut self, client: usize, kind: Kind, request: &Json<'_>) -> Option<Operation>;
 
     /// Returns a client's next final operation, or `None` if it is done. `count` is how many it has
     /// started so far. A client stops at the first one that doesn't succeed, unless the load has a
-    /// [`repetition`](Load::repetition).
+    /// [`repetition`](Profile::repetition).
     fn final_operation(&mut self, _client: usize, _count: usize) -> Option<Operation> {
-        None
-    }
-
-    /// The schedule for final operations. By default, each starts as soon as the previous one
-    /// succeeds.
-    fn repetition(&self) -> Option<Repetition> {
         None
     }
 
@@ -150,32 +114,13 @@ pub trait Load: Debug {
     }
 
     /// Called when a client is replaced after an unknown outcome. If the load [reuses
-    /// clients](Load::has_reusable_clients), the same client continues under a new number.
+    /// clients](Profile::has_reusable_clients), the same client continues under a new number.
     fn handle_replacement(&mut self, _client: usize) {}
 
     /// The client timeout during the load, given the mean network latency. `None` means Maelstrom's
     /// default, which final operations always use.
     fn timeout(&self, _latency: Duration) -> Option<Duration> {
         None
-    }
-
-    /// Whether a client continues after an unknown outcome. Otherwise Maelstrom closes it and opens
-    /// a new one. A node that replies to a closed client is *silenced*: Maelstrom stops reading
-    /// from it.
-    fn has_reusable_clients(&self) -> bool {
-        false
-    }
-
-    /// Whether a definite error counts as a failure. Otherwise it leaves the outcome unknown, like
-    /// any other error.
-    fn has_definite_errors(&self) -> bool {
-        true
-    }
-
-    /// Whether Maelstrom also runs a quiet period and final operations. If not, the testbed adds
-    /// them only when its own rules apply.
-    fn has_final_phase(&self) -> bool {
-        true
     }
 
     /// Called when a client sends an operation's first request, whether or not a reply follows.
@@ -186,11 +131,7 @@ pub trait Load: Debug {
         None
     }
 
-    /// The fields allowed in a reply besides `type`, `in_reply_to` and `msg_id`. Maelstrom rejects
-    /// replies with any others.
-    fn reply_fields(&self, kind: usize) -> &'static [&'static str];
-
-    /// Handles a successful reply, which has only the [allowed fields](Load::reply_fields).
+    /// Handles a successful reply, which has only the [allowed fields](Profile::reply_fields).
     ///
     /// # Errors
     ///
@@ -211,24 +152,8 @@ pub trait Load: Debug {
         None
     }
 
-    // Fault recovery. The observer reads from each node until it returns everything that was
-    // accepted before the fault ended. If no reply can demonstrate that, the load keeps these
-    // defaults and recovery is not measured.
-
-    /// Marks everything accepted so far as *required*, and returns how many items that is. The more
-    /// there are, the less often the observer reads. Returns `None` if they cannot be read back.
-    fn require_accepted(&mut self) -> Option<usize> {
-        None
-    }
-
-    /// The type and fields of a request that reads the required items.
-    fn recovery_request(&self) -> (&'static str, Fields) {
-        ("read", Vec::new())
-    }
-
-    /// Whether `body` contains all required items, or `None` if it is not a reply to the [recovery
-    /// request](Load::recovery_request).
-    fn has_required(&self, _body: &Json<'_>) -> Option<bool> {
+    /// `None` if no reply can show that a node has recovered from a fault.
+    fn recovery(&mut self) -> Option<&mut dyn Recovery> {
         None
     }
 
@@ -245,13 +170,27 @@ pub trait Load: Debug {
         None
     }
 
-    /// The values in a reply to the [recovery request](Load::recovery_request).
+    /// The values in a reply to the [recovery request](Recovery::request).
     fn shown_values(&self, _body: &Json<'_>) -> Option<Vec<i64>> {
         None
     }
 
     /// The checker's verdict on the whole run.
     fn verdict(&self) -> Verdict;
+}
+
+/// How to measure recovery from a fault. The observer reads from each node until it returns
+/// everything that was accepted before the fault ended.
+pub trait Recovery {
+    /// Marks everything accepted so far as *required*, and returns how many items that is. The more
+    /// there are, the less often the observer reads.
+    fn require_accepted(&mut self) -> usize;
+
+    /// A request that reads the required items.
+    fn request(&self) -> (Kind, Fields);
+
+    /// Whether `body` contains all required items, or `None` if it is not a reply to the request.
+    fn has_required(&self, body: &Json<'_>) -> Option<bool>;
 }
 
 /// The elements of a list. As in Maelstrom, null counts as empty, because that is how Go encodes a

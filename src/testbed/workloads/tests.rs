@@ -77,10 +77,10 @@ pub fn problems(
             });
             reply(client, &Json::parse(&request).expect("a request"))
         };
-        let reply = send(load.kinds()[operation.kind], &operation);
+        let reply = send(operation.kind.name(), &operation);
         let reply = Json::parse(&reply).expect("an answer");
         if let Some(follow_up) = load.next_request(&operation, &reply) {
-            send(load.kinds()[follow_up.kind], &follow_up);
+            send(follow_up.kind.name(), &follow_up);
         }
         load.handle_ok(&operation, &reply).expect("an answer");
     };

@@ -13,7 +13,7 @@ use hubcast::json::Json;
 
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{self, KeyDistribution, Load, Mark, OperationId, Verdict};
+use crate::workloads::{self, KeyDistribution, Kind, Load, Mark, OperationId, Verdict};
 
 /// The checker's verdict on a recorded run; empty if the run has no workload. Transactions are
 /// checked against `consistency`.
@@ -52,7 +52,7 @@ pub fn replay_until(run: &Recorded<'_>, consistency: Consistency, limit: Option<
             }
             continue;
         }
-        let kind = load.kinds().iter().position(|kind| *kind == recorded.kind);
+        let kind = load.profile().find_kind(&recorded.kind);
         let operation = kind.and_then(|kind| load.replay(recorded.client, kind, &recorded.request));
         if let (Some(node), Some(operation)) = (recorded.node, operation) {
             let operation = workloads::Operation {
@@ -91,8 +91,8 @@ fn end(load: &mut dyn Load, recorded: &Operation<'_>, operation: workloads::Oper
 }
 
 /// Rebuilds a reply recorded by [`Load::write_reply`]. It has at most one workload field.
-fn rebuild_reply(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json<'static> {
-    let Some(name) = load.reply_fields(kind).first() else {
+fn rebuild_reply(load: &dyn Load, kind: Kind, recorded: &Operation<'_>) -> Json<'static> {
+    let Some(name) = load.profile().reply_fields(kind).first() else {
         return Json::Object(Vec::new());
     };
     let value = match &recorded.shown {
@@ -109,7 +109,7 @@ fn rebuild_reply(load: &dyn Load, kind: usize, recorded: &Operation<'_>) -> Json
 
 /// Each client's final read, if the workload has them: its last operation, once all load has ended.
 fn find_final_reads(run: &Recorded<'_>, load: &dyn Load) -> BTreeMap<usize, usize> {
-    if !load.has_final_phase() {
+    if !load.profile().has_final_phase {
         return BTreeMap::new();
     }
     let mut last: BTreeMap<usize, usize> = run

@@ -38,7 +38,7 @@ use crate::run::options::Options;
 use crate::run::result::{Counts, KindCounts, RunResult};
 use crate::support::html::in_html;
 use crate::support::words::plural;
-use crate::workloads::Verdict;
+use crate::workloads::{Kind, Verdict};
 use data::{Member, data};
 use hubcast::json::Json;
 
@@ -111,12 +111,12 @@ pub fn write_failure(options: &Options, failure: &str, dir: &Path) -> io::Result
 
 /// Zero counts for each kind of request in the workload.
 fn empty_counts(options: &Options) -> Counts {
-    let kind = |&name: &&'static str| KindCounts {
-        name,
+    let kind = |kind: Kind| KindCounts {
+        name: kind.name(),
         ..KindCounts::default()
     };
     Counts {
-        kinds: options.create_load().kinds().iter().map(kind).collect(),
+        kinds: options.create_load().profile().kinds().map(kind).collect(),
         ..Counts::default()
     }
 }

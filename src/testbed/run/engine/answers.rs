@@ -190,8 +190,10 @@ impl Engine<'_> {
                 self.handle_first_reply(now, operation, body)?;
             }
             Request::FollowUp(request, first, reply) if is_ok => {
-                let counts = &mut self.counts.kinds[request.kind];
-                if let Some(why) = find_schema_error(body, self.load.reply_fields(request.kind)) {
+                let counts = self.counts.of(request.kind);
+                if let Some(why) =
+                    find_schema_error(body, self.load.profile().reply_fields(request.kind))
+                {
                     counts.outcomes.indeterminate += 1;
                     let reason = || format!("{} {why}", first.node);
                     counts.refused.get_or_insert_with(reason);
@@ -209,7 +211,7 @@ impl Engine<'_> {
                 self.end_if_final(&operation)?;
             }
             Request::FollowUp(request, first, _) => {
-                let counts = &mut self.counts.kinds[request.kind];
+                let counts = self.counts.of(request.kind);
                 counts.outcomes.failed += 1;
                 let error = || format!("{} replied with {}", first.node, clip(&body.to_string()));
                 counts.error.get_or_insert_with(error);
@@ -250,7 +252,7 @@ impl Engine<'_> {
         is_ok: bool,
     ) {
         operation.ended = self.clients.create_mark(now);
-        let kind = self.load.kinds()[operation.kind];
+        let kind = operation.kind.name();
         let result = if is_ok {
             self.load.handle_ok(&operation, body)
         } else {
@@ -270,7 +272,7 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         // A poll in a story advances its client's offsets, but does not commit them.
-        if find_schema_error(body, self.load.reply_fields(operation.kind)).is_none()
+        if find_schema_error(body, self.load.profile().reply_fields(operation.kind)).is_none()
             && let Some(request) = self.load.next_request(&operation, body)
             && !self.is_story()
         {
@@ -289,7 +291,8 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         operation.ended = self.clients.create_mark(now);
-        let result = match find_schema_error(body, self.load.reply_fields(operation.kind)) {
+        let result = match find_schema_error(body, self.load.profile().reply_fields(operation.kind))
+        {
             Some(why) => Err(why),
             None => self.load.handle_ok(&operation, body),
         };
@@ -313,7 +316,7 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         let client = operation.client;
-        let counts = &mut self.counts.kinds[operation.kind];
+        let counts = self.counts.of(operation.kind);
         counts.outcomes.ok += 1;
         counts.latency.push(now - operation.begun.time);
         if let Some(spread) = &mut self.observations.spread
@@ -348,7 +351,7 @@ impl Engine<'_> {
         let node = &operation.node;
         let body = clip(&body.to_string());
         let text = format!("{node} {why}: {body}; Maelstrom rejects this reply");
-        let counts = &mut self.counts.kinds[operation.kind];
+        let counts = self.counts.of(operation.kind);
         counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
         self.counts.problems.add_useless_reply(text);
@@ -365,7 +368,7 @@ impl Engine<'_> {
         body: &Json<'_>,
     ) -> Result<(), Failure> {
         let name = &operation.node;
-        let kind = self.load.kinds()[operation.kind];
+        let kind = operation.kind.name();
         let is_error = body.get("type").and_then(Json::as_str) == Some("error");
         if !is_error {
             self.abandon(operation);
@@ -376,8 +379,8 @@ impl Engine<'_> {
         if let Some(code) = definite {
             self.load.handle_rejection(operation, code);
         }
-        let definite = definite.filter(|_| self.load.has_definite_errors());
-        let counts = &mut self.counts.kinds[operation.kind];
+        let definite = definite.filter(|_| self.load.profile().has_definite_errors);
+        let counts = self.counts.of(operation.kind);
         let error = || format!("{name} replied with {}", clip(&body.to_string()));
         counts.error.get_or_insert_with(error);
         let outcomes = &mut counts.outcomes;

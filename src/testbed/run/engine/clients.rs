@@ -188,13 +188,15 @@ impl Clients {
         can_start
     }
 
-    /// If a client crash is due, returns its operation kind and schedules the next crash.
-    pub fn take_due_crash(&mut self, load: &dyn Load, now: Instant) -> Option<usize> {
-        let crashes = load.crashes()?;
-        self.next_crash.filter(|next| *next <= now)?;
-        let mean = crashes.interval / self.workers as u32;
+    /// Returns whether a client crash is due, and if so, schedules the next one.
+    pub fn take_due_crash(&mut self, load: &dyn Load, now: Instant) -> bool {
+        let is_due = self.next_crash.is_some_and(|next| next <= now);
+        let Some(interval) = load.profile().crash_interval.filter(|_| is_due) else {
+            return false;
+        };
+        let mean = interval / self.workers as u32;
         self.next_crash = Some(now + mean.mul_f64(2.0 * self.rng.fraction()));
-        Some(crashes.kind)
+        true
     }
 
     /// Picks the delay until the next operation. At rate 0 it outlasts the load.

@@ -252,8 +252,9 @@ impl Engine<'_> {
         }
         if !self.faults.nemesis.is_idle() {
             self.counts.faults[index].was_interrupted = true;
-        } else if let Some(count) = self.load.require_accepted() {
-            self.observations.begin_recovery(index, count);
+        } else if let Some(load) = self.load.recovery() {
+            self.observations
+                .begin_recovery(index, load.require_accepted());
             self.queue
                 .schedule(now, Event::ObserveRecovery { fault: index });
         } else {

@@ -44,7 +44,7 @@ use crate::sim::nodes::Host;
 use crate::sim::nodes::queue::Queue;
 use crate::support::failure::Failure;
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, Load};
+use crate::workloads::{AnomalyKind, Kind, Load};
 use clients::{Clients, Request};
 use events::Event;
 use faults::Faults;
@@ -119,10 +119,10 @@ impl<'a> Engine<'a> {
         show_progress: bool,
     ) -> Engine<'a> {
         let timeout = load.timeout(options.network.latency);
-        let kind = |(kind, &name): (usize, &&'static str)| KindCounts {
-            name,
+        let kind = |kind: Kind| KindCounts {
+            name: kind.name(),
             timeout: timeout.unwrap_or(CLIENT_TIMEOUT),
-            role: load.role(kind),
+            role: kind.role(),
             ..KindCounts::default()
         };
         Engine {
@@ -141,7 +141,7 @@ impl<'a> Engine<'a> {
             observations: Observations::new(options.nodes),
             outputs: Outputs::default(),
             counts: Counts {
-                kinds: load.kinds().iter().enumerate().map(kind).collect(),
+                kinds: load.profile().kinds().map(kind).collect(),
                 ..Counts::default()
             },
             load,

@@ -107,7 +107,10 @@ impl Engine<'_> {
             let up = (0..self.node_ids.len()).filter(|&node| self.faults.is_up(node));
             let is_open = |src, dest| !self.transport.network.is_cut(src, dest);
             spread.components = spread::components(up.collect(), is_open);
-            let required = self.load.require_accepted().unwrap_or(0);
+            let required = self
+                .load
+                .recovery()
+                .map_or(0, |load| load.require_accepted());
             self.observations.observer.begin(required);
         }
         self.send_reads(now, |node| spread.is_missing_at(node))?;
@@ -120,9 +123,13 @@ impl Engine<'_> {
 
     /// Sends the observer's reads to the `wanted` nodes, except those with a read in flight.
     fn send_reads(&mut self, now: Instant, wanted: impl Fn(usize) -> bool) -> Result<(), Failure> {
-        let (kind, fields) = self.load.recovery_request();
+        let Some((kind, fields)) = self.load.recovery().map(|load| load.request()) else {
+            return Ok(());
+        };
         for (node, msg_id) in self.observations.observer.next_reads(wanted) {
-            let line = self.observer_line(node, kind, msg_id, |body| write_fields(&fields, body));
+            let line = self.observer_line(node, kind.name(), msg_id, |body| {
+                write_fields(&fields, body)
+            });
             self.log_send(now, &line);
             self.deliver_line(now, node, None, line)?;
         }
@@ -159,7 +166,10 @@ impl Engine<'_> {
             spread.handle_read(now, node, self.load.shown_values(body).unwrap_or_default());
             return;
         }
-        let has_all = self.load.has_required(body);
+        let has_all = self
+            .load
+            .recovery()
+            .and_then(|load| load.has_required(body));
         if self.observations.recovering.is_some()
             && observer.handle_reply(node, in_reply_to, has_all)
             && let Some(fault) = self.observations.recovering.take()

@@ -21,7 +21,7 @@ impl Engine<'_> {
     /// Called when all clients are idle. Advances unless the phase ends at a fixed time.
     pub(super) fn begin_next_phase(&mut self) -> Result<(), Failure> {
         match self.phase {
-            Phase::Init if self.load.has_topology() => {
+            Phase::Init if self.load.profile().has_topology => {
                 self.phase = Phase::Topology;
                 self.ask_nodes(self.options.nodes, &Request::Topology)
             }
@@ -54,7 +54,7 @@ impl Engine<'_> {
             self.queue
                 .schedule(now + self.options.warm_up, Event::StartOfStory);
         }
-        self.clients.next_crash = self.load.crashes().map(|_| now);
+        self.clients.next_crash = self.load.profile().crash_interval.map(|_| now);
         let pause = self.clients.draw_pause(self.options);
         self.queue.schedule(now + pause, Event::NextOperation);
         for (at, action) in &self.options.steps {
@@ -164,6 +164,6 @@ impl Engine<'_> {
 
     /// Whether a quiet period and final requests follow the load. Strict runs always need them.
     fn has_final_phase(&self) -> bool {
-        self.load.has_final_phase() || self.options.is_strict()
+        self.load.profile().has_final_phase || self.options.is_strict()
     }
 }

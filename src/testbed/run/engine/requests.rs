@@ -9,7 +9,7 @@ use super::{CLIENT_TIMEOUT, Engine, INIT_TIMEOUT, Phase};
 use crate::recording::event::Step;
 use crate::sim::nodes::cluster;
 use crate::support::failure::{Failure, FailureKind};
-use crate::workloads::{LocalEnd, Operation};
+use crate::workloads::{Kind, LocalEnd, Operation};
 use hubcast::json::{Json, Object};
 use hubcast::time::Instant;
 
@@ -40,7 +40,7 @@ impl Engine<'_> {
         is_ok: bool,
     ) -> Result<(), Failure> {
         let client = request.client;
-        let Some(repetition) = self.load.repetition() else {
+        let Some(repetition) = self.load.profile().repetition else {
             return if is_ok {
                 self.begin_final_request(client)
             } else {
@@ -56,8 +56,8 @@ impl Engine<'_> {
     /// Counts and records an operation that sends no request.
     fn complete_locally(&mut self, client: usize, operation: &Operation) -> Result<(), Failure> {
         let now = self.host.now();
-        let counts = &mut self.counts.kinds[operation.kind];
         self.counts.ops += 1;
+        let counts = self.counts.of(operation.kind);
         counts.begun += 1;
         let end = match operation.local_end {
             Some(LocalEnd::Crash) => {
@@ -93,13 +93,13 @@ impl Engine<'_> {
         self.queue.schedule(due + pause, Event::NextOperation);
         let client = self.clients.choose(self.options.job, &*self.load);
         self.counts.last_op = Some(self.host.now());
-        let operation = match self.clients.take_due_crash(&*self.load, self.host.now()) {
-            Some(kind) => Operation {
-                kind,
+        let operation = if self.clients.take_due_crash(&*self.load, self.host.now()) {
+            Operation {
                 local_end: Some(LocalEnd::Crash),
-                ..Operation::default()
-            },
-            None => self.load.next_operation(client, &mut self.clients.rng),
+                ..Operation::new(Kind::Crash)
+            }
+        } else {
+            self.load.next_operation(client, &mut self.clients.rng)
         };
         if operation.local_end.is_some() {
             return self.complete_locally(client, &operation);
@@ -136,8 +136,8 @@ impl Engine<'_> {
             Request::Init => INIT_TIMEOUT,
             Request::Topology | Request::Extra(_) => CLIENT_TIMEOUT,
             Request::FollowUp(request, ..) => {
-                self.counts.kinds[request.kind].begun += 1;
-                self.counts.kinds[request.kind].timeout
+                self.counts.of(request.kind).begun += 1;
+                self.counts.of(request.kind).timeout
             }
             Request::Operation(operation) => {
                 self.recording
@@ -147,10 +147,10 @@ impl Engine<'_> {
                     })?;
                 self.load.handle_begin(operation);
                 self.counts.ops += 1;
-                self.counts.kinds[operation.kind].begun += 1;
+                self.counts.of(operation.kind).begun += 1;
                 match self.phase {
                     Phase::Final => CLIENT_TIMEOUT,
-                    _ => self.counts.kinds[operation.kind].timeout,
+                    _ => self.counts.of(operation.kind).timeout,
                 }
             }
             Request::Stats => STATS_TIMEOUT,
@@ -191,7 +191,7 @@ impl Engine<'_> {
             Request::Topology => "topology",
             Request::Operation(operation)
             | Request::FollowUp(operation, ..)
-            | Request::Extra(operation) => self.load.kinds()[operation.kind],
+            | Request::Extra(operation) => operation.kind.name(),
             Request::Stats => "stats",
         }
     }
@@ -226,7 +226,7 @@ impl Engine<'_> {
         let operation = match request {
             Request::Operation(operation) => operation,
             Request::FollowUp(request, first, _) => {
-                self.counts.kinds[request.kind].outcomes.indeterminate += 1;
+                self.counts.of(request.kind).outcomes.indeterminate += 1;
                 first
             }
             Request::Extra(_) => {
@@ -240,7 +240,7 @@ impl Engine<'_> {
             }
         };
         self.counts.timeouts += 1;
-        let counts = &mut self.counts.kinds[operation.kind];
+        let counts = self.counts.of(operation.kind);
         if counts.unmatched.is_none() {
             counts.unmatched.clone_from(&unmatched);
         }
@@ -275,7 +275,7 @@ impl Engine<'_> {
     /// Abandons a request whose outcome is unknown. In most workloads, Maelstrom then closes the
     /// client and continues with a new one.
     pub(super) fn abandon(&mut self, operation: &Operation) {
-        if !self.load.has_reusable_clients() {
+        if !self.load.profile().has_reusable_clients {
             let client = &mut self.clients[operation.client];
             let msg_id = client.last_msg_id;
             client.abandoned.insert(msg_id, operation.begun.time);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::nemesis::Tool;
-use crate::workloads::{Problems, Role};
+use crate::workloads::{Kind, Problems, Role};
 use hubcast::time::Instant;
 
 /// Counts of messages between servers.
@@ -152,6 +152,14 @@ pub struct Counts {
 }
 
 impl Counts {
+    /// The counts for one of the workload's kinds of operation.
+    pub fn of(&mut self, kind: Kind) -> &mut KindCounts {
+        self.kinds
+            .iter_mut()
+            .find(|counts| counts.name == kind.name())
+            .expect("a kind in the load's profile")
+    }
+
     pub fn kinds_with(&self, role: Role) -> impl Iterator<Item = &KindCounts> {
         self.kinds.iter().filter(move |kind| kind.role == role)
     }

@@ -177,7 +177,7 @@ impl Action {
         client: usize,
     ) -> Option<Operation> {
         let (name, fields) = self.request(workload)?;
-        let kind = load.kinds().iter().position(|kind| *kind == name)?;
+        let kind = load.profile().find_kind(name)?;
         load.replay(client, kind, &fields)
     }
 

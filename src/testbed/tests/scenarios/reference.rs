@@ -76,8 +76,7 @@ fn types_in_run(workload: Name) -> Types {
         let kind = body
             .and_then(|body| body.get("type"))
             .and_then(Json::as_str);
-        let kinds = load.kinds().iter();
-        let Some(index) = kinds.clone().position(|known| Some(*known) == kind) else {
+        let Some(kind) = kind.and_then(|name| load.profile().find_kind(name)) else {
             continue;
         };
         let names = body
@@ -86,9 +85,9 @@ fn types_in_run(workload: Name) -> Types {
             .iter()
             .map(|(name, _)| name.to_string())
             .filter(|name| !["type", "msg_id"].contains(&name.as_str()));
-        let kind = load.kinds()[index];
+        let (fields, kind) = (load.profile().reply_fields(kind), kind.name());
         types.entry(kind.into()).or_default().extend(names);
-        let fields = load.reply_fields(index).iter().map(|name| name.to_string());
+        let fields = fields.iter().map(|name| name.to_string());
         types
             .entry(format!("{kind}_ok"))
             .or_default()

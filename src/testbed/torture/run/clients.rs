@@ -17,7 +17,7 @@ use crate::run::options::{Job, Options};
 use crate::sim::nodes::cluster;
 use crate::support::rng::Rng;
 use crate::torture::plan::Plan;
-use crate::workloads::{Load, LocalEnd, Mark, Operation, Rule};
+use crate::workloads::{Kind, Load, LocalEnd, Mark, Operation, Rule};
 
 /// The maximum number of final operations per client. In `lin-kv` each reads a different key, and
 /// reading every key on every node would take longer than the rest of the run.
@@ -67,8 +67,7 @@ struct Group {
 /// A request in flight.
 #[derive(Debug)]
 struct Request {
-    /// This request's index in [`Load::kinds`].
-    kind: usize,
+    kind: Kind,
     operation: Operation,
     /// The reply to the operation's first request, if this is a follow-up.
     first_reply: Option<Json<'static>>,
@@ -166,7 +165,7 @@ impl Clients {
         let Some(request) = self.waiting.values().next() else {
             return "no client waits".into();
         };
-        let (node, kind) = (&request.operation.node, self.load.kinds()[request.kind]);
+        let (node, kind) = (&request.operation.node, request.kind.name());
         let since = request.operation.begun.time;
         format!("{node} has not answered {kind}, which it received at {since} s")
     }
@@ -254,7 +253,7 @@ impl Clients {
     }
 
     /// Waits for the reply to the most recent request.
-    fn wait_for(&mut self, kind: usize, operation: Operation, first_reply: Option<Json<'static>>) {
+    fn wait_for(&mut self, kind: Kind, operation: Operation, first_reply: Option<Json<'static>>) {
         let request = Request {
             kind,
             operation,
@@ -276,7 +275,7 @@ impl Clients {
         self.requests += 1;
         let node = cluster::name(client % self.groups.len());
         cluster::line(&format!("c{client}"), &node, |body| {
-            body.word("type", self.load.kinds()[request.kind]);
+            body.word("type", request.kind.name());
             body.int("msg_id", self.requests);
             for (name, value) in &request.fields {
                 body.value(name, value);
@@ -298,7 +297,7 @@ impl Clients {
             .waiting
             .remove(&body.int("in_reply_to")?)
             .ok_or("no client waits for this answer")?;
-        let (kind, mut operation) = (self.load.kinds()[request.kind], request.operation);
+        let (kind, mut operation) = (request.kind.name(), request.operation);
         let reply_type = body.text("type")?;
         if reply_type == "error" {
             self.handle_error(now, &operation, body.int("code")?)?;

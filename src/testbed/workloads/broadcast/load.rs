@@ -5,41 +5,43 @@ use hubcast::json::{Json, Object};
 
 use super::checker::Set;
 use crate::support::rng::Rng;
-use crate::workloads::{AnomalyKind, Load, Operation, Rule, Verdict, count, elements};
+use crate::workloads::{
+    AnomalyKind, Fields, Kind, Load, Operation, Profile, Recovery, Rule, Verdict, count, elements,
+};
 
 /// How `broadcast` and `g-set` differ.
 #[derive(Debug)]
 pub struct Protocol {
-    /// The request types: first the one that adds a value, then `read`.
-    kinds: [&'static str; 2],
+    /// The operation that adds a value.
+    add: Kind,
     /// The request field that holds the value to add.
     value: &'static str,
     /// The field that holds the values in a read reply.
     values: &'static str,
-    has_topology: bool,
-    /// Whether Maelstrom's client handles errors and timeouts (`with-errors`). If not, they leave
-    /// the outcome unknown, even for a read.
-    handles_errors: bool,
+    profile: Profile,
 }
 
 pub const BROADCAST: Protocol = Protocol {
-    kinds: ["broadcast", "read"],
+    add: Kind::Broadcast,
     value: "message",
     values: "messages",
-    has_topology: true,
-    handles_errors: true,
+    profile: Profile {
+        has_topology: true,
+        ..Profile::new(&[(Kind::Broadcast, &[]), (Kind::Read, &["messages"])])
+    },
 };
 
 pub const G_SET: Protocol = Protocol {
-    kinds: ["add", "read"],
+    add: Kind::Add,
     value: "element",
     values: "value",
-    has_topology: false,
-    handles_errors: false,
+    profile: Profile {
+        // Maelstrom's client lacks `with-errors`, so errors and timeouts leave the outcome unknown,
+        // even for a read.
+        has_definite_errors: false,
+        ..Profile::new(&[(Kind::Add, &[]), (Kind::Read, &["value"])])
+    },
 };
-
-const ADD: usize = 0;
-const READ: usize = 1;
 
 /// The load, which adds the values 0, 1, 2 and so on.
 #[derive(Debug)]
@@ -66,19 +68,17 @@ impl Growing {
 
     fn add(&self, value: i64) -> Operation {
         Operation {
-            kind: ADD,
             id: value,
             fields: vec![(self.protocol.value, Json::Int(value))],
             recorded: Some(vec![("value", Json::Int(value))]),
-            ..Operation::default()
+            ..Operation::new(self.protocol.add)
         }
     }
 
     fn read(&self) -> Operation {
         Operation {
-            kind: READ,
-            is_idempotent: self.protocol.handles_errors,
-            ..Operation::default()
+            is_idempotent: self.protocol.profile.has_definite_errors,
+            ..Operation::new(Kind::Read)
         }
     }
 
@@ -89,16 +89,8 @@ impl Growing {
 }
 
 impl Load for Growing {
-    fn kinds(&self) -> &'static [&'static str] {
-        &self.protocol.kinds
-    }
-
-    fn has_topology(&self) -> bool {
-        self.protocol.has_topology
-    }
-
-    fn has_definite_errors(&self) -> bool {
-        self.protocol.handles_errors
+    fn profile(&self) -> Profile {
+        self.protocol.profile
     }
 
     fn next_operation(&mut self, _client: usize, rng: &mut Rng) -> Operation {
@@ -110,10 +102,10 @@ impl Load for Growing {
         self.add(value)
     }
 
-    fn replay(&mut self, _client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
+    fn replay(&mut self, _client: usize, kind: Kind, request: &Json<'_>) -> Option<Operation> {
         match kind {
-            ADD => Some(self.add(request.get("value")?.as_int()?)),
-            _ => Some(self.read()),
+            Kind::Read => Some(self.read()),
+            _ => Some(self.add(request.get("value")?.as_int()?)),
         }
     }
 
@@ -126,21 +118,14 @@ impl Load for Growing {
     }
 
     fn handle_begin(&mut self, operation: &Operation) {
-        if operation.kind == ADD {
+        if operation.kind == self.protocol.add {
             self.checker
                 .begin_broadcast(operation.operation_id(), operation.id);
         }
     }
 
-    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
-        match kind {
-            ADD => &[],
-            _ => std::slice::from_ref(&self.protocol.values),
-        }
-    }
-
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        if operation.kind == ADD {
+        if operation.kind == self.protocol.add {
             self.checker
                 .handle_broadcast_ok(operation.ended, operation.id);
             self.accepted.push(operation.id);
@@ -165,7 +150,7 @@ impl Load for Growing {
     }
 
     fn handle_rejection(&mut self, operation: &Operation, code: i64) {
-        if operation.kind == ADD {
+        if operation.kind == self.protocol.add {
             self.checker.handle_rejection(operation.id, code);
         }
     }
@@ -183,26 +168,12 @@ impl Load for Growing {
         Some(count("read_ok", self.elements(body)?.len()))
     }
 
-    fn require_accepted(&mut self) -> Option<usize> {
-        self.required.clone_from(&self.accepted);
-        self.required.sort_unstable();
-        Some(self.required.len())
-    }
-
-    fn has_required(&self, body: &Json<'_>) -> Option<bool> {
-        let mut values = self.shown_values(body)?;
-        values.sort_unstable();
-        // Both sides are sorted, so one pass finds every required value.
-        let mut shown = values.into_iter();
-        Some(
-            self.required
-                .iter()
-                .all(|value| shown.by_ref().any(|seen| seen == *value)),
-        )
-    }
-
     fn added_value(&self, operation: &Operation) -> Option<i64> {
-        (operation.kind == ADD).then_some(operation.id)
+        (operation.kind == self.protocol.add).then_some(operation.id)
+    }
+
+    fn recovery(&mut self) -> Option<&mut dyn Recovery> {
+        Some(self)
     }
 
     fn shown_values(&self, body: &Json<'_>) -> Option<Vec<i64>> {
@@ -223,6 +194,30 @@ impl Load for Growing {
                 .add_anomaly(Rule::Maelstrom, AnomalyKind::NothingStable, text.into());
         }
         verdict
+    }
+}
+
+impl Recovery for Growing {
+    fn require_accepted(&mut self) -> usize {
+        self.required.clone_from(&self.accepted);
+        self.required.sort_unstable();
+        self.required.len()
+    }
+
+    fn request(&self) -> (Kind, Fields) {
+        (Kind::Read, Vec::new())
+    }
+
+    fn has_required(&self, body: &Json<'_>) -> Option<bool> {
+        let mut values = self.shown_values(body)?;
+        values.sort_unstable();
+        // Both sides are sorted, so one pass finds every required value.
+        let mut shown = values.into_iter();
+        Some(
+            self.required
+                .iter()
+                .all(|value| shown.by_ref().any(|seen| seen == *value)),
+        )
     }
 }
 
@@ -257,7 +252,7 @@ mod tests {
         problems(&mut load, |node, request| {
             if let Some(value) = request.get(protocol.value) {
                 values.push(value.to_static());
-                return encode_body(protocol.kinds[ADD], |_| ());
+                return encode_body(protocol.add.name(), |_| ());
             }
             let other = (node == 1).then(|| element.clone());
             let shown = values.iter().cloned().chain(other).collect();
@@ -321,7 +316,7 @@ mod tests {
     #[test]
     fn only_broadcast_can_treat_errors_and_timeouts_as_failures() {
         let (broadcast, set) = (Growing::new(&BROADCAST), Growing::new(&G_SET));
-        assert!(broadcast.has_definite_errors() && broadcast.read().is_idempotent);
-        assert!(!set.has_definite_errors() && !set.read().is_idempotent);
+        assert!(broadcast.profile().has_definite_errors && broadcast.read().is_idempotent);
+        assert!(!set.profile().has_definite_errors && !set.read().is_idempotent);
     }
 }

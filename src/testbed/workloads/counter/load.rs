@@ -4,7 +4,7 @@ use hubcast::json::{Json, Object};
 
 use super::checker::Counter;
 use crate::support::rng::Rng;
-use crate::workloads::{Load, Operation, Verdict};
+use crate::workloads::{Kind, Load, Operation, Profile, Verdict};
 
 /// The numbers that clients add.
 #[derive(Debug)]
@@ -45,33 +45,25 @@ impl Sum {
     }
 }
 
-const ADD: usize = 0;
-const READ: usize = 1;
-
 /// Maelstrom's client does not handle errors or timeouts, so even a read is not idempotent.
 fn read() -> Operation {
-    Operation {
-        kind: READ,
-        ..Operation::default()
-    }
+    Operation::new(Kind::Read)
 }
 
 fn add(delta: i64) -> Operation {
     Operation {
-        kind: ADD,
         id: delta,
         fields: vec![("delta", Json::Int(delta))],
-        ..Operation::default()
+        ..Operation::new(Kind::Add)
     }
 }
 
 impl Load for Sum {
-    fn kinds(&self) -> &'static [&'static str] {
-        &["add", "read"]
-    }
-
-    fn has_definite_errors(&self) -> bool {
-        false
+    fn profile(&self) -> Profile {
+        Profile {
+            has_definite_errors: false,
+            ..Profile::new(&[(Kind::Add, &[]), (Kind::Read, &["value"])])
+        }
     }
 
     fn next_operation(&mut self, _client: usize, rng: &mut Rng) -> Operation {
@@ -82,9 +74,9 @@ impl Load for Sum {
         add(min + rng.below((MAX - min + 1) as u64) as i64)
     }
 
-    fn replay(&mut self, _client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
+    fn replay(&mut self, _client: usize, kind: Kind, request: &Json<'_>) -> Option<Operation> {
         match kind {
-            ADD => Some(add(request.get("delta")?.as_int()?)),
+            Kind::Add => Some(add(request.get("delta")?.as_int()?)),
             _ => Some(read()),
         }
     }
@@ -94,20 +86,13 @@ impl Load for Sum {
     }
 
     fn handle_begin(&mut self, operation: &Operation) {
-        if operation.kind == ADD {
+        if operation.kind == Kind::Add {
             self.checker.begin_add(operation.id);
         }
     }
 
-    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
-        match kind {
-            ADD => &[],
-            _ => &["value"],
-        }
-    }
-
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        if operation.kind == ADD {
+        if operation.kind == Kind::Add {
             self.checker.handle_add_ok(operation.id);
             return Ok(());
         }
@@ -128,7 +113,7 @@ impl Load for Sum {
     }
 
     fn handle_rejection(&mut self, operation: &Operation, _code: i64) {
-        if operation.kind == ADD {
+        if operation.kind == Kind::Add {
             self.checker.handle_rejection(operation.id);
         }
     }
@@ -195,7 +180,7 @@ mod tests {
         const OPERATIONS: usize = 30_000;
         let (mut load, mut rng) = (Sum::new(deltas), Rng::new(1, "clients"));
         let kinds = (0..OPERATIONS).map(|_| load.next_operation(0, &mut rng).kind);
-        kinds.filter(|&kind| kind == ADD).count() as f64 / OPERATIONS as f64
+        kinds.filter(|&kind| kind == Kind::Add).count() as f64 / OPERATIONS as f64
     }
 
     #[test]
@@ -207,7 +192,7 @@ mod tests {
     #[test]
     fn errors_and_timeouts_leave_the_outcome_unknown() {
         let mut load = Sum::new(GROWING);
-        assert!(!load.has_definite_errors());
+        assert!(!load.profile().has_definite_errors);
         assert!(
             !load
                 .final_operation(0, 0)

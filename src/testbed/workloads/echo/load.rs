@@ -8,7 +8,9 @@
 use hubcast::json::{Json, Object};
 
 use crate::support::rng::Rng;
-use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
+use crate::workloads::{
+    AnomalyKind, Contradiction, Kind, Load, Operation, Problems, Profile, Verdict,
+};
 
 #[derive(Debug, Default)]
 pub struct Echo {
@@ -27,24 +29,19 @@ impl Echo {
 }
 
 impl Load for Echo {
-    fn kinds(&self) -> &'static [&'static str] {
-        &["echo"]
-    }
-
-    fn has_final_phase(&self) -> bool {
-        false
+    fn profile(&self) -> Profile {
+        Profile {
+            has_final_phase: false,
+            ..Profile::new(&[(Kind::Echo, &["echo"])])
+        }
     }
 
     fn next_operation(&mut self, _client: usize, rng: &mut Rng) -> Operation {
         request(format!("Please echo {}", rng.below(128)))
     }
 
-    fn replay(&mut self, _client: usize, _kind: usize, fields: &Json<'_>) -> Option<Operation> {
+    fn replay(&mut self, _client: usize, _kind: Kind, fields: &Json<'_>) -> Option<Operation> {
         Some(request(fields.get("value")?.as_str()?.into()))
-    }
-
-    fn reply_fields(&self, _kind: usize) -> &'static [&'static str] {
-        &["echo"]
     }
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
@@ -85,7 +82,7 @@ fn request(text: String) -> Operation {
     Operation {
         fields: vec![("echo", text.clone())],
         recorded: Some(vec![("value", text)]),
-        ..Operation::default()
+        ..Operation::new(Kind::Echo)
     }
 }
 

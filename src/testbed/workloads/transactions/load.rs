@@ -10,7 +10,8 @@ use super::{Consistency, steps};
 use crate::support::rng::Rng;
 use crate::workloads::keys::Pool;
 use crate::workloads::{
-    AnomalyKind, KeyDistribution, Load, Mark, Operation, Problems, Verdict, count, elements,
+    AnomalyKind, KeyDistribution, Kind, Load, Mark, Operation, Problems, Profile, Verdict, count,
+    elements,
 };
 
 /// A workload's checker. Operations must be reported in the order they happen. Transactions are
@@ -84,22 +85,18 @@ impl<C: Checker> Transactions<C> {
             id: number as i64,
             fields: vec![("txn", txn.clone())],
             recorded: Some(vec![("name", name), ("txn", txn)]),
-            ..Operation::default()
+            ..Operation::new(Kind::Txn)
         }
     }
 }
 
 impl<C: Checker> Load for Transactions<C> {
-    fn kinds(&self) -> &'static [&'static str] {
-        &["txn"]
-    }
-
-    fn has_final_phase(&self) -> bool {
-        false
-    }
-
-    fn has_reusable_clients(&self) -> bool {
-        true
+    fn profile(&self) -> Profile {
+        Profile {
+            has_final_phase: false,
+            has_reusable_clients: true,
+            ..Profile::new(&[(Kind::Txn, &["txn"])])
+        }
     }
 
     fn next_operation(&mut self, client: usize, rng: &mut Rng) -> Operation {
@@ -107,7 +104,7 @@ impl<C: Checker> Load for Transactions<C> {
         self.begin(client, drawn)
     }
 
-    fn replay(&mut self, client: usize, _kind: usize, request: &Json<'_>) -> Option<Operation> {
+    fn replay(&mut self, client: usize, _kind: Kind, request: &Json<'_>) -> Option<Operation> {
         let drawn = steps::decode(request, |_, key, value| Some((key, value.as_int())));
         Some(self.begin(client, drawn.ok()?.steps))
     }
@@ -125,10 +122,6 @@ impl<C: Checker> Load for Transactions<C> {
     fn handle_begin(&mut self, operation: &Operation) {
         self.checker
             .handle_begin(operation.id as usize, operation.begun);
-    }
-
-    fn reply_fields(&self, _kind: usize) -> &'static [&'static str] {
-        &["txn"]
     }
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {

@@ -4,7 +4,7 @@ use hubcast::json::{Json, Object};
 
 use super::checker::Ids;
 use crate::support::rng::Rng;
-use crate::workloads::{Load, Operation, Verdict};
+use crate::workloads::{Kind, Load, Operation, Profile, Verdict};
 
 #[derive(Debug, Default)]
 pub struct UniqueIds {
@@ -12,29 +12,21 @@ pub struct UniqueIds {
 }
 
 impl Load for UniqueIds {
-    fn kinds(&self) -> &'static [&'static str] {
-        &["generate"]
-    }
-
-    fn has_final_phase(&self) -> bool {
-        false
-    }
-
-    fn has_reusable_clients(&self) -> bool {
-        true
+    fn profile(&self) -> Profile {
+        Profile {
+            has_final_phase: false,
+            has_reusable_clients: true,
+            ..Profile::new(&[(Kind::Generate, &["id"])])
+        }
     }
 
     /// Not idempotent: the node may have used up an id even if it never replies.
     fn next_operation(&mut self, _client: usize, _rng: &mut Rng) -> Operation {
-        Operation::default()
+        Operation::new(Kind::Generate)
     }
 
-    fn replay(&mut self, _client: usize, _kind: usize, _request: &Json<'_>) -> Option<Operation> {
-        Some(Operation::default())
-    }
-
-    fn reply_fields(&self, _kind: usize) -> &'static [&'static str] {
-        &["id"]
+    fn replay(&mut self, _client: usize, _kind: Kind, _request: &Json<'_>) -> Option<Operation> {
+        Some(Operation::new(Kind::Generate))
     }
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {

@@ -4,26 +4,23 @@ use std::collections::BTreeMap;
 
 use hubcast::json::Json;
 
-use super::{ASSIGN, SEND};
 use crate::workloads::kafka::checker::{Entries, Offsets};
-use crate::workloads::{Operation, elements};
+use crate::workloads::{Kind, Operation, elements};
 
 pub fn send_request(key: i64, message: i64) -> Operation {
     let name = Json::String(key.to_string().into());
     Operation {
-        kind: SEND,
         id: key,
         fields: vec![("key", name), ("msg", Json::Int(message))],
-        ..Operation::default()
+        ..Operation::new(Kind::Send)
     }
 }
 
 /// Builds a poll or commit request with an offset for each key.
-pub fn request_with_offsets(kind: usize, offsets: &Offsets) -> Operation {
+pub fn request_with_offsets(kind: Kind, offsets: &Offsets) -> Operation {
     Operation {
-        kind,
         fields: vec![("offsets", encode_offsets(offsets))],
-        ..Operation::default()
+        ..Operation::new(kind)
     }
 }
 
@@ -31,10 +28,9 @@ pub fn request_with_offsets(kind: usize, offsets: &Offsets) -> Operation {
 pub fn list_request(keys: impl Iterator<Item = i64>) -> Operation {
     let keys = keys.map(|key| Json::String(key.to_string().into()));
     Operation {
-        kind: ASSIGN,
         is_idempotent: true,
         fields: vec![("keys", Json::Array(keys.collect()))],
-        ..Operation::default()
+        ..Operation::new(Kind::ListCommittedOffsets)
     }
 }
 

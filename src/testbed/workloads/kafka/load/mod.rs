@@ -39,8 +39,8 @@ use crate::support::rng::Rng;
 use crate::workloads::kafka::checker::{Entries, Log, Offsets};
 use crate::workloads::keys::Pool;
 use crate::workloads::{
-    AnomalyKind, Crashes, Fields, KeyDistribution, Load, LocalEnd, Operation, Repetition, Role,
-    Rule, Verdict,
+    AnomalyKind, Fields, KeyDistribution, Kind, Load, LocalEnd, Operation, Profile, Recovery,
+    Repetition, Rule, Verdict,
 };
 use bodies::{
     encode_offsets, list_request, read_entries, read_offsets, request_with_offsets, send_request,
@@ -88,12 +88,6 @@ struct Client {
     /// The offsets that the client's final polls have yet to reach.
     targets: Offsets,
 }
-
-const SEND: usize = 0;
-const POLL: usize = 1;
-const COMMIT: usize = 2;
-const ASSIGN: usize = 3;
-const CRASH: usize = 4;
 
 /// The highest offset for each key, or -1 if it has no entries.
 fn highest_offsets(shown: &Entries) -> Offsets {
@@ -221,33 +215,18 @@ impl Kafka {
 }
 
 impl Load for Kafka {
-    fn kinds(&self) -> &'static [&'static str] {
-        &[
-            "send",
-            "poll",
-            "commit_offsets",
-            "list_committed_offsets",
-            "crash",
-        ]
-    }
-
-    fn role(&self, kind: usize) -> Role {
-        match kind {
-            COMMIT => Role::SubRequest,
-            CRASH => Role::Optional,
-            _ => Role::Required,
+    fn profile(&self) -> Profile {
+        Profile {
+            crash_interval: Some(CRASH_INTERVAL),
+            repetition: Some(FINAL_POLLS),
+            ..Profile::new(&[
+                (Kind::Send, &["offset"]),
+                (Kind::Poll, &["msgs"]),
+                (Kind::CommitOffsets, &[]),
+                (Kind::ListCommittedOffsets, &["offsets"]),
+                (Kind::Crash, &[]),
+            ])
         }
-    }
-
-    fn crashes(&self) -> Option<Crashes> {
-        Some(Crashes {
-            interval: CRASH_INTERVAL,
-            kind: CRASH,
-        })
-    }
-
-    fn repetition(&self) -> Option<Repetition> {
-        Some(FINAL_POLLS)
     }
 
     fn extra_request(&self) -> Option<Operation> {
@@ -267,31 +246,31 @@ impl Load for Kafka {
         }
         let Some(message) = message else {
             let client = self.clients.entry(client).or_default();
-            return request_with_offsets(POLL, &client.positions);
+            return request_with_offsets(Kind::Poll, &client.positions);
         };
         send_request(key, message)
     }
 
-    fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
+    fn replay(&mut self, client: usize, kind: Kind, request: &Json<'_>) -> Option<Operation> {
         let int = |text: &Json<'_>| text.as_str()?.parse().ok();
         match kind {
-            SEND => Some(send_request(
+            Kind::Send => Some(send_request(
                 request.get("key").and_then(int)?,
                 request.get("msg")?.as_int()?,
             )),
-            POLL => {
+            Kind::Poll => {
                 let offsets = read_offsets(request.get("offsets")?)?;
                 // Every `read` in a story starts at offset 0.
                 for (&key, _) in offsets.iter().filter(|(_, offset)| **offset == 0) {
                     self.checker.handle_rewind(client, key);
                 }
-                Some(request_with_offsets(POLL, &offsets))
+                Some(request_with_offsets(Kind::Poll, &offsets))
             }
-            COMMIT => Some(request_with_offsets(
-                COMMIT,
+            Kind::CommitOffsets => Some(request_with_offsets(
+                Kind::CommitOffsets,
                 &read_offsets(request.get("offsets")?)?,
             )),
-            ASSIGN => Some(list_request(
+            Kind::ListCommittedOffsets => Some(list_request(
                 request.get("keys")?.as_array()?.iter().filter_map(int),
             )),
             _ => None,
@@ -301,13 +280,13 @@ impl Load for Kafka {
     fn handle_begin(&mut self, operation: &Operation) {
         let id = operation.operation_id();
         match operation.kind {
-            SEND => {
+            Kind::Send => {
                 let (key, message) = sent_entry(operation);
                 self.checker.begin_send(id, key, message);
             }
-            POLL => self.checker.begin_poll(id, &requested_offsets(operation)),
+            Kind::Poll => self.checker.begin_poll(id, &requested_offsets(operation)),
             // Only stories commit without polling first.
-            COMMIT => self.checker.begin_commit(&requested_offsets(operation)),
+            Kind::CommitOffsets => self.checker.begin_commit(&requested_offsets(operation)),
             _ => {}
         }
     }
@@ -316,30 +295,33 @@ impl Load for Kafka {
         let known = self.known.highest();
         let state = self.clients.entry(client).or_default();
         let without_request = |kind, end, recorded| Operation {
-            kind,
             recorded,
             local_end: Some(end),
-            ..Operation::default()
+            ..Operation::new(kind)
         };
         match count {
             0 if known.is_empty() => None,
             0 => {
                 state.targets.clone_from(known);
-                Some(without_request(CRASH, LocalEnd::Crash, None))
+                Some(without_request(Kind::Crash, LocalEnd::Crash, None))
             }
             1 => {
                 state.positions = known.keys().map(|&key| (key, 0)).collect();
                 self.checker.handle_assign(client, &state.positions);
                 let recorded = list_request(known.keys().copied()).fields;
-                Some(without_request(ASSIGN, LocalEnd::Done, Some(recorded)))
+                Some(without_request(
+                    Kind::ListCommittedOffsets,
+                    LocalEnd::Done,
+                    Some(recorded),
+                ))
             }
             _ if state.targets.is_empty() => None,
-            _ => Some(request_with_offsets(POLL, &state.positions)),
+            _ => Some(request_with_offsets(Kind::Poll, &state.positions)),
         }
     }
 
     fn next_request(&mut self, operation: &Operation, body: &Json<'_>) -> Option<Operation> {
-        if operation.kind != POLL {
+        if operation.kind != Kind::Poll {
             return None;
         }
         let shown = read_entries(body)?;
@@ -353,23 +335,14 @@ impl Load for Kafka {
             return None;
         }
         self.checker.begin_commit(&offsets);
-        Some(request_with_offsets(COMMIT, &offsets))
-    }
-
-    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
-        match kind {
-            SEND => &["offset"],
-            POLL => &["msgs"],
-            ASSIGN => &["offsets"],
-            _ => &[],
-        }
+        Some(request_with_offsets(Kind::CommitOffsets, &offsets))
     }
 
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
         match operation.kind {
-            SEND => self.handle_send_ok(operation, body),
-            POLL => self.handle_poll_ok(operation, body),
-            COMMIT => {
+            Kind::Send => self.handle_send_ok(operation, body),
+            Kind::Poll => self.handle_poll_ok(operation, body),
+            Kind::CommitOffsets => {
                 let (when, node) = ([operation.begun, operation.ended], &operation.node);
                 self.checker
                     .handle_commit_ok(when, node, &requested_offsets(operation));
@@ -380,7 +353,7 @@ impl Load for Kafka {
     }
 
     fn handle_rejection(&mut self, operation: &Operation, code: i64) {
-        if operation.kind == SEND {
+        if operation.kind == Kind::Send {
             let (key, message) = sent_entry(operation);
             self.checker.handle_rejection(key, message, code);
         }
@@ -403,24 +376,8 @@ impl Load for Kafka {
         (count > MAX_RECORDED).then(|| crate::workloads::count("poll_ok", count))
     }
 
-    fn require_accepted(&mut self) -> Option<usize> {
-        self.required.clone_from(&self.accepted);
-        Some(self.required.len())
-    }
-
-    fn recovery_request(&self) -> (&'static str, Fields) {
-        ("poll", vec![("offsets", encode_offsets(&self.required))])
-    }
-
-    fn has_required(&self, body: &Json<'_>) -> Option<bool> {
-        let shown = read_entries(body)?;
-        let is_shown = |(key, offset): (&i64, &i64)| {
-            shown
-                .get(key)
-                .and_then(|entries| entries.first())
-                .is_some_and(|(first, _)| first == offset)
-        };
-        Some(self.required.iter().all(is_shown))
+    fn recovery(&mut self) -> Option<&mut dyn Recovery> {
+        Some(self)
     }
 
     fn shown_values(&self, body: &Json<'_>) -> Option<Vec<i64>> {
@@ -442,6 +399,31 @@ impl Load for Kafka {
                 .add_anomaly(Rule::Stricter, AnomalyKind::NothingStable, text.into());
         }
         verdict
+    }
+}
+
+impl Recovery for Kafka {
+    fn require_accepted(&mut self) -> usize {
+        self.required.clone_from(&self.accepted);
+        self.required.len()
+    }
+
+    fn request(&self) -> (Kind, Fields) {
+        (
+            Kind::Poll,
+            vec![("offsets", encode_offsets(&self.required))],
+        )
+    }
+
+    fn has_required(&self, body: &Json<'_>) -> Option<bool> {
+        let shown = read_entries(body)?;
+        let is_shown = |(key, offset): (&i64, &i64)| {
+            shown
+                .get(key)
+                .and_then(|entries| entries.first())
+                .is_some_and(|(first, _)| first == offset)
+        };
+        Some(self.required.iter().all(is_shown))
     }
 }
 

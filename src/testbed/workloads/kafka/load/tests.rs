@@ -156,7 +156,7 @@ fn reply(load: &mut Kafka, operation: &Operation, text: &str) -> Option<Operatio
 }
 
 /// Draws operations until it gets one of this kind, leaving the others unanswered.
-fn next(load: &mut Kafka, rng: &mut Rng, kind: usize) -> Operation {
+fn next(load: &mut Kafka, rng: &mut Rng, kind: Kind) -> Operation {
     std::iter::repeat_with(|| load.next_operation(0, rng))
         .find(|operation| operation.kind == kind)
         .expect("one of each kind")
@@ -166,8 +166,8 @@ fn next(load: &mut Kafka, rng: &mut Rng, kind: usize) -> Operation {
 fn new_and_crashed_clients_have_no_keys_to_poll() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
     let none = vec![("offsets", Json::Object(vec![]))];
-    assert_eq!(next(&mut load, &mut rng, POLL).fields, none);
-    let assign = next(&mut load, &mut rng, ASSIGN);
+    assert_eq!(next(&mut load, &mut rng, Kind::Poll).fields, none);
+    let assign = next(&mut load, &mut rng, Kind::ListCommittedOffsets);
     let listed = r#"{"type":"list_committed_offsets_ok","offsets":{"9":5}}"#;
     assert!(reply(&mut load, &assign, listed).is_none());
     let key = assign.fields[0].1.as_array().expect("keys")[0].clone();
@@ -176,25 +176,27 @@ fn new_and_crashed_clients_have_no_keys_to_poll() {
         Json::Int(0),
     )]);
     assert_eq!(
-        next(&mut load, &mut rng, POLL).fields,
+        next(&mut load, &mut rng, Kind::Poll).fields,
         [("offsets", from_0)]
     );
     load.handle_replacement(0);
-    assert_eq!(next(&mut load, &mut rng, POLL).fields, none);
+    assert_eq!(next(&mut load, &mut rng, Kind::Poll).fields, none);
 }
 
 #[test]
 fn a_poll_commits_the_last_offset_of_each_nonempty_key() {
     let (mut load, mut rng) = (Kafka::default(), Rng::new(1, "clients"));
-    let poll = next(&mut load, &mut rng, POLL);
+    let poll = next(&mut load, &mut rng, Kind::Poll);
     let shown = r#"{"type":"poll_ok","msgs":{"1":[[3,1],[4,2]],"2":[]}}"#;
     let commit = reply(&mut load, &poll, shown).expect("a commit");
-    assert_eq!(commit.kind, COMMIT);
+    assert_eq!(commit.kind, Kind::CommitOffsets);
     assert_eq!(commit.fields[0].1.to_string(), r#"{"1":4}"#);
     let empty = r#"{"type":"poll_ok","msgs":{"1":[],"2":null}}"#;
     assert!(reply(&mut load, &poll, empty).is_none());
     assert_eq!(
-        next(&mut load, &mut rng, POLL).fields[0].1.to_string(),
+        next(&mut load, &mut rng, Kind::Poll).fields[0]
+            .1
+            .to_string(),
         r#"{"1":5,"2":0}"#
     );
 }
@@ -206,7 +208,11 @@ fn an_assign_may_include_keys_with_unseen_messages() {
     load.known.handle_send(71, 3);
     load.known.handle_poll(71, 3);
     let names: Vec<String> = (0..50)
-        .map(|_| next(&mut load, &mut rng, ASSIGN).fields[0].1.to_string())
+        .map(|_| {
+            next(&mut load, &mut rng, Kind::ListCommittedOffsets).fields[0]
+                .1
+                .to_string()
+        })
         .collect();
     assert!(names.iter().any(|keys| keys.contains("\"70\"")));
     assert!(!names.iter().any(|keys| keys.contains("\"71\"")));

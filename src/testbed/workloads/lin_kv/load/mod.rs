@@ -15,7 +15,9 @@ use hubcast::message::ErrorCode;
 use super::checker::Registers;
 use crate::support::rng::Rng;
 use crate::workloads::linearizable::Action;
-use crate::workloads::{AnomalyKind, Contradiction, Load, Operation, Problems, Verdict};
+use crate::workloads::{
+    AnomalyKind, Contradiction, Kind, Load, Operation, Problems, Profile, Verdict,
+};
 
 /// Clients write values in `0..VALUES`.
 const VALUES: u64 = 5;
@@ -35,10 +37,6 @@ const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The client timeout, as a multiple of the mean network latency.
 const TIMEOUT_LATENCIES: u32 = 10;
-
-const READ: usize = 0;
-const WRITE: usize = 1;
-const CAS: usize = 2;
 
 /// Clients that share a key.
 #[derive(Debug)]
@@ -96,43 +94,41 @@ impl LinKv {
 
     fn begin_read(&mut self, key: i64) -> Operation {
         Operation {
-            kind: READ,
             is_idempotent: true,
             id: self.checker.add(key, None),
             fields: vec![("key", Json::Int(key))],
-            ..Operation::default()
+            ..Operation::new(Kind::Read)
         }
     }
 
     fn begin_change(&mut self, key: i64, action: Action) -> Operation {
         let (kind, values) = match action {
-            Action::Cas(from, to) => (CAS, vec![("from", from), ("to", to)]),
-            Action::Write(value) | Action::Read(value) => (WRITE, vec![("value", value)]),
+            Action::Cas(from, to) => (Kind::Cas, vec![("from", from), ("to", to)]),
+            Action::Write(value) | Action::Read(value) => (Kind::Write, vec![("value", value)]),
         };
         Operation {
-            kind,
             id: self.checker.add(key, Some(action)),
             fields: [("key", key)]
                 .into_iter()
                 .chain(values)
                 .map(|(name, value)| (name, Json::Int(value)))
                 .collect(),
-            ..Operation::default()
+            ..Operation::new(kind)
         }
     }
 }
 
 impl Load for LinKv {
-    fn kinds(&self) -> &'static [&'static str] {
-        &["read", "write", "cas"]
-    }
-
-    fn has_final_phase(&self) -> bool {
-        false
-    }
-
-    fn has_reusable_clients(&self) -> bool {
-        true
+    fn profile(&self) -> Profile {
+        Profile {
+            has_final_phase: false,
+            has_reusable_clients: true,
+            ..Profile::new(&[
+                (Kind::Read, &["value"]),
+                (Kind::Write, &[]),
+                (Kind::Cas, &[]),
+            ])
+        }
     }
 
     fn timeout(&self, latency: Duration) -> Option<Duration> {
@@ -160,15 +156,15 @@ impl Load for LinKv {
         }
     }
 
-    fn replay(&mut self, client: usize, kind: usize, request: &Json<'_>) -> Option<Operation> {
+    fn replay(&mut self, client: usize, kind: Kind, request: &Json<'_>) -> Option<Operation> {
         // Creates the client's group if necessary.
         self.key(client);
         self.checker.limit_searches();
         let int = |name: &str| request.get(name).and_then(Json::as_int);
         let key = int("key")?;
         Some(match kind {
-            READ => self.begin_read(key),
-            WRITE => self.begin_change(key, Action::Write(int("value")?)),
+            Kind::Read => self.begin_read(key),
+            Kind::Write => self.begin_change(key, Action::Write(int("value")?)),
             _ => self.begin_change(key, Action::Cas(int("from")?, int("to")?)),
         })
     }
@@ -193,12 +189,8 @@ impl Load for LinKv {
             .handle_begin(operation.id, client, node, operation.begun);
     }
 
-    fn reply_fields(&self, kind: usize) -> &'static [&'static str] {
-        if kind == READ { &["value"] } else { &[] }
-    }
-
     fn handle_ok(&mut self, operation: &Operation, body: &Json<'_>) -> Result<(), String> {
-        if operation.kind != READ {
+        if operation.kind != Kind::Read {
             self.checker.handle_ok(operation.id, operation.ended, None);
             let group = &mut self.groups[operation.client / group_size(self.nodes)];
             group.written = group.written.max(operation.fields[0].1.as_int());

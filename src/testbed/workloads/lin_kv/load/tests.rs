@@ -1,7 +1,7 @@
 use super::*;
 use crate::workloads::tests::executed;
 
-fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(usize, i64)> {
+fn next_operations(load: &mut LinKv, clients: &[usize]) -> Vec<(Kind, i64)> {
     let mut rng = Rng::new(1, "clients");
     let next = |&client| {
         let operation = load.next_operation(client, &mut rng);
@@ -18,18 +18,18 @@ fn only_the_first_half_of_the_first_group_reads() {
     let mut load = LinKv::new(3);
     let all = next_operations(&mut load, &[0, 1, 2].repeat(100));
     assert!(
-        all.iter().all(|operation| *operation == (READ, 0)),
+        all.iter().all(|operation| *operation == (Kind::Read, 0)),
         "{all:?}"
     );
     for (client, key) in [(3, 0), (5, 0), (6, 1), (11, 1)] {
         let all = next_operations(&mut load, &[client; 900]);
         let writes = all
             .iter()
-            .filter(|operation| **operation == (WRITE, key))
+            .filter(|operation| **operation == (Kind::Write, key))
             .count();
         let cas = all
             .iter()
-            .filter(|operation| **operation == (CAS, key))
+            .filter(|operation| **operation == (Kind::Cas, key))
             .count();
         assert_eq!(writes + cas, 900, "client {client}");
         assert!((250..350).contains(&writes), "client {client}: {writes}");
@@ -43,14 +43,14 @@ fn a_key_is_retired_after_more_than_20_clients() {
         for _ in 0..outcomes {
             assert_eq!(
                 next_operations(&mut load, &[0]),
-                [(READ, 0)],
+                [(Kind::Read, 0)],
                 "{nodes} nodes"
             );
             load.handle_replacement(0);
         }
         assert_eq!(
             next_operations(&mut load, &[0]),
-            [(READ, 1)],
+            [(Kind::Read, 1)],
             "{nodes} nodes"
         );
     }
