@@ -1,15 +1,15 @@
 //! The text of `help` and `--help`.
 //!
 //! The text lives in plain files, so that `run.sh` can print it without a build. In those files, a
-//! line such as `@ test crash` starts a section that only the named commands show. The text also
-//! tells the [parser](crate::support::args) which options exist.
+//! line such as `@ test crash` starts a section that only the named commands show.
 
-use crate::run::options;
 use crate::support::args::caller;
 
-/// The overview (`@ help`), plus each command's usage and specific options. Options common to all
-/// runs are in [`options::HELP`].
+/// The overview (`@ help`), plus each command's usage and specific options.
 const USAGE: &str = include_str!("usage.txt");
+
+/// The options common to all runs.
+const RUN_OPTIONS: &str = include_str!("run-options.txt");
 
 /// All command names, except those specific to `run.sh`.
 pub fn command_names() -> impl Iterator<Item = &'static str> {
@@ -34,20 +34,11 @@ pub fn help(topic: &str) -> Option<String> {
     (!text.is_empty()).then(|| caller::adapt_text(&text))
 }
 
-/// Help text covering every option `command` accepts. All runs accept the same options, but each
-/// command's help shows only the relevant ones.
-pub fn accepted_options(command: &str) -> String {
-    match command {
-        "test" | "efficient" | "partition" | "crash" | "workload" => options::accepted(),
-        _ => page(command),
-    }
-}
-
 /// The help sections tagged with `command`, in order.
 fn page(command: &str) -> String {
     let mut text = String::new();
     let mut is_shown = false;
-    for line in USAGE.lines().chain(options::HELP.lines()) {
+    for line in USAGE.lines().chain(RUN_OPTIONS.lines()) {
         if let Some(names) = line.strip_prefix("@ ") {
             is_shown = names.split(' ').any(|name| name == command);
         } else if is_shown {
@@ -60,8 +51,9 @@ fn page(command: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{Command, parse_line};
-    use crate::run::options::Options;
+    use crate::cli::{Command, accepted_options, parse_line};
+    use crate::run::options::{OPTIONS, Options};
+    use crate::support::args::{NODE_OPTIONS, Spec};
     use hubcast::config::UsageError;
 
     fn option_names(text: &str) -> Vec<&str> {
@@ -91,12 +83,45 @@ mod tests {
         format!("{options:?}")
     }
 
+    /// Reads the options from the first 27 columns of a help text.
+    fn documented_options(text: &str) -> Vec<Spec> {
+        let parse = |line: &str| {
+            let columns = line.get(..27).unwrap_or(line).replace(',', "").leak();
+            match columns.split_whitespace().collect::<Vec<_>>()[..] {
+                [long] => Spec::flag(long),
+                [long, _] => Spec::value(long),
+                [short, long, _] => Spec::value(long).or(short),
+                _ => panic!("{line}"),
+            }
+        };
+        text.lines()
+            .filter(|line| line.starts_with("  -"))
+            .map(parse)
+            .collect()
+    }
+
+    #[test]
+    fn the_help_lists_exactly_the_declared_options() {
+        assert_eq!(documented_options(RUN_OPTIONS), OPTIONS);
+        for command in command_names() {
+            let accepted = accepted_options(command);
+            // A run's help shows only the options that are relevant to it.
+            if !accepted.starts_with(OPTIONS) {
+                assert_eq!(documented_options(&page(command)), accepted, "{command}");
+            }
+        }
+        let mut node = documented_options(hubcast::config::HELP);
+        node.retain(|spec| !["--workload", "--version"].contains(&spec.long));
+        node.push(Spec::value("--pace"));
+        assert_eq!(node, NODE_OPTIONS);
+    }
+
     #[test]
     fn the_parser_accepts_every_documented_option() {
         for command in command_names() {
             let words = command.replace("workload", "workload echo");
             for name in option_names(&page(command)) {
-                // The parser panics on an option that exists only in the help.
+                // The parser panics on an option that it does not handle.
                 for line in [format!("{words} {name}=?"), format!("{words} {name}")] {
                     if let Err(UsageError(error)) = parse_line(&line) {
                         assert!(!error.contains("unknown option"), "{line}: {error}");
@@ -108,7 +133,7 @@ mod tests {
 
     #[test]
     fn the_options_page_describes_each_run_option_once() {
-        let mut names = option_names(options::HELP);
+        let mut names = option_names(RUN_OPTIONS);
         assert_eq!(names, option_names(&page("options")));
         assert!(page("help").lines().count() < 24 && page("test").lines().count() < 48);
         let count = names.len();

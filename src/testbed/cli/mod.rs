@@ -16,8 +16,8 @@ use crate::commands::torture::Torture;
 use crate::commands::trace::Trace;
 use crate::run::options::{self, Job, Options};
 use crate::support::args::lookalikes;
-use crate::support::args::{self, Arg, caller};
-use help::{accepted_options, command_names, help};
+use crate::support::args::{self, Arg, Spec, caller};
+use help::{command_names, help};
 #[cfg(test)]
 pub use tests::parse_line;
 
@@ -53,6 +53,19 @@ pub enum Command {
     Bench,
     /// Prints this text.
     Help(String),
+}
+
+fn accepted_options(command: &str) -> Vec<Spec> {
+    match command {
+        "test" | "efficient" | "partition" | "crash" | "workload" => options::accepted(),
+        "challenges" => Challenges::OPTIONS.into(),
+        "trace" => Trace::OPTIONS.into(),
+        "play" => Play::OPTIONS.into(),
+        "serve" => Serve::OPTIONS.into(),
+        "picture" => Picture::OPTIONS.into(),
+        "torture" => Torture::OPTIONS.into(),
+        _ => Vec::new(),
+    }
 }
 
 /// Replaces lookalike characters in option names. Also returns a note about what was replaced, or
@@ -171,10 +184,10 @@ fn parse_options(
     max_words: usize,
     set: impl FnMut(Arg<'_>) -> Result<(), UsageError>,
 ) -> Result<Vec<String>, UsageError> {
-    let help = accepted_options(command);
-    let (words, node_args) = args::parse_with_words(&help, args, set)?;
+    let specs = accepted_options(command);
+    let (words, node_args) = args::parse_with_words(&specs, args, set)?;
     if let Some(word) = words.get(max_words) {
-        return Err(args::unexpected_word(&help, word));
+        return Err(args::unexpected_word(&specs, word));
     }
     if !node_args.is_empty() {
         return reject(format!("{command} takes no node options"));
@@ -188,8 +201,8 @@ fn parse_challenges(args: &[String]) -> Result<Command, UsageError> {
     let set = |arg: Arg<'_>| challenges.set(arg);
     for word in parse_options("challenges", args, usize::MAX, set)? {
         if !word.starts_with(|c: char| c.is_ascii_digit()) {
-            let help = accepted_options("challenges");
-            return Err(args::unexpected_word(&help, &word));
+            let specs = accepted_options("challenges");
+            return Err(args::unexpected_word(&specs, &word));
         }
         challenges.select(&word)?;
     }

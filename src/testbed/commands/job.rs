@@ -36,7 +36,10 @@ pub fn main(options: &Options) -> Result<bool, Failure> {
         ));
     }
     if !options.words.is_empty() {
-        print(&lookalikes::describe_words(options::HELP, &options.words));
+        print(&lookalikes::describe_words(
+            options::OPTIONS,
+            &options.words,
+        ));
     }
     let runs = options.test_count;
     for index in 0..runs {

@@ -8,8 +8,8 @@ use hubcast::config::UsageError;
 use crate::explain::causes::flights::find_flights;
 use crate::recording::reader::Files;
 use crate::report::motion::{Scene, picture};
-use crate::support::args::Arg;
 use crate::support::args::caller;
+use crate::support::args::{Arg, Spec};
 use crate::support::failure::{Failure, describe_path};
 
 /// Options for `picture`.
@@ -42,6 +42,14 @@ impl Default for Picture {
 }
 
 impl Picture {
+    pub const OPTIONS: &[Spec] = &[
+        Spec::value("--out").or("-o"),
+        Spec::value("--title"),
+        Spec::value("--values"),
+        Spec::value("--until"),
+        Spec::value("--slower"),
+    ];
+
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         match arg.name {
             "-o" => self.out = arg.text()?.into(),

@@ -13,7 +13,7 @@ use hubcast::workload::Name;
 
 use crate::sim::nodes::locked;
 use crate::sim::nodes::program::Program;
-use crate::support::args::{Arg, caller};
+use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
 use crate::support::terminal::{self, Style};
 use crate::torture::plan::{Plan, shrink};
@@ -53,6 +53,15 @@ impl Default for Torture {
 }
 
 impl Torture {
+    pub const OPTIONS: &[Spec] = &[
+        Spec::value("--bin"),
+        Spec::value("--workload").or("-w"),
+        Spec::value("--runs"),
+        Spec::value("--seed"),
+        Spec::flag("--journals"),
+        Spec::flag("--shrink"),
+    ];
+
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         if !["-w", "--bin"].contains(&arg.name) {
             self.random_option = Some(arg.name.into());

@@ -26,7 +26,7 @@ use crate::report::store::listing::Listed;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::stalls::suspended_time;
 use crate::sim::story::{Action, Story};
-use crate::support::args::{Arg, caller};
+use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
 use crate::support::terminal::{Style, paint};
 use crate::support::words::plural;
@@ -59,6 +59,8 @@ pub struct Trace {
 }
 
 impl Trace {
+    pub const OPTIONS: &[Spec] = &[Spec::value("--bin"), Spec::value("--workload").or("-w")];
+
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         match arg.name {
             "--bin" => self.bin = Some(Program::resolve(arg.text()?)),

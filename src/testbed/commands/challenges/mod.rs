@@ -7,7 +7,7 @@ use super::{job, maelstrom, open_run_dir, print};
 use crate::report::store::listing::{Listed, describe_program};
 use crate::run::options::DEFAULT_SEED;
 use crate::sim::nodes::program::Program;
-use crate::support::args::{Arg, caller};
+use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::{Failure, describe_path};
 use crate::support::words::list;
 use children::Children;
@@ -57,6 +57,15 @@ impl Default for Challenges {
 }
 
 impl Challenges {
+    pub const OPTIONS: &[Spec] = &[
+        Spec::value("--only"),
+        Spec::value("--jobs"),
+        Spec::value("--bin"),
+        Spec::flag("--virtual"),
+        Spec::value("--seed"),
+        Spec::flag("--maelstrom"),
+    ];
+
     /// The chosen runs, in series order.
     fn chosen(&self) -> impl Iterator<Item = &'static Challenge> + '_ {
         let is_chosen = |run: &&Challenge| self.only.is_empty() || self.only.contains(run.id);

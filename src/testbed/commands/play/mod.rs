@@ -45,7 +45,7 @@ use crate::report::page::string;
 use crate::sim::nodes::program::Program;
 use crate::sim::nodes::{locked, signals};
 use crate::sim::story::{BadLine, Story};
-use crate::support::args::Arg;
+use crate::support::args::{Arg, Spec};
 use crate::support::failure::Failure;
 use live::Live;
 pub use page::saved_page;
@@ -71,6 +71,13 @@ pub struct Play {
 }
 
 impl Play {
+    pub const OPTIONS: &[Spec] = &[
+        Spec::value("--bin"),
+        Spec::value("--workload").or("-w"),
+        Spec::value("--story"),
+        Spec::value("--port").or("-p"),
+    ];
+
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         match arg.name {
             "--bin" => self.bin = Some(Program::resolve(arg.text()?)),

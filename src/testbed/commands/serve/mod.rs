@@ -22,7 +22,7 @@ use hubcast::config::UsageError;
 
 use super::print;
 use crate::report::store::index;
-use crate::support::args::{Arg, caller};
+use crate::support::args::{Arg, Spec, caller};
 use crate::support::failure::Failure;
 use http::{Request, Response, Status};
 
@@ -48,6 +48,11 @@ impl Default for Serve {
 }
 
 impl Serve {
+    pub const OPTIONS: &[Spec] = &[
+        Spec::value("--port").or("-p"),
+        Spec::value("--host").or("-b"),
+    ];
+
     pub fn set(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         match arg.name {
             "-b" => self.host = arg.text()?.to_owned(),

@@ -3,7 +3,7 @@
 use hubcast::config::UsageError;
 
 use super::nodes::NodeOptions;
-use super::{Concurrency, HELP, Options, WORKLOAD, accepted, node_config};
+use super::{Concurrency, OPTIONS, Options, WORKLOAD, accepted, node_config};
 use crate::support::args::{self, caller};
 use crate::workloads::{self, Group};
 
@@ -25,7 +25,7 @@ impl Options {
         let mut nodes = NodeOptions::default();
         let mut node_options = Vec::new();
         let (mut words, trailing) = args::parse_with_words(&accepted(), args, |arg| {
-            if args::find_option(HELP, arg.name).is_some() {
+            if args::find_option(OPTIONS, arg.name).is_some() {
                 return self.set(arg, &mut nodes);
             }
             node_options.extend([arg.name, arg.value].map(String::from));
@@ -35,7 +35,7 @@ impl Options {
         if self.bin.is_none()
             && let Some(word) = words.first()
         {
-            return Err(args::unexpected_word(HELP, word));
+            return Err(args::unexpected_word(OPTIONS, word));
         }
         self.node_args = [&words, &node_options, trailing].concat();
         if self.bin.is_none() {

@@ -22,19 +22,17 @@ use crate::sim::story::Action;
 use crate::sim::world::nemesis::Tool;
 use crate::sim::world::network::NetworkConfig;
 use crate::sim::world::topology::Topology;
-use crate::support::args::{self, caller};
+use crate::support::args::{NODE_OPTIONS, Spec, caller};
 use crate::workloads::transactions::Consistency;
 use crate::workloads::{self, Load};
 
 pub use checks::NOT_IN_MEMORY;
 pub use concurrency::Concurrency;
+pub use set::OPTIONS;
 
-/// Help text for the run options. It also tells the parser which options exist.
-pub const HELP: &str = include_str!("../../cli/run-options.txt");
-
-/// Help text for every option a run accepts: its own, then the node's.
-pub fn accepted() -> String {
-    HELP.to_owned() + &args::node_options()
+/// Every option that a run accepts: its own, then the node's.
+pub fn accepted() -> Vec<Spec> {
+    [OPTIONS, NODE_OPTIONS].concat()
 }
 
 pub const DEFAULT_SEED: u64 = 1;

@@ -1,4 +1,4 @@
-//! Applies command-line options. [`HELP`](super::HELP) documents them.
+//! Applies command-line options. `cli/run-options.txt` documents them.
 
 use std::time::Duration;
 
@@ -11,9 +11,49 @@ use crate::sim::nodes::program::Program;
 use crate::sim::world::nemesis::Tool;
 use crate::sim::world::network::Distribution;
 use crate::sim::world::topology::Topology;
-use crate::support::args::Arg;
+use crate::support::args::{Arg, Spec};
 use crate::workloads;
 use crate::workloads::transactions::Consistency;
+
+pub const OPTIONS: &[Spec] = &[
+    Spec::value("--workload").or("-w"),
+    Spec::value("--bin"),
+    Spec::value("--node-count"),
+    Spec::value("--time-limit"),
+    Spec::value("--rate"),
+    Spec::flag("--virtual"),
+    Spec::value("--seed"),
+    Spec::flag("--verbose"),
+    Spec::value("--nemesis"),
+    Spec::value("--nemesis-interval"),
+    Spec::value("--nemesis-kind"),
+    Spec::flag("--volatile"),
+    Spec::value("--latency"),
+    Spec::value("--latency-dist"),
+    Spec::value("--topology"),
+    Spec::value("--loss"),
+    Spec::value("--duplicate"),
+    Spec::value("--service-ms"),
+    Spec::value("--stall-ms"),
+    Spec::value("--stall-every"),
+    Spec::value("--nodes"),
+    Spec::value("--nodes-file"),
+    Spec::value("--node").or("-n"),
+    Spec::value("--concurrency"),
+    Spec::value("--key-count"),
+    Spec::value("--max-writes-per-key"),
+    Spec::value("--max-txn-length"),
+    Spec::value("--consistency-models"),
+    Spec::value("--test-count"),
+    Spec::value("--quiet"),
+    Spec::value("--availability"),
+    Spec::flag("--strict"),
+    Spec::value("--accidents"),
+    Spec::flag("--maelstrom"),
+    Spec::flag("--log-stderr"),
+    Spec::flag("--log-net-send"),
+    Spec::flag("--log-net-recv"),
+];
 
 impl Options {
     /// Sets one option. Node naming options are collected in `nodes`.
@@ -80,7 +120,7 @@ impl Options {
             "--log-stderr" => self.log_stderr = true,
             "--verbose" => self.verbose = true,
             "--maelstrom" => self.maelstrom = true,
-            other => unreachable!("{other} is in the help text alone; a test sets all options"),
+            _ => arg.unhandled(),
         }
         // The command that reproduces a run adds its own seed and covers just that run. `workload`
         // and `test` put the workload first.

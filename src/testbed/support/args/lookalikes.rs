@@ -5,7 +5,7 @@
 //! passes these two words to the node instead of reading them as an option.
 
 use super::caller::quote;
-use crate::support::args::{STRAY_SPACE_HINT, find_option, split_node_args, takes_value};
+use crate::support::args::{STRAY_SPACE_HINT, Spec, find_option, split_node_args, takes_value};
 
 /// A character, its name, and its ASCII equivalent (empty for invisible characters).
 type Lookalike = (char, &'static str, &'static str);
@@ -74,9 +74,9 @@ pub fn explain(text: &str) -> String {
 }
 
 /// Describes stray arguments that get passed to the nodes without a preceding `--`.
-pub fn describe_words(help: &str, words: &[String]) -> String {
+pub fn describe_words(specs: &[Spec], words: &[String]) -> String {
     let quoted: Vec<String> = words.iter().map(|word| quote(word)).collect();
-    let with_option = |word| Some((word, plain_option(help, word)?.remove(0)));
+    let with_option = |word| Some((word, plain_option(specs, word)?.remove(0)));
     let is_blank = |word: &String| !word.is_empty() && word.trim().is_empty();
     let reason = match words.iter().map(String::as_str).find_map(with_option) {
         Some((word, option)) => format!(
@@ -90,12 +90,12 @@ pub fn describe_words(help: &str, words: &[String]) -> String {
     format!("arguments passed to the node: {words}{reason}\n")
 }
 
-/// Replaces lookalikes in any option name listed in `help`. Also returns a note about what was
+/// Replaces lookalikes in the name of any of these options. Also returns a note about what was
 /// replaced, or an empty string.
 ///
 /// With `--bin`, a word that does not begin with `-` belongs to the node, as in Maelstrom, and is
 /// left alone.
-pub fn fix_lookalikes(help: &str, args: &[String]) -> (Vec<String>, String) {
+pub fn fix_lookalikes(specs: &[Spec], args: &[String]) -> (Vec<String>, String) {
     let (own, for_nodes) = split_node_args(args);
     let has_program = own
         .iter()
@@ -104,7 +104,7 @@ pub fn fix_lookalikes(help: &str, args: &[String]) -> (Vec<String>, String) {
     let mut own = own.iter();
     while let Some(arg) = own.next() {
         let may_be_option = arg.starts_with('-') || !has_program;
-        let words = plain_option(help, arg)
+        let words = plain_option(specs, arg)
             .filter(|_| may_be_option)
             .unwrap_or_else(|| vec![arg.clone()]);
         if words[0] == "--" {
@@ -116,7 +116,7 @@ pub fn fix_lookalikes(help: &str, args: &[String]) -> (Vec<String>, String) {
             typed.push(format!("'{arg}'"));
             read.extend(words.clone());
         }
-        let needs_value = words.len() == 1 && takes_value(help, &words[0]);
+        let needs_value = words.len() == 1 && takes_value(specs, &words[0]);
         names.extend(words);
         if needs_value {
             // Leave the value alone: a file may have any name.
@@ -135,7 +135,7 @@ pub fn fix_lookalikes(help: &str, args: &[String]) -> (Vec<String>, String) {
 
 /// The ASCII option that `arg` resembles, followed by any attached value. `None` if `arg` is not an
 /// option or needs no fixing.
-fn plain_option(help: &str, arg: &str) -> Option<Vec<String>> {
+fn plain_option(specs: &[Spec], arg: &str) -> Option<Vec<String>> {
     let text = plain(arg);
     let letters = text.trim_start_matches('-');
     if letters.len() == text.len() || (find(arg).is_none() && !arg.contains(' ')) {
@@ -151,7 +151,7 @@ fn plain_option(help: &str, arg: &str) -> Option<Vec<String>> {
         1 => format!("-{name}"),
         _ => format!("--{name}"),
     };
-    find_option(help, &name)?;
+    find_option(specs, &name)?;
     let value = after.trim();
     Some(match value.strip_prefix('=') {
         Some(_) => vec![name + value],
@@ -163,7 +163,7 @@ fn plain_option(help: &str, arg: &str) -> Option<Vec<String>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::options::HELP;
+    use crate::run::options::OPTIONS;
 
     #[test]
     fn lookalikes_in_option_names_are_replaced() {
@@ -219,7 +219,7 @@ mod tests {
         ] {
             let plain: Vec<String> = plain.iter().map(|&arg| arg.into()).collect();
             let typed: Vec<String> = typed.iter().map(|&arg| arg.into()).collect();
-            let (names, change) = fix_lookalikes(HELP, &typed);
+            let (names, change) = fix_lookalikes(OPTIONS, &typed);
             assert_eq!(
                 (names, !change.is_empty()),
                 (plain, is_changed),
@@ -252,7 +252,7 @@ mod tests {
         }
         let words = ["x", "–-nemesis", "partition"].map(String::from);
         assert_eq!(
-            describe_words(HELP, &words),
+            describe_words(OPTIONS, &words),
             "arguments passed to the node: x '–-nemesis' partition, as in Maelstrom. This is not the option \
              --nemesis; – is an en dash (U+2013), not -\n"
         );

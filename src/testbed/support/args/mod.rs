@@ -1,8 +1,8 @@
-//! Command-line options. A command's help text doubles as its grammar: a line such as
-//! `  --latency MS  ...` declares an option that takes a value.
+//! Parses command-line options.
 
 pub mod caller;
 pub mod lookalikes;
+mod spec;
 pub mod text;
 
 use std::path::Path;
@@ -10,30 +10,28 @@ use std::time::Duration;
 
 use crate::support::words::join_with_or;
 use hubcast::config::{UsageError, find_similar, parse_integer};
+pub use spec::{NODE_OPTIONS, Spec, find_option, takes_value};
 
 /// The maximum duration an option accepts, in seconds.
 const DAY: f64 = 86_400.0;
 
-/// The column where descriptions start in a help text.
-const HELP_COLUMN: usize = 27;
-
 /// An option on the command line, with its value.
 #[derive(Clone, Copy, Debug)]
 pub struct Arg<'a> {
-    /// The option's first name in the help text.
+    /// The option's short name if it has one, and otherwise its long name.
     pub name: &'a str,
     /// The value as typed; empty for a flag.
     pub value: &'a str,
 }
 
-/// Calls `set` for each option, as declared in `help`. Returns the positional arguments and
+/// Calls `set` for each option. Returns the positional arguments and
 /// everything after `--`.
 ///
 /// # Errors
 ///
 /// [`UsageError`] for an unknown option or a missing value, and any error from `set`.
 pub fn parse_with_words<'a>(
-    help: &str,
+    specs: &[Spec],
     args: &'a [String],
     mut set: impl FnMut(Arg<'_>) -> Result<(), UsageError>,
 ) -> Result<(Vec<String>, &'a [String]), UsageError> {
@@ -48,22 +46,20 @@ pub fn parse_with_words<'a>(
             words.push(arg.clone());
             continue;
         }
-        let (name, attached) = split_option(help, arg);
-        let Some(spec) = find_option(help, name) else {
-            if find_option(&node_options(), name).is_some() {
+        let (name, attached) = split_option(specs, arg);
+        let Some(spec) = find_option(specs, name) else {
+            if find_option(NODE_OPTIONS, name).is_some() {
                 return reject(format!(
                     "{name} is a node option, which only efficient, partition, crash, workload \
                      and test take"
                 ));
             }
-            let options = option_specs(help)
-                .flatten()
-                .filter(|word| word.starts_with("--"));
+            let options = specs.iter().map(|spec| spec.long);
             let hint = find_similar(&format!("--{}", name.trim_start_matches('-')), options)
                 .map_or("see --help".into(), |name| format!("did you mean {name}?"));
             return reject(format!("unknown option '{name}'; {hint}"));
         };
-        let value = match (attached, takes_value(help, name), rest.split_first()) {
+        let value = match (attached, spec.takes_value, rest.split_first()) {
             (Some(value), true, _) => value,
             // Maelstrom accepts this too.
             (Some("true"), false, _) => "",
@@ -83,7 +79,7 @@ pub fn parse_with_words<'a>(
             }
             (None, true, None) => return reject(format!("{name} needs a value; see --help")),
             // An unset shell variable disappears: `--bin $NODE --rate 10`.
-            (None, true, Some((next, _))) if next == "--" || find_option(help, next).is_some() => {
+            (None, true, Some((next, _))) if next == "--" || find_option(specs, next).is_some() => {
                 return reject(format!(
                     "{name} needs a value, but is followed by {next}; is a shell variable unset?"
                 ));
@@ -94,22 +90,11 @@ pub fn parse_with_words<'a>(
             }
         };
         set(Arg {
-            name: spec[0],
+            name: spec.short.unwrap_or(spec.long),
             value,
         })?;
     }
     Ok((words, rest))
-}
-
-/// Help text for the options a run forwards to its nodes. It omits `--workload`, which the testbed
-/// sets, and adds `--pace`, which the node's help leaves out.
-pub fn node_options() -> String {
-    hubcast::config::HELP
-        .lines()
-        .filter(|line| !line.starts_with("  --workload") && !line.starts_with("  --version"))
-        .chain(["  --pace MODE"])
-        .flat_map(|line| [line, "\n"])
-        .collect()
 }
 
 /// Splits a command line before `--`, which starts the nodes' arguments.
@@ -120,7 +105,7 @@ pub fn split_node_args(args: &[String]) -> (&[String], &[String]) {
 /// Splits an argument into an option's name and its attached value: `--rate=5`, `-wecho` or
 /// `-w=echo`. A long option that lacks a dash, such as `-nemesis`, stays whole, so that it is
 /// reported as a typo instead of being read as `-n emesis`.
-fn split_option<'a>(help: &str, arg: &'a str) -> (&'a str, Option<&'a str>) {
+fn split_option<'a>(specs: &[Spec], arg: &'a str) -> (&'a str, Option<&'a str>) {
     let (name, value) = match arg.split_once('=') {
         Some((name, value)) => (name, Some(value)),
         None => (arg, None),
@@ -128,8 +113,8 @@ fn split_option<'a>(help: &str, arg: &'a str) -> (&'a str, Option<&'a str>) {
     match arg.split_at_checked(2) {
         Some((short, attached))
             if name != short
-                && takes_value(help, short)
-                && find_option(help, &format!("-{name}")).is_none() =>
+                && takes_value(specs, short)
+                && find_option(specs, &format!("-{name}")).is_none() =>
         {
             (short, Some(attached))
         }
@@ -142,8 +127,8 @@ pub const STRAY_SPACE_HINT: &str =
     ": check for a space after the backslash that continues the line";
 
 /// The error for a stray positional argument.
-pub fn unexpected_word(help: &str, word: &str) -> UsageError {
-    let is_program = find_option(help, "--bin").is_some() && Path::new(word).is_file();
+pub fn unexpected_word(specs: &[Spec], word: &str) -> UsageError {
+    let is_program = find_option(specs, "--bin").is_some() && Path::new(word).is_file();
     UsageError(if is_program {
         format!("unexpected argument '{word}': did you mean --bin {word}?")
     } else if word.trim().is_empty() {
@@ -156,35 +141,11 @@ pub fn unexpected_word(help: &str, word: &str) -> UsageError {
     })
 }
 
-/// Looks up an option in a help text. Returns its names and its value's placeholder.
-pub fn find_option<'a>(help: &'a str, name: &str) -> Option<Vec<&'a str>> {
-    let is_option = name.starts_with('-');
-    option_specs(help).find(|words| is_option && words.contains(&name))
-}
-
-/// Whether `help` lists this option with a value.
-pub fn takes_value(help: &str, name: &str) -> bool {
-    find_option(help, name).is_some_and(|spec| spec.iter().any(|word| !word.starts_with('-')))
-}
-
-/// The names and the placeholder of each option in a help text.
-fn option_specs(help: &str) -> impl Iterator<Item = Vec<&str>> {
-    help.lines()
-        .filter(|line| line.starts_with("  -"))
-        .map(|line| {
-            line.get(..HELP_COLUMN)
-                .unwrap_or(line)
-                .split_whitespace()
-                .map(|word| word.trim_end_matches(','))
-                .collect()
-        })
-}
-
 impl<'a> Arg<'a> {
-    /// Panics on an option that is in a command's help but has no arm in its `set`. A test tries
-    /// every documented option, so users never see this.
+    /// Panics on an option that a command declares but does not handle. A test tries every
+    /// option, so users never see this.
     pub fn unhandled(self) -> ! {
-        unreachable!("{} is only in the help", self.name)
+        unreachable!("{} is declared but not handled", self.name)
     }
 
     /// The value, which must not be empty.
