@@ -6,7 +6,7 @@ use super::configuration::{Configuration, count_jointly};
 use super::durable::Record;
 use super::log::LogPart;
 use super::peer::Vote;
-use super::{Replica, Tally};
+use super::{OnTimeout, Replica, Tally};
 
 /// What a replica still needs to know about this term's election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -39,7 +39,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             peer.begin_term(voter != own && (leader == own || voter == leader));
         }
         self.election = Election::None;
-        self.is_patient = true;
+        self.on_timeout = OnTimeout::Retransmit;
     }
 
     /// Handles a vote request from a candidate whose commit index is `commit`.

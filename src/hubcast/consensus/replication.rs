@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use super::configuration::{Configuration, count_jointly};
 use super::durable::Record;
 use super::log::{Entry, LogPart};
-use super::{Committed, Contact, Election, Founding, Replica, Tally};
+use super::{Committed, Contact, Election, Founding, OnTimeout, Replica, Tally};
 use crate::limits::Limit;
 
 impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
@@ -33,7 +33,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.peers[leader].is_receiving = false;
         // The new log may be missing this voter's commands.
         self.mark_unsent();
-        self.is_patient = true;
+        self.on_timeout = OnTimeout::Retransmit;
     }
 
     /// Handles entries from the leader of `term`.
@@ -81,10 +81,12 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         let is_update = commit > self.durable.commit;
         if is_update {
             self.commit(commit);
-            self.is_patient = true;
+            self.on_timeout = OnTimeout::Retransmit;
         }
         // A reply shows that the leader is alive, which is all that monitoring needs.
-        self.is_patient |= self.is_only_watching();
+        if self.is_only_watching() {
+            self.on_timeout = OnTimeout::Retransmit;
+        }
         // A message that only advances the commit index or ends the monitoring needs no ack. One
         // with nothing new is a probe.
         let is_update = is_update || was_watching && !self.is_watching;

@@ -7,7 +7,7 @@ use super::durable::{Durable, Record};
 use super::log::{Entry, LogPart, Snapshot};
 use super::peer::Peer;
 use super::turn::Weigher;
-use super::{Committed, Configuration, Election, Founding, MAX_VOTERS, Replica};
+use super::{Committed, Configuration, Election, Founding, MAX_VOTERS, OnTimeout, Replica};
 use crate::limits::Limits;
 
 /// The largest jump when an incarnation is not read from the clock: about a second, in
@@ -57,7 +57,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
         self.record(Record::Incarnation { voter, incarnation });
         self.record(Record::MemoryLoss);
         self.peers.fill(Peer::new());
-        self.is_patient = true;
+        self.on_timeout = OnTimeout::Retransmit;
         self.election = Election::None;
         // The caller will receive every command again.
         self.committed.clear();
@@ -148,7 +148,7 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
             peers: (0..voters).map(|_| peer()).collect(),
             pending: Vec::new(),
             are_commands_delivered: false,
-            is_patient: true,
+            on_timeout: OnTimeout::Retransmit,
             min_term: 0,
             may_follow_any_term: false,
             is_watching: false,

@@ -8,7 +8,7 @@ use super::durable::Record;
 use super::log::{Entry, LogPart};
 use super::message::{Body, Message};
 use super::peer::{Contact, Peer, Vote};
-use super::{Election, Replica};
+use super::{Election, Replica, Role};
 use crate::limits::Limit;
 
 /// Returns a command's size in bytes. It is not part of a replica's state, so comparisons ignore
@@ -162,22 +162,26 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Afterwards, persist all [records](Replica::poll_record) before polling the
     /// [messages](Replica::poll_transmit) and [committed](Replica::poll_committed) commands.
     pub fn end_turn(&mut self) {
-        if self.own == self.leader() && !self.is_leading() {
+        if self.role() == Role::Candidate {
             self.try_to_lead();
         }
-        if self.is_leading() {
-            self.append_founding();
-            if self.awaits_founding() {
-                // If this commits the ID, the waiting commands go out in the same turn.
+        match self.role() {
+            Role::Leader => {
+                self.append_founding();
+                if self.awaits_founding() {
+                    // If this commits the ID, the waiting commands go out in the same turn.
+                    self.append_own();
+                    self.advance_commit();
+                }
                 self.append_own();
                 self.advance_commit();
+                self.find_due_voters();
             }
-            self.append_own();
-            self.advance_commit();
-            self.find_due_voters();
-        } else if self.has_joined() && self.has_unsent_commands() {
-            let leader = self.leader();
-            self.peers[leader].is_due = true;
+            Role::Follower => {
+                let leader = self.leader();
+                self.peers[leader].is_due |= self.has_unsent_commands();
+            }
+            Role::Candidate | Role::Joining => {}
         }
         self.write_messages();
         self.return_lead();
@@ -304,12 +308,15 @@ impl<C: Clone + Eq + Debug, S: Clone + Debug> Replica<C, S> {
     /// Builds the message for a voter. It depends only on the current state, so it can be sent or
     /// retransmitted at any time.
     fn write_body(&mut self, voter: usize) -> Body<C, S> {
-        if self.is_leading() {
-            return self.write_append(voter);
+        match self.role() {
+            Role::Leader => self.write_append(voter),
+            Role::Joining | Role::Follower if voter == self.leader() => self.write_to_leader(),
+            Role::Candidate | Role::Joining | Role::Follower => Body::NewTerm,
         }
-        if voter != self.leader() {
-            return Body::NewTerm;
-        }
+    }
+
+    /// An ack, a vote, or a request for the term's log.
+    fn write_to_leader(&mut self) -> Body<C, S> {
         let is_asking = std::mem::take(&mut self.is_asking);
         if self.has_joined() && !is_asking {
             return Body::Ack {
