@@ -29,9 +29,6 @@ pub struct Program {
     pub kind: Kind,
 }
 
-/// A string from the library's JSON parser that appears in both lesson binaries.
-const LESSON_SIGNATURE: &str = "an escape instead of a control character";
-
 impl Program {
     /// Resolves a path as the user typed it. A missing file is not an error until it is started.
     pub fn resolve(typed: impl AsRef<Path>) -> Program {
@@ -51,7 +48,7 @@ impl Program {
         let kind = match path.file_name().and_then(|name| name.to_str()) {
             Some("flood") if is_ours(include_str!("../../../flood.rs")) => Kind::Flood,
             Some("star") if is_ours(include_str!("../../../star.rs")) => Kind::Star,
-            Some("hubcast") if !path.exists() || contains(&path, "--within-ms") => Kind::Hubcast,
+            Some("hubcast") if !path.exists() || contains(&path, b"--within-ms") => Kind::Hubcast,
             _ => Kind::External,
         };
         Program { path, kind }
@@ -90,7 +87,7 @@ fn is_our_binary(path: &Path, source: &str) -> bool {
         let installed = fs::read(testbed.with_file_name(path.file_name()?)).ok()?;
         Some(fs::read(path).ok()? == installed)
     };
-    contains(path, LESSON_SIGNATURE)
+    contains(path, &hubcast::SIGNATURE)
         && (is_built_from(path, source) || is_installed_copy() == Some(true))
 }
 
@@ -107,7 +104,8 @@ fn is_built_from(path: &Path, source: &str) -> bool {
     read_source().is_some_and(|text| text == source)
 }
 
-/// Whether `path` is a regular file that contains `text`.
-fn contains(path: &Path, text: &str) -> bool {
-    path.is_file() && fs::read(path).is_ok_and(|file| String::from_utf8_lossy(&file).contains(text))
+/// Whether `path` is a regular file that contains `bytes`.
+fn contains(path: &Path, bytes: &[u8]) -> bool {
+    let has_bytes = |file: Vec<u8>| file.windows(bytes.len()).any(|window| window == bytes);
+    path.is_file() && fs::read(path).is_ok_and(has_bytes)
 }
