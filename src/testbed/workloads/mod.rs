@@ -49,7 +49,7 @@ pub use entry::{Entry, Group};
 pub use keys::KeyDistribution;
 pub use load::{Fields, Load, LocalEnd, Operation, Recovery, count, elements};
 pub use moments::{Mark, Peak};
-pub use problems::{CheckId, Problems, Rule};
+pub use problems::{CheckId, ProblemId, Problems, Rule};
 pub use profile::{Kind, Profile, Repetition, Role};
 use transactions::Consistency;
 pub use verdict::{PossibleSums, StableItem, Verdict, quantile};

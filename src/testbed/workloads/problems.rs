@@ -62,6 +62,13 @@ impl CheckId {
     }
 }
 
+/// Identifies a problem, so that a report can tell that it already has one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProblemId {
+    Check(CheckId),
+    Anomaly(AnomalyKind),
+}
+
 #[derive(Clone, Debug, PartialEq)]
 struct Problem {
     text: String,
@@ -258,6 +265,15 @@ impl Problems {
     pub fn first(&self, rules: &[Rule]) -> Option<(CheckId, &str)> {
         let group = self.groups_of(rules).next()?;
         Some((group.check, &group.stored[0].text))
+    }
+
+    /// The [summary](Self::select) that covers this problem, if there is one.
+    pub fn summary_of(&self, id: ProblemId) -> Option<String> {
+        let group = self.groups.iter().find(|group| match id {
+            ProblemId::Check(check) => group.check == check,
+            ProblemId::Anomaly(kind) => group.check.anomaly == Some(kind),
+        })?;
+        Some(group.summary())
     }
 
     /// Whether this check found a problem.

@@ -44,7 +44,7 @@ use std::collections::BTreeMap;
 use crate::recording::reader::Recorded;
 use crate::support::args::caller::quote;
 use crate::support::words::list;
-use crate::workloads::CheckId;
+use crate::workloads::{CheckId, ProblemId};
 use diagram::Sentence;
 use timeline::Timeline;
 use witness::{Witnesses, kafka};
@@ -105,7 +105,7 @@ pub struct Cause {
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum CauseKind {
     /// The violated rule in the checker's words, which the verdict then quotes.
-    Rule,
+    Rule(ProblemId),
     /// A failure visible in the recording.
     Mistake,
     /// The cause is uncertain, so it only reports what the nodes saw.
@@ -258,7 +258,7 @@ pub fn broken_rule(
     let explanation = operation::explain(run, &operation::find(run, check)?)?;
     Some(Cause {
         why: format!("{problem}."),
-        kind: CauseKind::Rule,
+        kind: CauseKind::Rule(ProblemId::Check(check)),
         ..Cause::new(explanation, command)
     })
 }
@@ -321,9 +321,12 @@ impl Cause {
         self.kind != CauseKind::Unknown
     }
 
-    /// The violated rule without a full stop, if this cause is a checker's witness.
-    pub fn rule(&self) -> Option<&str> {
-        (self.kind == CauseKind::Rule).then(|| self.why.trim_end_matches('.'))
+    /// The problem and the violated rule without a full stop, if this cause is a checker's witness.
+    pub fn rule(&self) -> Option<(ProblemId, &str)> {
+        let CauseKind::Rule(id) = self.kind else {
+            return None;
+        };
+        Some((id, self.why.trim_end_matches('.')))
     }
 }
 
@@ -331,7 +334,7 @@ impl std::fmt::Display for Cause {
     /// Says what went wrong, how many items were affected, and why.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self.rule() {
-            Some(rule) => write!(f, "{rule}{}.", self.others),
+            Some((_, rule)) => write!(f, "{rule}{}.", self.others),
             None => write!(f, "{}{}: {}", self.title, self.others, self.why),
         }
     }

@@ -210,13 +210,18 @@ impl ExplainedRun {
             .iter()
             .enumerate()
             .find_map(|(index, cause)| Some((index, cause.rule()?)));
-        let Some((index, rule)) = witness.filter(|_| self.validity == Validity::NotValid) else {
+        let Some((index, (id, rule))) = witness.filter(|_| self.validity == Validity::NotValid)
+        else {
             return (problems, None);
         };
         let broken = [&self.verdict.problems, &self.counts.problems]
             .map(|problems| problems.select(Rule::STRICT))
             .concat();
-        let text = match problems.iter().position(|each| each.starts_with(rule)) {
+        let summary = self.verdict.problems.summary_of(id);
+        let text = match problems
+            .iter()
+            .position(|each| Some(each) == summary.as_ref())
+        {
             Some(same) => problems.remove(same),
             None => format!("{rule}{}", self.causes[index].others),
         };

@@ -21,7 +21,7 @@ use super::timeline::{Exchanges, Focus};
 use super::{Cause, CauseKind, Explainer, Explanation, MAX_CAUSES, MAX_ITEMS};
 use crate::recording::reader::{Operation, Outcome, Recorded};
 use crate::workloads::transactions::Consistency;
-use crate::workloads::{AnomalyKind, Contradiction};
+use crate::workloads::{AnomalyKind, Contradiction, ProblemId};
 
 /// The operations that show what happened to an item.
 #[derive(Debug, Default)]
@@ -141,15 +141,16 @@ impl Explainer for Witnesses<'_> {
             let Ok(witness) = self.items.witness(item, &self.exchanges) else {
                 continue;
             };
-            let Some(mistake) = witness.anomaly.map(AnomalyKind::term) else {
+            let Some(anomaly) = witness.anomaly else {
                 continue;
             };
+            let mistake = anomaly.term();
             if let Some(cause) = causes.iter_mut().find(|cause| cause.mistake == mistake) {
                 cause.others = format!(" (and {at_least}{} more like this)", cause.count);
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {
                 let mut cause = Cause::new(self.describe(item, witness), command);
-                cause.kind = CauseKind::Rule;
+                cause.kind = CauseKind::Rule(ProblemId::Anomaly(anomaly));
                 cause.timeline.take_if(|_| !causes.is_empty());
                 causes.push(cause);
             }
