@@ -62,7 +62,8 @@ impl Node {
             cleanup::delete_journal(dir, "n1");
             command.arg("--data-dir").arg(dir);
         }
-        let mut process = Group::start(command.stdin(Stdio::piped()).stdout(Stdio::piped()))?;
+        let mut process = Group::start(command.stdin(Stdio::piped()).stdout(Stdio::piped()))
+            .map_err(Failure::cannot("start the node"))?;
         let (Some(stdin), Some(stdout), _) = process.pipes() else {
             return Err(Failure::new("cannot open the node's stdin and stdout"));
         };

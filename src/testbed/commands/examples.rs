@@ -45,7 +45,9 @@ const FILES: &[(&str, &str)] = files! {
 ///
 /// [`Failure`] if the directory or a file cannot be created.
 pub fn main(dir: &Path) -> Result<String, Failure> {
-    std::fs::create_dir_all(dir).map_err(with_path(dir))?;
+    std::fs::create_dir_all(dir)
+        .map_err(with_path(dir))
+        .map_err(Failure::cannot("write the examples"))?;
     let mut kept = 0;
     for (name, text) in FILES {
         let mode = if text.starts_with("#!") { 0o777 } else { 0o666 };
@@ -56,7 +58,9 @@ pub fn main(dir: &Path) -> Result<String, Failure> {
             .open(dir.join(name));
         match file.and_then(|mut file| file.write_all(text.as_bytes())) {
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => kept += 1,
-            result => result.map_err(with_path(&dir.join(name)))?,
+            result => result
+                .map_err(with_path(&dir.join(name)))
+                .map_err(Failure::cannot("write the examples"))?,
         }
     }
     let written = plural(FILES.len() - kept, "file");

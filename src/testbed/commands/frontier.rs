@@ -92,7 +92,7 @@ pub fn main() -> Result<String, Failure> {
              latency target, not counting acks\n\
              ratio: messages per operation divided by the bound\n";
     let path = dir.path.join("frontier.svg");
-    std::fs::write(&path, draw_plots(&by_target, &by_rate))?;
+    std::fs::write(&path, draw_plots(&by_target, &by_rate)).map_err(Failure::cannot_write)?;
     Ok(format!("{text}plot: {}\n", path.display()))
 }
 

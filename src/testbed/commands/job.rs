@@ -19,7 +19,7 @@ use crate::run::{run, run_virtual};
 use crate::sim::nodes::processes::{Processes, build_hint};
 use crate::sim::nodes::{log_warnings, signals};
 use crate::support::args::{caller, lookalikes};
-use crate::support::failure::{Failure, describe_path};
+use crate::support::failure::{Failure, describe_path, with_path};
 use crate::support::terminal::Style;
 
 /// Runs a job `--test-count` times, and prints the reports. Returns whether to exit with status 0.
@@ -89,7 +89,10 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
         if caller::is_maelstrom() {
             // Maelstrom prints its results map, and scripts read figures from it.
             let path = maelstrom::results_path(options, &dir.path);
-            print(&format!("\n{}\n", std::fs::read_to_string(path)?));
+            let results = std::fs::read_to_string(&path)
+                .map_err(with_path(&path))
+                .map_err(Failure::cannot("read the results"))?;
+            print(&format!("\n{results}\n"));
         }
         // Scripts look for Maelstrom's verdict on the last line.
         print(&format!("\n{}\n", last_line(&result)));
@@ -229,8 +232,9 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
     let warnings = log_warnings(dir, &options.node_ids());
     explained.result.verdict.warnings.extend(warnings);
     recording.write_file("results.json", &format!("{}\n", explained.to_json()))?;
-    page::write(&explained, dir)?;
-    report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)?;
+    page::write(&explained, dir).map_err(Failure::cannot_write)?;
+    report::maelstrom::write(&explained, &report(&explained, dir, Layout::FILE), dir)
+        .map_err(Failure::cannot_write)?;
     match signals::signal_received() {
         Some(number) => Err(Failure::new(format!("interrupted by signal {number}"))),
         None => Ok(explained),
@@ -265,7 +269,7 @@ fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Fa
     if options.needs_data_dir() {
         let data = dir.join("data");
         if data.is_symlink() {
-            cleanup::move_aside(&data)?;
+            cleanup::move_aside(&data).map_err(Failure::cannot_write)?;
         }
         options.data_dir = Some(data.display().to_string());
         for node in options.node_ids() {
@@ -330,7 +334,7 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
         return Err(no_program(hint.as_deref().unwrap_or(chmod)));
     }
     // The nodes run in a different working directory.
-    Ok(std::path::absolute(path)?)
+    std::path::absolute(path).map_err(Failure::cannot("find the working directory"))
 }
 
 #[cfg(test)]

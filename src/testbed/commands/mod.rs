@@ -35,7 +35,9 @@ pub use stderr::print_error;
 /// needs this, because it builds the node for release but the testbed with a profile that compiles
 /// in a minute.
 pub fn own_program() -> Result<PathBuf, Failure> {
-    let own = std::env::current_exe()?.canonicalize()?;
+    let own = std::env::current_exe()
+        .and_then(|path| path.canonicalize())
+        .map_err(Failure::cannot("find the testbed's own binary"))?;
     Ok(match std::env::var_os("NODE_PROFILE") {
         Some(profile) => own.with_file_name("..").join(profile).join("hubcast"),
         None => own.with_file_name("hubcast"),

@@ -137,7 +137,7 @@ pub fn main(trace: &Trace) -> Result<bool, Failure> {
 fn transcribe(story: &Story, command: &str, dir: &RunDir) -> Result<(String, bool), Failure> {
     let transcript = transcript::run_story(story, &dir.path)?;
     let picture = picture::picture(story, &transcript);
-    fs::write(dir.path.join("story.svg"), picture)?;
+    fs::write(dir.path.join("story.svg"), picture).map_err(Failure::cannot_write)?;
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let (verdict, passed) = check_expectation(story, &files.parse(), transcript.findings);
     write_page(story, None, command, "", dir, &transcript.sentences)?;
@@ -224,7 +224,7 @@ fn write_page(
     let files = Files::read(&dir.path).map_err(Failure::new)?;
     let page = saved_page(story, program, command, note, &files, sentences);
     let page = dir.add_links("", page);
-    Ok(fs::write(dir.path.join("report.html"), page)?)
+    fs::write(dir.path.join("report.html"), page).map_err(Failure::cannot_write)
 }
 
 /// Lists every `say` caption and read result, in story order.

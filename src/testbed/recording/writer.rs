@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use super::event::{Event, NodeChange, Step};
 use super::shown::ReadEncoder;
 use super::{HISTORY, MESSAGES};
-use crate::support::failure::with_path;
+use crate::support::failure::{Failure, with_path};
 use hubcast::json::{self, Object};
 use hubcast::time::Instant;
 
@@ -71,16 +71,16 @@ impl Recording {
     /// # Errors
     ///
     /// If an I/O operation fails. The error names the directory.
-    pub fn create(dir: &Path) -> io::Result<Recording> {
-        let named = with_path(dir);
-        super::cleanup::clear(dir).map_err(&named)?;
+    pub fn create(dir: &Path) -> Result<Recording, Failure> {
+        let named = |error| Failure::cannot_write(with_path(dir)(error));
+        super::cleanup::clear(dir).map_err(named)?;
         let delay = super::scratch::delay_removal();
-        fs::create_dir_all(dir.join("node-logs")).map_err(&named)?;
+        fs::create_dir_all(dir.join("node-logs")).map_err(named)?;
         drop(delay);
         Ok(Recording {
             dir: dir.to_owned(),
-            messages: LineFile::create(&dir.join(MESSAGES)).map_err(&named)?,
-            history: LineFile::create(&dir.join(HISTORY)).map_err(&named)?,
+            messages: LineFile::create(&dir.join(MESSAGES)).map_err(named)?,
+            history: LineFile::create(&dir.join(HISTORY)).map_err(named)?,
             reads: ReadEncoder::default(),
             has_values: false,
             has_begun: Arc::default(),
@@ -88,15 +88,16 @@ impl Recording {
         })
     }
 
-    pub fn record(&mut self, now: Instant, event: Event<'_, &[u8]>) -> io::Result<()> {
-        match event {
-            Event::Operation { .. } => self.history.write(now, &event),
-            _ => self.messages.write(now, &event),
-        }
+    pub fn record(&mut self, now: Instant, event: Event<'_, &[u8]>) -> Result<(), Failure> {
+        let file = match event {
+            Event::Operation { .. } => &mut self.history,
+            _ => &mut self.messages,
+        };
+        file.write(now, &event).map_err(Failure::cannot_write)
     }
 
     /// Records a sent message. `message` is its JSON, without a newline.
-    pub fn record_send(&mut self, now: Instant, id: u64, message: &[u8]) -> io::Result<()> {
+    pub fn record_send(&mut self, now: Instant, id: u64, message: &[u8]) -> Result<(), Failure> {
         self.record(now, Event::Send { id, message })
     }
 
@@ -106,7 +107,7 @@ impl Recording {
         change: NodeChange,
         kind: &str,
         nodes: &[usize],
-    ) -> io::Result<()> {
+    ) -> Result<(), Failure> {
         // A restarted node's values are recorded again, even if unchanged.
         self.values.retain(|node, _| !nodes.contains(node));
         let event = Event::Nodes {
@@ -118,7 +119,12 @@ impl Recording {
     }
 
     /// Records which values a node has, if they have changed.
-    pub fn record_values(&mut self, now: Instant, node: usize, values: Vec<i64>) -> io::Result<()> {
+    pub fn record_values(
+        &mut self,
+        now: Instant,
+        node: usize,
+        values: Vec<i64>,
+    ) -> Result<(), Failure> {
         if !self.has_values || self.values.get(&node) == Some(&values) {
             return Ok(());
         }
@@ -127,7 +133,7 @@ impl Recording {
     }
 
     /// Records the start of the story, once all nodes are ready.
-    pub fn record_begin(&mut self, now: Instant) -> io::Result<()> {
+    pub fn record_begin(&mut self, now: Instant) -> Result<(), Failure> {
         self.has_begun.store(true, Ordering::Relaxed);
         if self.has_values {
             self.record(now, Event::Begin)?;
@@ -136,7 +142,7 @@ impl Recording {
     }
 
     /// Records the end of the story. Later requests come from the checker.
-    pub fn record_end(&mut self, now: Instant) -> io::Result<()> {
+    pub fn record_end(&mut self, now: Instant) -> Result<(), Failure> {
         if self.has_values {
             self.record(now, Event::End)?;
         }
@@ -150,7 +156,7 @@ impl Recording {
         client: usize,
         step: Step,
         fields: impl FnOnce(&mut Object<'_>),
-    ) -> io::Result<()> {
+    ) -> Result<(), Failure> {
         let mut details = Vec::new();
         json::object(&mut details, fields);
         let event = Event::Operation {
@@ -168,7 +174,7 @@ impl Recording {
         client: usize,
         shown: Option<Vec<i64>>,
         fields: impl FnOnce(&mut Object<'_>),
-    ) -> io::Result<()> {
+    ) -> Result<(), Failure> {
         let mut reads = std::mem::take(&mut self.reads);
         let result = self.record_operation(now, client, Step::Ok, |line| {
             fields(line);
@@ -186,13 +192,16 @@ impl Recording {
     }
 
     /// Writes a file into the run's directory.
-    pub fn write_file(&self, name: &str, text: &str) -> io::Result<()> {
-        fs::write(self.dir.join(name), text)
+    pub fn write_file(&self, name: &str, text: &str) -> Result<(), Failure> {
+        fs::write(self.dir.join(name), text).map_err(Failure::cannot_write)
     }
 
-    pub fn flush(&mut self) -> io::Result<()> {
-        self.messages.out.flush()?;
-        self.history.out.flush()
+    pub fn flush(&mut self) -> Result<(), Failure> {
+        self.messages
+            .out
+            .flush()
+            .and_then(|()| self.history.out.flush())
+            .map_err(Failure::cannot_write)
     }
 }
 

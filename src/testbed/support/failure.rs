@@ -49,6 +49,15 @@ impl Failure {
         Failure::of(node, "died").with_kind(FailureKind::Died)
     }
 
+    /// Turns an I/O error into "cannot {action}: {error}".
+    pub fn cannot(action: &str) -> impl Fn(io::Error) -> Failure {
+        move |error| Failure::new(format!("cannot {action}: {error}"))
+    }
+
+    pub fn cannot_write(error: io::Error) -> Failure {
+        Failure::cannot("write the run's files")(error)
+    }
+
     pub fn with_kind(self, kind: FailureKind) -> Failure {
         Failure { kind, ..self }
     }
@@ -69,12 +78,6 @@ impl fmt::Display for Failure {
 }
 
 impl std::error::Error for Failure {}
-
-impl From<io::Error> for Failure {
-    fn from(error: io::Error) -> Failure {
-        Failure::new(format!("cannot write the run's files: {error}"))
-    }
-}
 
 /// Formats a path as the user typed it, adding the working directory if it is relative.
 pub fn describe_path(path: &Path) -> String {

@@ -257,7 +257,8 @@ impl Live {
         let mut shared = locked(&self.shared);
         let mut recording = Recording::create(&self.dir)?;
         recording.has_values = true;
-        let path = std::path::absolute(&**program)?;
+        let path = std::path::absolute(&**program)
+            .map_err(Failure::cannot("find the working directory"))?;
         let _node_files = NodeFiles::watch(&self.dir);
         let mut nodes = job::start_nodes(&options, &path, &self.dir)?;
         shared.started = Some(std::time::Instant::now());

@@ -25,7 +25,7 @@ pub fn run(story: &Story, program: Option<&Program>) -> Result<(Files, Vec<Sente
     let sentences = if program.is_none() && transcript::can_describe(story) {
         transcript::run_story(story, dir.path()).map(|transcript| transcript.sentences)
     } else {
-        let mut recording = Recording::create(dir.path()).map_err(named)?;
+        let mut recording = Recording::create(dir.path()).map_err(|failure| failure.text)?;
         recording.has_values = true;
         let options = story_options(story, program, dir.path())?;
         run_virtual(&options, recording, None, false).map(|_| Vec::new())

@@ -120,7 +120,7 @@ pub fn main(options: &Play) -> Result<(), Failure> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, options.port)).map_err(|error| {
         Failure::new(format!("cannot listen on port {}: {error}", options.port))
     })?;
-    let address = listener.local_addr()?;
+    let address = listener.local_addr().map_err(Failure::cannot("listen"))?;
     let run = has_processes
         .then(|| open_run_dir("play", "play"))
         .transpose()?;

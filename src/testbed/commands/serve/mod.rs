@@ -77,7 +77,7 @@ pub fn main(options: &Serve) -> Result<(), Failure> {
         };
         Failure::new(format!("cannot listen on {host}:{port}: {error}{hint}"))
     })?;
-    let address = listener.local_addr()?;
+    let address = listener.local_addr().map_err(Failure::cannot("listen"))?;
     let hint = if address.ip().is_loopback() && std::process::id() == 1 {
         "In a container, pass -b 0.0.0.0 to reach it from the host\n"
     } else {

@@ -76,7 +76,9 @@ pub fn main(program: &Program, workload: Option<Name>) -> Result<bool, Failure> 
     match torture(&player, &stories) {
         Ok(Some((verdict, story, finding))) => {
             let file = choose_story_file(&dir, story.name, &stories);
-            fs::write(&file, &story.parsed.text).map_err(with_path(&file))?;
+            fs::write(&file, &story.parsed.text)
+                .map_err(with_path(&file))
+                .map_err(Failure::cannot_write)?;
             print(&describe_story(story, &finding, &file, &bin));
             print(&describe_verdict(verdict, story, &finding));
             Ok(verdict >= Verdict::Late)

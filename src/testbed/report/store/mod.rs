@@ -62,7 +62,7 @@ impl RunDir {
                     _ => String::new(),
                 };
                 let error = with_path(&runs)(error);
-                io::Error::new(error.kind(), format!("{error}{hint}")).into()
+                Failure::cannot_write(io::Error::new(error.kind(), format!("{error}{hint}")))
             });
         }
         Ok(RunDir {
@@ -170,8 +170,12 @@ impl RunDir {
         if self.list.is_none() || !page.exists() {
             return Ok(());
         }
-        let text = fs::read_to_string(&page).map_err(with_path(&page))?;
-        fs::write(&page, self.add_links(part, text)).map_err(with_path(&page))?;
+        let text = fs::read_to_string(&page)
+            .map_err(with_path(&page))
+            .map_err(Failure::cannot("read the report"))?;
+        fs::write(&page, self.add_links(part, text))
+            .map_err(with_path(&page))
+            .map_err(Failure::cannot_write)?;
         self.list_page(part, listed)
     }
 
@@ -186,8 +190,9 @@ impl RunDir {
         };
         let page = self.path.join(part).join("report.html");
         let name = page.strip_prefix(self.store()).unwrap_or(&page);
-        writeln!(list, "{}", listing::line(&name.to_string_lossy(), listed))?;
-        Ok(index::write(self.store())?)
+        writeln!(list, "{}", listing::line(&name.to_string_lossy(), listed))
+            .map_err(Failure::cannot_write)?;
+        index::write(self.store()).map_err(Failure::cannot_write)
     }
 }
 
@@ -213,13 +218,16 @@ pub fn index_path(store: &Path) -> Option<PathBuf> {
 
 /// Keeps other runs of `command` out of its directory until the returned file is dropped.
 pub fn lock(runs: &Path, command: &str) -> Result<File, Failure> {
-    fs::create_dir_all(runs).map_err(with_path(runs))?;
+    fs::create_dir_all(runs)
+        .map_err(with_path(runs))
+        .map_err(Failure::cannot_write)?;
     let path = runs.join(format!("{command}.lock"));
     let file = File::options()
         .append(true)
         .create(true)
         .open(&path)
-        .map_err(with_path(&path))?;
+        .map_err(with_path(&path))
+        .map_err(Failure::cannot_write)?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(Failure::new(format!(
             "'{command}' is already running here and writing to {}/{command}/: wait for it to \

@@ -355,9 +355,8 @@ impl Engine<'_> {
         counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
         self.counts.problems.add_useless_reply(text);
-        Ok(self
-            .recording
-            .record_operation(now, operation.client, Step::Info, |_| ())?)
+        self.recording
+            .record_operation(now, operation.client, Step::Info, |_| ())
     }
 
     /// Handles an error, or a reply of the wrong type.

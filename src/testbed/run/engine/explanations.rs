@@ -1,7 +1,5 @@
 //! Explanations of failures and problems, for the report.
 
-use std::io;
-
 use super::Engine;
 use super::faults::State;
 use crate::recording::event::Event;
@@ -98,7 +96,7 @@ impl Engine<'_> {
 
     /// If any request timed out, closes the nodes' stdin and records any buffered replies they then
     /// flush.
-    pub(super) fn record_late_replies(&mut self) -> io::Result<()> {
+    pub(super) fn record_late_replies(&mut self) -> Result<(), Failure> {
         if self.counts.timeouts == 0 {
             return Ok(());
         }

@@ -370,7 +370,7 @@ impl Engine<'_> {
     ) -> Result<(), Failure> {
         self.counts.server.dropped += 1;
         self.host.handle_drop(id, why);
-        Ok(self.recording.record(now, event::Event::Drop { id, why })?)
+        self.recording.record(now, event::Event::Drop { id, why })
     }
 
     pub(super) fn deliver(&mut self, now: Instant, packet: Packet) -> Result<(), Failure> {

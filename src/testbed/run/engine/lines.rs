@@ -89,9 +89,8 @@ impl Engine<'_> {
         // The report lists these one per line.
         self.counts.unread_nodes.push(text.replace('\n', "; "));
         self.outputs.ignored.insert(node, text);
-        Ok(self
-            .recording
-            .record(now, Event::StopReading { node, trigger })?)
+        self.recording
+            .record(now, Event::StopReading { node, trigger })
     }
 
     fn read_line(&mut self, now: Instant, src: usize, line: &[u8]) -> Result<(), Failure> {

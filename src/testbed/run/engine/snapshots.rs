@@ -40,7 +40,7 @@ impl Engine<'_> {
     /// Switches to recording only the story's own reads. The report says so, and infers the rest.
     fn stop_watching(&mut self, now: Instant) -> Result<(), Failure> {
         self.observations.is_unpolled = true;
-        Ok(self.recording.record(now, event::Event::Unpolled)?)
+        self.recording.record(now, event::Event::Unpolled)
     }
 
     /// Whether the nodes are built in, and their values are still recorded after every message.
@@ -66,7 +66,7 @@ impl Engine<'_> {
         if values.len() > MAX_WATCHED && self.is_watching() {
             self.stop_watching(now)?;
         }
-        Ok(self.recording.record_values(now, node, values)?)
+        self.recording.record_values(now, node, values)
     }
 
     /// Polls each running node, unless its previous poll is still outstanding.

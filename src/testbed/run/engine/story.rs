@@ -34,9 +34,8 @@ impl Engine<'_> {
             Action::Kill(node) => self.begin_fault(now, FaultStart::Kill(Victims::One, vec![node])),
             Action::Start(node) if self.faults.is_down(node) => {
                 self.restart(now, node)?;
-                Ok(self
-                    .recording
-                    .record_nodes(now, NodeChange::Start, "one", &[node])?)
+                self.recording
+                    .record_nodes(now, NodeChange::Start, "one", &[node])
             }
             _ => Ok(()),
         }

@@ -57,7 +57,8 @@ impl Simulation {
             .names
             .iter()
             .filter_map(|name| Some(NodeLog::open(dir?, name)))
-            .collect::<std::io::Result<_>>()?;
+            .collect::<std::io::Result<_>>()
+            .map_err(Failure::cannot_write)?;
         self.began = self.cluster.now() - Instant::ZERO;
         Ok(())
     }
@@ -70,7 +71,8 @@ impl Simulation {
             let error = self.cluster.poll_cluster_error(node);
             let lines = events.iter().map(Event::to_string);
             for line in lines.chain(error.map(|error| error.to_string())) {
-                log.write(now, format!("{line}\n").as_bytes(), true)?;
+                log.write(now, format!("{line}\n").as_bytes(), true)
+                    .map_err(Failure::cannot_write)?;
             }
         }
         Ok(events)

@@ -113,7 +113,7 @@ impl Processes {
             sender,
             program: program.to_owned(),
             args: with_absolute_paths(args),
-            dir: std::fs::canonicalize(dir)?,
+            dir: std::fs::canonicalize(dir).map_err(Failure::cannot("find the run's directory"))?,
             names: nodes.to_vec(),
             logs: nodes.iter().map(|name| log_path(dir, name)).collect(),
             log_stderr,
@@ -221,7 +221,7 @@ impl Host for Processes {
         let node = &mut self.nodes[index];
         node.incarnation += 1;
         node.input = None;
-        node.group.end()?;
+        node.group.end().map_err(Failure::cannot("kill a node"))?;
         Ok(())
     }
 
