@@ -52,7 +52,7 @@ fn page(command: &str) -> String {
 mod tests {
     use super::*;
     use crate::cli::{Command, accepted_options, parse_line};
-    use crate::run::options::{OPTIONS, Options};
+    use crate::run::options::OPTIONS;
     use crate::support::args::{NODE_OPTIONS, Spec};
     use hubcast::config::UsageError;
 
@@ -72,14 +72,12 @@ mod tests {
         let Ok(Command::Run(options)) = parse_line(line) else {
             panic!("{line}: {:?}", parse_line(line));
         };
-        let options = Options {
-            // These record how the options were typed.
-            typed: Vec::new(),
-            has_concurrency: false,
-            has_seed: false,
-            names: None,
-            ..*options
-        };
+        let mut options = *options;
+        // These record how the options were typed.
+        options.output.typed = Vec::new();
+        options.load.has_concurrency = false;
+        options.has_seed = false;
+        options.nodes.names = None;
         format!("{options:?}")
     }
 

@@ -30,7 +30,7 @@ pub fn adapt(args: &[String], options: &mut Options) -> Vec<String> {
     while let Some(arg) = own.next() {
         let name = arg.split('=').next().unwrap_or_default();
         if let Some((name, has_value)) = WITHOUT_EFFECT.iter().find(|(known, _)| *known == name) {
-            options.without_effect.push(name);
+            options.output.without_effect.push(name);
             if *has_value && !arg.contains('=') {
                 own.next();
             }
@@ -80,8 +80,8 @@ mod tests {
     #[test]
     fn numbers_may_be_ratios() {
         let options = options("test -w echo --availability 99/100 --nemesis-interval 1/2");
-        assert_eq!(options.availability, 0.99);
-        assert_eq!(options.nemesis_interval.as_millis(), 500);
+        assert_eq!(options.rules.availability, 0.99);
+        assert_eq!(options.faults.interval.as_millis(), 500);
         assert!(parse_line("test --availability 0/0").is_err());
     }
 
@@ -89,8 +89,8 @@ mod tests {
     fn ssh_options_are_accepted_and_recorded() {
         let line = "test -w echo --username root --no-ssh --log-stderr true --rate 7 -- --no-ssh";
         let options = options(&line.replace(" -- --no-ssh", " --bin x -- --no-ssh"));
-        assert_eq!(options.without_effect, ["--username", "--no-ssh"]);
-        assert!(options.log_stderr && options.rate == 7.0);
-        assert_eq!(options.node_args, ["--no-ssh"]);
+        assert_eq!(options.output.without_effect, ["--username", "--no-ssh"]);
+        assert!(options.output.log_stderr && options.load.rate == 7.0);
+        assert_eq!(options.nodes.args, ["--no-ssh"]);
     }
 }

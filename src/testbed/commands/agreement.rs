@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::series::{efficient, measure, metrics};
 use super::{job, open_run_dir, own_program, print};
 use crate::recording::writer::Recording;
-use crate::run::options::Options;
 use crate::run::run;
 use crate::support::failure::Failure;
 
@@ -38,10 +37,8 @@ pub fn main() -> Result<bool, Failure> {
     );
     let mut is_similar = true;
     for (name, args) in SETTINGS {
-        let options = Options {
-            quiet: Duration::from_secs(3),
-            ..efficient(args)
-        };
+        let mut options = efficient(args);
+        options.load.quiet = Duration::from_secs(3);
         let recording = Recording::create(dir)?;
         let mut nodes = job::start_nodes(&options, &program, dir)?;
         let (result, _) = run(&options, &mut nodes, recording, false)?;

@@ -27,14 +27,17 @@ const FAULT_RUN_SECS: u64 = 5;
 /// [`Failure`] if a run fails or its files cannot be written.
 pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> {
     let options = &result.options;
-    if !options.verbose || options.job != Job::Efficient || options.typed != ["--virtual"] {
+    if !options.output.verbose
+        || options.job != Job::Efficient
+        || options.output.typed != ["--virtual"]
+    {
         return Ok(None);
     }
     let seed = options.seed;
     let run = |options: Options| measure(&Options { seed, ..options }, dir);
-    let run_star = |options: Options| {
-        let bin = Some(Program::built_in_star());
-        run(Options { bin, ..options })
+    let run_star = |mut options: Options| {
+        options.nodes.bin = Some(Program::built_in_star());
+        run(options)
     };
     let both = |options: Options| Ok::<_, Failure>([run_star(options.clone())?, run(options)?]);
     let star = run_star(efficient(""))?;
@@ -77,15 +80,14 @@ fn with_faults(tool: Tool, kind: &'static str) -> Options {
         Tool::Partition => Job::Partition,
         Tool::Kill | Tool::Pause => Job::Crash,
     };
-    Options {
-        virtual_time: true,
-        nemesis: vec![tool],
-        nemesis_kind: Some(kind),
-        time_limit: std::time::Duration::from_secs(FAULT_RUN_SECS),
-        // The star has no journal, so hubcast gets none either.
-        volatile: tool == Tool::Kill,
-        ..Options::new(job)
-    }
+    let mut options = Options::new(job);
+    options.virtual_time = true;
+    options.faults.tools = vec![tool];
+    options.faults.kind = Some(kind);
+    options.load.time_limit = std::time::Duration::from_secs(FAULT_RUN_SECS);
+    // The star has no journal, so hubcast gets none either.
+    options.nodes.volatile = tool == Tool::Kill;
+    options
 }
 
 #[cfg(test)]
@@ -103,13 +105,10 @@ mod tests {
     #[test]
     #[ignore = "slow: ./run.sh test-long"]
     fn the_full_node_beats_the_star_in_every_row() {
-        let typed = vec!["--virtual".into()];
-        let table = table_for(&Options {
-            typed,
-            verbose: true,
-            ..efficient("")
-        })
-        .expect("a table");
+        let mut options = efficient("");
+        options.output.typed = vec!["--virtual".into()];
+        options.output.verbose = true;
+        let table = table_for(&options).expect("a table");
         let rows: Vec<_> = table
             .lines()
             .skip(1)
@@ -129,15 +128,10 @@ mod tests {
 
     #[test]
     fn the_table_is_omitted_for_non_default_settings() {
-        let typed = ["--virtual", "--rate", "1"].map(String::from).into();
-        assert_eq!(
-            table_for(&Options {
-                typed,
-                verbose: true,
-                rate: 1.0,
-                ..efficient("")
-            }),
-            None
-        );
+        let mut options = efficient("");
+        options.output.typed = ["--virtual", "--rate", "1"].map(String::from).into();
+        options.output.verbose = true;
+        options.load.rate = 1.0;
+        assert_eq!(table_for(&options), None);
     }
 }

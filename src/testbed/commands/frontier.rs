@@ -79,11 +79,9 @@ pub fn main() -> Result<String, Failure> {
     }
     text += &format!("\n{}", header("ops/s"));
     for rate in RATES {
-        let options = Options {
-            rate,
-            time_limit: Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0)),
-            ..efficient("")
-        };
+        let mut options = efficient("");
+        options.load.rate = rate;
+        options.load.time_limit = Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0));
         let point = measure_point(rate, &options, &dir.path)?;
         text += &format!("{rate:>11}{}", point.row());
         by_rate.push(point);
@@ -139,14 +137,14 @@ fn lower_bound(options: &Options) -> Option<f64> {
         .within
         .checked_sub(options.network.latency * 2)?
         .as_secs_f64();
-    if span <= 0.0 || options.nodes < 3 {
+    if span <= 0.0 || options.nodes.count < 3 {
         return None;
     }
-    let (nodes, values) = (options.nodes as f64, options.rate / 2.0);
+    let (nodes, values) = (options.nodes.count as f64, options.load.rate / 2.0);
     let others = values * (nodes - 2.0) / nodes;
     let to_leaf = 1.0 / (span + 1.0 / others);
     let from_leaf = 1.0 / (span + nodes / values);
-    Some((nodes - 1.0) * (to_leaf + from_leaf) / options.rate)
+    Some((nodes - 1.0) * (to_leaf + from_leaf) / options.load.rate)
 }
 
 /// A plot with messages per operation on the vertical axis. Both axes are logarithmic.
@@ -269,10 +267,9 @@ mod tests {
     use super::*;
 
     fn bound_of(rate: f64, within: &str) -> Option<f64> {
-        lower_bound(&Options {
-            rate,
-            ..efficient(&format!("--within-ms {within}"))
-        })
+        let mut options = efficient(&format!("--within-ms {within}"));
+        options.load.rate = rate;
+        lower_bound(&options)
     }
 
     #[test]

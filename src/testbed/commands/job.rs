@@ -30,15 +30,15 @@ use crate::support::terminal::Style;
 /// [`Failure`] if a run ends without a report.
 pub fn main(options: &Options) -> Result<bool, Failure> {
     let options = with_maelstrom(options.clone())?;
-    for name in &options.without_effect {
+    for name in &options.output.without_effect {
         print(&format!(
             "{name} has no effect: the nodes are processes of this machine\n"
         ));
     }
-    if !options.words.is_empty() {
+    if !options.nodes.words.is_empty() {
         print(&lookalikes::describe_words(
             options::OPTIONS,
-            &options.words,
+            &options.nodes.words,
         ));
     }
     let runs = options.test_count;
@@ -177,7 +177,7 @@ pub fn execute(options: &Options, dir: &RunDir) -> Result<ExplainedRun, Failure>
         .map_or("FAIL", |result| result.outcome().label());
     let listed = Listed {
         verdict: verdict.into(),
-        program: describe_program(options.bin.as_deref()),
+        program: describe_program(options.nodes.bin.as_deref()),
     };
     let linked = dir.link_page("", &listed);
     let result = result?;
@@ -197,9 +197,9 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
         find_node(&options)?
     };
     let mut recording = Recording::create(dir)?;
-    recording.has_values = !options.steps.is_empty();
+    recording.has_values = !options.load.steps.is_empty();
     if options.needs_data_dir() {
-        options.data_dir = Some(dir.join("data").display().to_string());
+        options.nodes.data_dir = Some(dir.join("data").display().to_string());
     }
     let options = &options;
     // The progress line would overwrite other lines.
@@ -244,7 +244,7 @@ pub fn execute_in(options: &Options, dir: &Path) -> Result<ExplainedRun, Failure
 /// Starts one `program` process per node, logging to `dir`.
 pub fn start_nodes(options: &Options, program: &Path, dir: &Path) -> Result<Processes, Failure> {
     let (ids, args) = (options.node_ids(), options.program_args());
-    Processes::start(&ids, program, args, dir, options.log_stderr)
+    Processes::start(&ids, program, args, dir, options.output.log_stderr)
 }
 
 /// The report, followed by where to find the run's files.
@@ -271,7 +271,7 @@ fn run_on_maelstrom(mut options: Options, dir: &Path) -> Result<ExplainedRun, Fa
         if data.is_symlink() {
             cleanup::move_aside(&data).map_err(Failure::cannot_write)?;
         }
-        options.data_dir = Some(data.display().to_string());
+        options.nodes.data_dir = Some(data.display().to_string());
         for node in options.node_ids() {
             cleanup::delete_journal(&data, &node);
         }
@@ -299,13 +299,13 @@ fn path_hint(name: &Path) -> Option<String> {
 
 /// The executable for a run. `flood` and `star` fall back to the binaries next to hubcast.
 pub fn find_node(options: &Options) -> Result<PathBuf, Failure> {
-    let bin = options.bin.as_ref();
+    let bin = options.nodes.bin.as_ref();
     match bin.filter(|bin| bin.is_built_in() && !bin.exists()) {
         Some(bin) => {
             let name = bin.file_name().unwrap_or_default();
             find_program(Some(&own_program()?.with_file_name(name)))
         }
-        None => find_program(options.bin.as_deref()),
+        None => find_program(options.nodes.bin.as_deref()),
     }
 }
 

@@ -4,7 +4,6 @@
 
 use super::open_run_dir;
 use super::series::{efficient, measure, metrics};
-use crate::run::options::Options;
 use crate::support::failure::Failure;
 use hubcast::tree::ONE_HUB_LIMIT;
 
@@ -24,13 +23,11 @@ pub fn main() -> Result<String, Failure> {
     );
     for nodes in SIZES {
         for hubs in [1, (nodes as f64).sqrt().round() as usize] {
-            let options = Options {
-                nodes,
-                ..efficient(&format!("--hubs {hubs}"))
-            };
+            let mut options = efficient(&format!("--hubs {hubs}"));
+            options.nodes.count = nodes;
             let result = measure(&options, &dir.path)?;
             let (messages, [median, _, max]) = metrics(&result);
-            let seconds = options.time_limit.as_secs_f64();
+            let seconds = options.load.time_limit.as_secs_f64();
             let counts = &result.counts;
             let busiest = counts.busiest_node as f64 / seconds;
             text += &format!(

@@ -21,11 +21,10 @@ pub fn metrics(result: &RunResult) -> (f64, [u64; 3]) {
 
 /// The `efficient` job in virtual time, with these node options.
 pub fn efficient(node_options: &str) -> Options {
-    Options {
-        virtual_time: true,
-        node_args: node_options.split_whitespace().map(String::from).collect(),
-        ..Options::new(Job::Efficient)
-    }
+    let mut options = Options::new(Job::Efficient);
+    options.virtual_time = true;
+    options.nodes.args = node_options.split_whitespace().map(String::from).collect();
+    options
 }
 
 /// Runs `options` in virtual time, overwriting the previous run's files in `dir`.

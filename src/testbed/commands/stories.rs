@@ -66,22 +66,20 @@ pub fn story_options(
         .actions
         .iter()
         .map(|(at, action)| (start + (*at - Instant::ZERO), action.clone()));
-    let options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
-    let rest = match (options.steps.last(), is_in_memory(program)) {
+    let mut options = transcript::options(story, warm_up.into_iter().chain(steps).collect());
+    let rest = match (options.load.steps.last(), is_in_memory(program)) {
         (Some((_, Action::End)), _) => Duration::ZERO,
         (_, false) => SETTLE_TIME,
         (_, true) => transcript::MAX_REST,
     };
-    Ok(Options {
-        warm_up: start,
-        // Leave time for the last step.
-        time_limit: options.time_limit.max(start) + Duration::from_millis(1),
-        quiet: rest,
-        bin: program.cloned(),
-        virtual_time: is_in_memory(program),
-        node_args: hubcast_args(story, program, dir),
-        ..options
-    })
+    options.load.warm_up = start;
+    // Leave time for the last step.
+    options.load.time_limit = options.load.time_limit.max(start) + Duration::from_millis(1);
+    options.load.quiet = rest;
+    options.nodes.bin = program.cloned();
+    options.virtual_time = is_in_memory(program);
+    options.nodes.args = hubcast_args(story, program, dir);
+    Ok(options)
 }
 
 /// Whether this program's nodes can run in memory.
@@ -160,10 +158,11 @@ mod tests {
             |program| story_options(&story, Some(&Program::resolve(program)), Path::new("runs"));
         let args = options("target/release/hubcast")
             .expect("options")
-            .node_args;
+            .nodes
+            .args;
         let expected = "--within-ms 400 --workload kafka --data-dir runs/data";
         assert_eq!(args.join(" "), expected);
-        let others = options("./node.py").expect("options").node_args;
+        let others = options("./node.py").expect("options").nodes.args;
         assert!(others.is_empty(), "{others:?}");
     }
 }

@@ -74,7 +74,7 @@ impl ExplainedRun {
         let needs_causes =
             this.validity == Validity::NotValid || this.counts.timeouts > 0 || !this.is_available();
         let needs_breakdown =
-            this.options.bin.is_some() && entry(this.options.workload).has_integer_items;
+            this.options.nodes.bin.is_some() && entry(this.options.workload).has_integer_items;
         if !(needs_causes || needs_breakdown) {
             return this;
         }

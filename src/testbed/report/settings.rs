@@ -22,7 +22,7 @@ pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     let network = &options.network;
     let mut settings = Vec::new();
     let mut add = |is_shown: bool, name, value| settings.extend(is_shown.then_some((name, value)));
-    add(true, "nodes", options.nodes.to_string());
+    add(true, "nodes", options.nodes.count.to_string());
     let (latency, distribution) = (millis(network.latency), network.latency_dist.name());
     add(true, "latency", format!("{latency} {distribution}"));
     add(true, "load", load(options));
@@ -35,18 +35,18 @@ pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     let service = format!("{} per message", millis(network.service));
     add(!network.service.is_zero(), "inbox", service);
     add(
-        !options.stall.is_zero(),
+        !options.faults.stall.is_zero(),
         "stalls of a node",
         stalls(options),
     );
     let faults = format!(
         "{}, about every {}",
         options.tools(" "),
-        seconds(options.nemesis_interval)
+        seconds(options.faults.interval)
     );
-    add(!options.nemesis.is_empty(), "faults", faults);
-    add(options.volatile, "journals", "none".into());
-    add(true, "quiet at the end", seconds(options.quiet));
+    add(!options.faults.tools.is_empty(), "faults", faults);
+    add(options.nodes.volatile, "journals", "none".into());
+    add(true, "quiet at the end", seconds(options.load.quiet));
     // Maelstrom has no seed, so no two runs are the same.
     add(!options.maelstrom, "seed", options.seed.to_string());
     let clock = if options.maelstrom {
@@ -57,7 +57,10 @@ pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
         "real, one process per node"
     };
     add(true, "clock", clock.into());
-    match (&options.bin, options::node_config(&options.node_args)) {
+    match (
+        &options.nodes.bin,
+        options::node_config(&options.nodes.args),
+    ) {
         (None, Ok(config)) => {
             add(true, "latency target", millis(config.within));
             add(true, "hubs", options.hubs().to_string());
@@ -65,20 +68,24 @@ pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
         (Some(bin), _) => add(true, "node", bin.display().to_string()),
         (None, Err(_)) => {}
     }
-    let arguments = options.node_args.join(" ");
+    let arguments = options.nodes.args.join(" ");
     add(!arguments.is_empty(), "node options", arguments);
     settings
 }
 
 fn load(options: &Options) -> String {
-    format!("{} ops/s for {}", options.rate, seconds(options.time_limit))
+    format!(
+        "{} ops/s for {}",
+        options.load.rate,
+        seconds(options.load.time_limit)
+    )
 }
 
 fn stalls(options: &Options) -> String {
     format!(
         "up to {} every {}",
-        millis(options.stall),
-        seconds(options.stall_every)
+        millis(options.faults.stall),
+        seconds(options.faults.stall_every)
     )
 }
 
@@ -88,9 +95,9 @@ pub fn headline(options: &Options, layout: Layout) -> String {
     let mut parts = vec![format!(
         "{}: {}",
         options.workload.name(),
-        plural(options.nodes, "node")
+        plural(options.nodes.count, "node")
     )];
-    if let Some(name) = options.bin.as_ref().and_then(|bin| bin.file_name()) {
+    if let Some(name) = options.nodes.bin.as_ref().and_then(|bin| bin.file_name()) {
         parts[0] += &format!(" running {}", name.display());
     }
     let mut add = |is_shown: bool, part: String| parts.extend(is_shown.then_some(part));
@@ -113,12 +120,13 @@ pub fn headline(options: &Options, layout: Layout) -> String {
         format!("{} service time", millis(network.service)),
     );
     add(
-        !options.stall.is_zero(),
+        !options.faults.stall.is_zero(),
         format!("stalls of {}", stalls(options)),
     );
     // `partition` and `crash` always have faults, and list them.
     let faults: Vec<String> = options
-        .nemesis
+        .faults
+        .tools
         .iter()
         .map(|tool| format!("{}s", tool.name()))
         .collect();
@@ -126,10 +134,10 @@ pub fn headline(options: &Options, layout: Layout) -> String {
         !faults.is_empty() && !matches!(options.job, Job::Partition | Job::Crash),
         format!("with {}", list(&faults)),
     );
-    add(options.volatile, "no journals".into());
+    add(options.nodes.volatile, "no journals".into());
     add(
-        !options.node_args.is_empty(),
-        format!("node options: {}", options.node_args.join(" ")),
+        !options.nodes.args.is_empty(),
+        format!("node options: {}", options.nodes.args.join(" ")),
     );
     let reason = if options.chooses_seed() {
         ", chosen to separate nodes"

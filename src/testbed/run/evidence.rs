@@ -18,7 +18,7 @@ const MAX_DROPPED: f64 = 0.01;
 pub fn require(result: &mut RunResult) {
     let options = &result.options;
     // A story states its own expectations.
-    if result.validity != Validity::Valid || !options.steps.is_empty() {
+    if result.validity != Validity::Valid || !options.load.steps.is_empty() {
         return;
     }
     let mut gaps = result.counts.unread_nodes.clone();
@@ -28,7 +28,7 @@ pub fn require(result: &mut RunResult) {
     // Weak consistency models allow nodes that never talk.
     gaps.extend(silence(options, &result.counts));
     gaps.extend(missing_kills(result));
-    if matches!(options.job, Job::Test | Job::Workload) && !options.strict {
+    if matches!(options.job, Job::Test | Job::Workload) && !options.rules.strict {
         result.verdict.warnings.extend(gaps);
         return;
     }
@@ -62,7 +62,7 @@ fn required_share(options: &Options) -> f64 {
         _ if options.workload == Name::LinKv => 0.0,
         // Only successful reads can show that a value is late.
         _ if !deciding(options).is_empty() => 0.9,
-        _ if !options.nemesis.is_empty() => 0.1,
+        _ if !options.faults.tools.is_empty() => 0.1,
         Job::Challenge(_) if options.workload == Name::Echo => 1.0,
         Job::Challenge(_) => 0.5,
         _ => 0.1,
@@ -113,6 +113,6 @@ fn missing_kills(result: &RunResult) -> Option<String> {
         .faults
         .iter()
         .any(|fault| fault.tool == Tool::Kill && !fault.nodes.is_empty());
-    (result.options.nemesis.contains(&Tool::Kill) && !has_killed)
+    (result.options.faults.tools.contains(&Tool::Kill) && !has_killed)
         .then(|| "no node was killed; raise --time-limit or lower --nemesis-interval".into())
 }

@@ -80,15 +80,15 @@ pub fn run_virtual(
     dir: Option<&Path>,
     show_progress: bool,
 ) -> Result<(RunResult, Recording), Failure> {
-    if let Some(program) = &options.bin
-        && let Some(mut nodes) = lesson::create_cluster(program.kind, options.nodes)
+    if let Some(program) = &options.nodes.bin
+        && let Some(mut nodes) = lesson::create_cluster(program.kind, options.nodes.count)
     {
         return run(options, &mut nodes, recording, show_progress);
     }
     let config =
         options::node_config(&options.program_args()).map_err(|e| Failure::new(e.to_string()))?;
     let mut nodes = Simulation::new(options.node_ids(), &config, dir)?;
-    let stalls = [options.stall, options.stall_every];
+    let stalls = [options.faults.stall, options.faults.stall_every];
     nodes.cluster.set_stalls(stalls, options.seed);
     run(options, &mut nodes, recording, show_progress)
 }
@@ -101,12 +101,10 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     fn run_flood(job: Job, topology: Topology) -> (RunResult, Options) {
-        let options = Options {
-            topology,
-            virtual_time: true,
-            bin: Some(crate::sim::nodes::program::Program::resolve("flood")),
-            ..Options::new(job)
-        };
+        let mut options = Options::new(job);
+        options.nodes.topology = topology;
+        options.virtual_time = true;
+        options.nodes.bin = Some(crate::sim::nodes::program::Program::resolve("flood"));
         let (result, _) = in_scratch_folder(|dir| {
             let recording = Recording::create(dir).expect("a directory");
             run_virtual(&options, recording, None, false).expect("a run")

@@ -40,13 +40,11 @@ fn draw_healthy_run(seed: u64) -> Options {
     let hops = if hubs == 1 { 2 } else { 4 };
     let percent = pick(&[0, 25, 50, 75, 83, 85, 90, 95, 98, 100]);
     let rate = pick(&[3, 10, 30, 100, 300, 1000]);
-    let mut options = Options {
-        seed,
-        nodes: nodes as usize,
-        rate: rate as f64,
-        time_limit: Duration::from_secs((200 / rate).clamp(2, 20)),
-        ..efficient(&format!("--within-ms {within} --hubs {hubs}"))
-    };
+    let mut options = efficient(&format!("--within-ms {within} --hubs {hubs}"));
+    options.seed = seed;
+    options.nodes.count = nodes as usize;
+    options.load.rate = rate as f64;
+    options.load.time_limit = Duration::from_secs((200 / rate).clamp(2, 20));
     options.network.latency = Duration::from_millis(within * percent / 100 / hops);
     options
 }
@@ -67,11 +65,9 @@ fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
 #[test]
 fn first_values_meet_a_target_barely_above_the_network_latency() {
     let runs = [(400, 170), (400, 200), (1700, 600)].map(|(within, latency)| {
-        let mut options = Options {
-            nodes: 5,
-            time_limit: Duration::from_secs(2),
-            ..efficient(&format!("--within-ms {within}"))
-        };
+        let mut options = efficient(&format!("--within-ms {within}"));
+        options.nodes.count = 5;
+        options.load.time_limit = Duration::from_secs(2);
         options.network.latency = Duration::from_millis(latency);
         options
     });
@@ -109,10 +105,12 @@ fn default_pacing_costs_about_as_much_as_the_better_batch_mode() {
     let rates = [5.0, 30.0, 100.0, 300.0, 1000.0];
     for &rate in full_or_reduced(&rates[..], &rates[2..3]) {
         for within in [350, 400, 600, 1700] {
-            let modes = ["", "--pace lazy", "--pace timetable"].map(|pace| Options {
-                rate,
-                time_limit: Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0)),
-                ..efficient(&format!("--within-ms {within} {pace}"))
+            let modes = ["", "--pace lazy", "--pace timetable"].map(|pace| {
+                let mut options = efficient(&format!("--within-ms {within} {pace}"));
+                options.load.rate = rate;
+                options.load.time_limit =
+                    Duration::from_secs_f64((MIN_OPERATIONS / rate).max(20.0));
+                options
             });
             let runs = run_all(modes);
             let ((messages, _, max), lazy, slots) = (runs[0], runs[1], runs[2]);
@@ -133,10 +131,8 @@ fn default_pacing_costs_about_as_much_as_the_better_batch_mode() {
 #[test]
 #[ignore = "slow: ./run.sh test-long"]
 fn batching_amortises_messages_at_a_high_rate() {
-    let options = Options {
-        rate: 1000.0,
-        ..efficient("--within-ms 400")
-    };
+    let mut options = efficient("--within-ms 400");
+    options.load.rate = 1000.0;
     let (messages, _, max) = run_all([options])[0];
     assert!(messages <= 0.28 && max <= 400, "{messages}, {max} ms");
 }

@@ -197,7 +197,7 @@ fn draw_options(seed: u64) -> Options {
 fn run_and_report(seed: u64, dir: &Path) -> bool {
     let options = draw_options(seed);
     let starts = Cell::new(0);
-    let mut nodes = Cluster::new(options.nodes, move || {
+    let mut nodes = Cluster::new(options.nodes.count, move || {
         starts.set(starts.get() + 1);
         Box::new(Senseless {
             rng: Rng::new(seed, &format!("node {}", starts.get())),
@@ -209,7 +209,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
         Ok(finished) => finished,
         Err(failure) => {
             assert!(
-                failure.node.is_some_and(|node| node < options.nodes),
+                failure.node.is_some_and(|node| node < options.nodes.count),
                 "{failure}"
             );
             page::write_failure(&options, &failure.text, dir).expect("a report");

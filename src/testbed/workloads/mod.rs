@@ -14,7 +14,7 @@
 //! Each workload has two parts. The *load* ([`Load`]) chooses operations and passes the replies to
 //! the *checker*, which produces a [`Verdict`]. The directory's `mod.rs` describes the workload in
 //! an [`Entry`]. A new workload needs a directory and a line in [`fn@entry`]. To make its items
-//! traceable, it also needs a file in `causes/`.
+//! traceable, it also needs a file in `explain/causes/`.
 //!
 //! The other modules are shared: the [keys] that clients draw, the checkers' [`Problems`] and
 //! [`Contradiction`]s, and the searches that order [transactions] and [register

@@ -132,17 +132,15 @@ impl Challenge {
         }
         let mut args: Vec<String> = self.args.split_whitespace().map(String::from).collect();
         args.extend_from_slice(&own_args);
-        let options = Options::new(Job::Workload)
+        let mut options = Options::new(Job::Workload)
             .with(&args)
             .map_err(|error| Failure::new(error.to_string()))?;
-        Ok(Options {
-            job: Job::Challenge(self.id),
-            seed: challenges.seed,
-            has_decisive_partitions: !options.nemesis.is_empty(),
-            // `--only` implies the rest.
-            typed: own_args,
-            ..options
-        })
+        options.job = Job::Challenge(self.id);
+        options.seed = challenges.seed;
+        options.faults.has_decisive_partitions = !options.faults.tools.is_empty();
+        // `--only` implies the rest.
+        options.output.typed = own_args;
+        Ok(options)
     }
 
     /// The number of the challenge that this run belongs to, such as `3d`.

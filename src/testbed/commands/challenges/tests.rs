@@ -119,7 +119,7 @@ fn challenges_use_the_official_options_and_limits() {
             .expect("options")
     };
     let broadcast = options("3e");
-    assert_eq!((broadcast.nodes, broadcast.rate), (25, 100.0));
+    assert_eq!((broadcast.nodes.count, broadcast.load.rate), (25, 100.0));
     assert_eq!(broadcast.network.latency, Duration::from_millis(100));
     assert_eq!(broadcast.folder(), "challenges/3e");
     let names = |id: &str| limits(&options(id)).iter().map(|limit| limit.name);
@@ -128,11 +128,11 @@ fn challenges_use_the_official_options_and_limits() {
     assert!(options("3c").has_jepsens_partitions());
     let one_node = options("3a");
     assert_eq!(
-        (one_node.nodes, one_node.concurrency),
+        (one_node.nodes.count, one_node.load.concurrency),
         (1, Concurrency::EachNode(1))
     );
-    assert!(one_node.network.latency.is_zero() && one_node.nemesis.is_empty());
-    assert_eq!(one_node.availability, 0.0);
+    assert!(one_node.network.latency.is_zero() && one_node.faults.tools.is_empty());
+    assert_eq!(one_node.rules.availability, 0.0);
 }
 
 #[test]
@@ -179,7 +179,7 @@ fn a_challenge_without_a_program_is_skipped_unless_chosen() {
             let Job::Challenge(id) = options.job else {
                 panic!("{options:?}");
             };
-            let name = options.bin.as_ref().and_then(|bin| bin.file_stem());
+            let name = options.nodes.bin.as_ref().and_then(|bin| bin.file_stem());
             assert!(
                 name.is_some_and(|name| id.starts_with(&*name.to_string_lossy())),
                 "{options:?}"
@@ -381,8 +381,14 @@ fn the_efficient_challenges_must_also_be_valid_under_partitions() {
     let challenges = parse("challenges 3d 3e --bin node");
     let text = scoreboard(&challenges, |options| {
         let mut result = result(options)?;
-        assert_eq!(options.has_decisive_partitions, !options.nemesis.is_empty());
-        assert_eq!(limits(options).is_empty(), options.has_decisive_partitions);
+        assert_eq!(
+            options.faults.has_decisive_partitions,
+            !options.faults.tools.is_empty()
+        );
+        assert_eq!(
+            limits(options).is_empty(),
+            options.faults.has_decisive_partitions
+        );
         if options.job == Job::Challenge("3e-partition") {
             result.counts.problems.add("a value was lost".into());
             result = RunResult::new(options, result.counts, Verdict::default());

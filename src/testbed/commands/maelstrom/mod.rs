@@ -46,11 +46,14 @@ pub fn check_options(options: &Options) -> Result<(), Failure> {
             network.latency_dist == Distribution::Jvm,
             "--latency-dist jvm",
         ),
-        (options.stall_every != plain.stall_every, "--stall-every"),
-        (options.quiet != plain.quiet, "--quiet"),
+        (
+            options.faults.stall_every != plain.faults.stall_every,
+            "--stall-every",
+        ),
+        (options.load.quiet != plain.load.quiet, "--quiet"),
         (options.seed != plain.seed, "--seed"),
-        (options.nemesis_kind.is_some(), "--nemesis-kind"),
-        (options.accidents == Some(false), "--accidents no"),
+        (options.faults.kind.is_some(), "--nemesis-kind"),
+        (options.rules.quirks == Some(false), "--accidents no"),
     ]
     .into_iter()
     .filter_map(|(is_given, name)| is_given.then_some(name))
@@ -73,32 +76,32 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
         .into();
     args.push(program.display().to_string());
     let mut option = |name: &str, value: String| args.extend([name.to_owned(), value]);
-    match &options.names {
+    match &options.nodes.names {
         Some(names) => option("--nodes", names.join(",")),
-        None => option("--node-count", options.nodes.to_string()),
+        None => option("--node-count", options.nodes.count.to_string()),
     }
     option(
         "--time-limit",
-        options.time_limit.as_secs_f64().ceil().to_string(),
+        options.load.time_limit.as_secs_f64().ceil().to_string(),
     );
-    option("--rate", options.rate.to_string());
+    option("--rate", options.load.rate.to_string());
     option("--latency", options.network.latency.as_millis().to_string());
     option("--latency-dist", options.network.latency_dist.name().into());
     if options.is_broadcast() {
-        option("--topology", options.topology.name());
+        option("--topology", options.nodes.topology.name());
     }
-    if options.concurrency != plain.concurrency {
-        option("--concurrency", options.concurrency.name());
+    if options.load.concurrency != plain.load.concurrency {
+        option("--concurrency", options.load.concurrency.name());
     }
     // `efficient` has its own rule for availability.
-    if options.availability > 0.0 && options.job != Job::Efficient {
+    if options.rules.availability > 0.0 && options.job != Job::Efficient {
         option("--availability", options.availability_name());
     }
     if let Some(models) = options.consistency() {
         // Maelstrom only splits on commas surrounded by spaces.
         option("--consistency-models", models.names().join(" , "));
     }
-    let (drawn, usual) = (options.draws, plain.draws);
+    let (drawn, usual) = (options.load.keys, plain.load.keys);
     for (name, value, usual) in [
         ("--key-count", drawn.keys as u64, usual.keys as u64),
         ("--max-txn-length", drawn.max_steps, usual.max_steps),
@@ -108,17 +111,17 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
             option(name, value.to_string());
         }
     }
-    if !options.nemesis.is_empty() {
+    if !options.faults.tools.is_empty() {
         option("--nemesis", options.tools(","));
         option(
             "--nemesis-interval",
-            options.nemesis_interval.as_secs_f64().to_string(),
+            options.faults.interval.as_secs_f64().to_string(),
         );
     }
     for (is_given, name) in [
-        (options.log_stderr, "--log-stderr"),
-        (options.log_net_send, "--log-net-send"),
-        (options.log_net_recv, "--log-net-recv"),
+        (options.output.log_stderr, "--log-stderr"),
+        (options.output.log_net_send, "--log-net-send"),
+        (options.output.log_net_recv, "--log-net-recv"),
     ] {
         args.extend(is_given.then(|| name.to_owned()));
     }
@@ -264,7 +267,7 @@ mod tests {
     #[test]
     fn options_become_maelstrom_arguments() {
         let mut options = Options::new(Job::Partition);
-        options.node_args = vec!["--within-ms".into(), "300".into()];
+        options.nodes.args = vec!["--within-ms".into(), "300".into()];
         let args = arguments(&options, Path::new("/x/hubcast")).join(" ");
         assert_eq!(
             args,
@@ -273,16 +276,14 @@ mod tests {
              --nemesis-interval 2 -- --within-ms 300"
         );
         let mut crash = Options::new(Job::Crash);
-        crash.data_dir = Some("/run/data".into());
+        crash.nodes.data_dir = Some("/run/data".into());
         let args = arguments(&crash, Path::new("x")).join(" ");
         assert!(args.contains("--nemesis partition,kill,pause --nemesis-interval 1.5"));
         assert!(args.ends_with("-- --data-dir /run/data"), "{args}");
-        let total = Options {
-            workload: Name::Txn,
-            concurrency: Concurrency::EachNode(2),
-            availability: 1.0,
-            ..Options::new(Job::Workload)
-        };
+        let mut total = Options::new(Job::Workload);
+        total.workload = Name::Txn;
+        total.load.concurrency = Concurrency::EachNode(2);
+        total.rules.availability = 1.0;
         let args = arguments(&total, Path::new("x")).join(" ");
         assert!(
             args.ends_with(
@@ -291,7 +292,7 @@ mod tests {
             ),
             "{args}"
         );
-        options.names = Some(vec!["a".into(), "b".into()]);
+        options.nodes.names = Some(vec!["a".into(), "b".into()]);
         let args = arguments(&options, Path::new("x"));
         assert!(args.join(" ").contains("--bin x --nodes a,b --time-limit"));
     }

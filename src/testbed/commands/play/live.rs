@@ -251,9 +251,9 @@ impl Live {
     ) -> Result<(), Failure> {
         let parsed = parse_story(story).map_err(Failure::new)?;
         let mut options = story_options(&parsed, Some(program), &self.dir).map_err(Failure::new)?;
-        options.time_limit = MAX_TIME;
-        let needed = options.clients() / options.nodes;
-        options.concurrency = Concurrency::EachNode(needed.max(CLIENTS) + 1);
+        options.load.time_limit = MAX_TIME;
+        let needed = options.clients() / options.nodes.count;
+        options.load.concurrency = Concurrency::EachNode(needed.max(CLIENTS) + 1);
         let mut shared = locked(&self.shared);
         let mut recording = Recording::create(&self.dir)?;
         recording.has_values = true;

@@ -186,7 +186,7 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
     let earlier = warm_up(story);
     if story.is_warm {
         let mut options = options(story, earlier.clone());
-        options.time_limit = MAX_REST * 100;
+        options.load.time_limit = MAX_REST * 100;
         run(&options, &[], &mut simulation, Recording::create(dir)?)?;
     }
     let mut recording = Recording::create(dir)?;
@@ -198,7 +198,7 @@ pub fn run_story(story: &Story, dir: &Path) -> Result<Transcript, Failure> {
         .map(|(at, action)| (*at - Instant::ZERO, action.clone()));
     let mut options = options(story, steps.collect());
     if !matches!(story.actions.last(), Some((_, Action::End))) {
-        options.time_limit += MAX_REST;
+        options.load.time_limit += MAX_REST;
     }
     let mut tracer = Tracer {
         simulation,
@@ -279,23 +279,21 @@ pub fn options(story: &Story, steps: Vec<(Duration, Action)>) -> Options {
     };
     // A client waits for its reply, so each request may need its own client.
     let clients = (0..story.nodes).map(requests).max();
-    let defaults = Options::new(Job::Workload);
-    Options {
-        seed: story.seed.unwrap_or(defaults.seed),
-        workload: story.workload,
-        nodes: story.nodes,
-        network: NetworkConfig {
-            latency: story.latency,
-            ..NetworkConfig::default()
-        },
-        rate: 0.0,
-        time_limit: steps.last().map_or(Duration::ZERO, |(at, _)| *at),
-        concurrency: Concurrency::EachNode(clients.unwrap_or_default().max(1)),
-        virtual_time: true,
-        accidents: Some(false),
-        steps,
-        ..defaults
-    }
+    let mut options = Options::new(Job::Workload);
+    options.seed = story.seed.unwrap_or(options.seed);
+    options.workload = story.workload;
+    options.nodes.count = story.nodes;
+    options.network = NetworkConfig {
+        latency: story.latency,
+        ..NetworkConfig::default()
+    };
+    options.load.rate = 0.0;
+    options.load.time_limit = steps.last().map_or(Duration::ZERO, |(at, _)| *at);
+    options.load.concurrency = Concurrency::EachNode(clients.unwrap_or_default().max(1));
+    options.virtual_time = true;
+    options.rules.quirks = Some(false);
+    options.load.steps = steps;
+    options
 }
 
 fn spaced(items: impl IntoIterator<Item = impl ToString>) -> String {
@@ -330,7 +328,7 @@ impl Tracer<'_> {
     /// Adds the closing summary: why the run ended and which values each node has.
     fn describe_end(&mut self, options: &Options) {
         let is_idle = self.is_idle() && self.packets.values().all(|packet| packet.is_waiting);
-        let reason = match options.steps.last() {
+        let reason = match options.load.steps.last() {
             Some((_, Action::End)) => "the story ends",
             _ if is_idle => "the nodes are idle",
             _ => "the nodes are still active",

@@ -43,8 +43,8 @@ pub fn data(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Resul
         format!("[{value},{known},{latency}]")
     });
     let hubs = options.hubs();
-    let parents = (0..options.nodes).map(|node| {
-        let parent = tree::place(options.nodes, hubs, node).parent;
+    let parents = (0..options.nodes.count).map(|node| {
+        let parent = tree::place(options.nodes.count, hubs, node).parent;
         parent.map_or("-1".into(), |parent| parent.to_string())
     });
     let mut members = run_members(result);
@@ -94,16 +94,16 @@ fn run_members(result: &ExplainedRun) -> Vec<Member> {
         ("settings", list(settings)),
         ("limits", list(bounds)),
         ("limits_apply", (!limits(options).is_empty()).to_string()),
-        ("foreign", options.bin.is_some().to_string()),
+        ("foreign", options.nodes.bin.is_some().to_string()),
         ("program", string(&program(options))),
-        ("node_count", options.nodes.to_string()),
+        ("node_count", options.nodes.count.to_string()),
         ("latency", options.network.latency.as_micros().to_string()),
     ]
 }
 
 /// The name of the program under test.
 pub fn program(options: &Options) -> String {
-    let name = options.bin.as_deref().and_then(Path::file_name);
+    let name = options.nodes.bin.as_deref().and_then(Path::file_name);
     name.map_or("hubcast".into(), |name| name.to_string_lossy().into_owned())
 }
 

@@ -50,7 +50,7 @@ pub fn members(result: &ExplainedRun, dir: &Path) -> Vec<Member> {
         ("wrong_items", strings(&wrong)),
     ];
     // The report already knows hubcast's message fields.
-    if result.options.bin.is_some() {
+    if result.options.nodes.bin.is_some() {
         let (carriers, is_complete) = carriers(&*all, &run);
         members.push(("carriers", packed(&carriers)));
         members.extend((!is_complete).then_some(incomplete));

@@ -127,7 +127,7 @@ fn page(result: &ExplainedRun, dir: &Path, others: Vec<Member>) -> io::Result<St
     let title = format!(
         "{}, {}, seed {}",
         options.title(),
-        plural(options.nodes, "node"),
+        plural(options.nodes.count, "node"),
         options.seed
     );
     let data = data(result, dir, others)?;
@@ -175,12 +175,10 @@ mod tests {
     use crate::tests::in_scratch_folder;
 
     fn page_of(recording: &str, bin: Option<&str>) -> String {
-        let options = Options {
-            nodes: 3,
-            virtual_time: true,
-            bin: bin.map(crate::sim::nodes::program::Program::resolve),
-            ..Options::new(Job::Partition)
-        };
+        let mut options = Options::new(Job::Partition);
+        options.nodes.count = 3;
+        options.virtual_time = true;
+        options.nodes.bin = bin.map(crate::sim::nodes::program::Program::resolve);
         let result = ExplainedRun::from(RunResult::new(
             &options,
             Counts::default(),

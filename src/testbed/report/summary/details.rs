@@ -58,7 +58,7 @@ impl ExplainedRun {
         };
         let mut text = String::new();
         // Other programs have their own message types.
-        if self.options.bin.is_none() {
+        if self.options.nodes.bin.is_none() {
             let server = counts.server;
             let kinds = nonzero([
                 (server.delta, "deltas"),

@@ -10,7 +10,7 @@ impl ExplainedRun {
     /// One row per fault. `--verbose` adds the median, and how values spread during each fault.
     pub(super) fn faults_table(&self, layout: Layout) -> String {
         // If there is only one type of fault, name it in the header instead of in every row.
-        let only = match self.options.nemesis[..] {
+        let only = match self.options.faults.tools[..] {
             [only] => Some(only.name()),
             _ => None,
         };

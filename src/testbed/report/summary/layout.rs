@@ -28,7 +28,7 @@ impl Layout {
         Layout {
             width: terminal::width(),
             is_colored: terminal::is_colored(),
-            is_verbose: options.verbose,
+            is_verbose: options.output.verbose,
         }
     }
 

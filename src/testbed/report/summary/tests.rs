@@ -23,11 +23,10 @@ fn result(max: u64, options: &Options) -> ExplainedRun {
 
 /// Options for a virtual `efficient` run with these node arguments.
 fn options(args: &str) -> Options {
-    Options {
-        virtual_time: true,
-        node_args: args.split_whitespace().map(String::from).collect(),
-        ..Options::new(Job::Efficient)
-    }
+    let mut options = Options::new(Job::Efficient);
+    options.virtual_time = true;
+    options.nodes.args = args.split_whitespace().map(String::from).collect();
+    options
 }
 
 #[test]
@@ -73,10 +72,8 @@ fn a_run_fails_as_undecided_if_a_checker_gives_up() {
 #[test]
 fn a_run_fails_below_the_required_availability() {
     let with_95_percent = |availability| {
-        let options = Options {
-            availability,
-            ..Options::new(Job::Workload)
-        };
+        let mut options = Options::new(Job::Workload);
+        options.rules.availability = availability;
         ExplainedRun::from(RunResult {
             availability: Some(0.95),
             ..result(390, &options).result
@@ -306,10 +303,8 @@ fn frequent_stalls_do_not_excuse_large_overruns() {
 
 #[test]
 fn a_node_that_batches_for_650_ms_never_passes_3d() {
-    let options = Options {
-        bin: Some(crate::sim::nodes::program::Program::resolve("node")),
-        ..Options::new(Job::Challenge("3d"))
-    };
+    let mut options = Options::new(Job::Challenge("3d"));
+    options.nodes.bin = Some(crate::sim::nodes::program::Program::resolve("node"));
     for length in [11, 119, 5300] {
         for count in 0..10 {
             let stalls: Vec<_> = (0..count).map(|k| (9300 - k * 1000, length)).collect();
@@ -331,10 +326,8 @@ fn test_enforces_challenge_limits_only_with_strict() {
     assert!(lenient.passes());
     let expected = "PASS: meets 3e; no values lost; misses 3d (not enforced by test)\n";
     assert_eq!(lenient.verdict_text(Layout::FILE), expected);
-    let strict = Options {
-        strict: true,
-        ..options
-    };
+    let mut strict = options;
+    strict.rules.strict = true;
     assert!(!result(791, &strict).passes());
 }
 

@@ -76,7 +76,7 @@ impl ExplainedRun {
         }
         // Clients that the testbed crashes on purpose lower the figure, through no fault of the
         // node.
-        let is_meaningful = !self.options.nemesis.is_empty() && !self.counts.has_crashes();
+        let is_meaningful = !self.options.faults.tools.is_empty() && !self.counts.has_crashes();
         if let Some(share) = self.availability
             && (is_meaningful || !self.is_available())
         {

@@ -189,7 +189,7 @@ impl ExplainedRun {
             };
             failures.push(format!(
                 "{rule} requires {} of operations to succeed, but {} did",
-                percent(options.availability),
+                percent(options.rules.availability),
                 percent(share)
             ));
         }
@@ -299,14 +299,14 @@ impl ExplainedRun {
             return "valid by Maelstrom's rules".into();
         }
         let was_read_everywhere = self.availability == Some(1.0)
-            && options.clients() >= options.nodes
+            && options.clients() >= options.nodes.count
             && verdict.never_read == 0
             && verdict.warnings.is_empty();
         match options.workload {
             Name::Broadcast | Name::GSet
                 if was_read_everywhere && !self.counts.faults.is_empty() =>
             {
-                let (values, nodes) = (verdict.stable.len(), plural(options.nodes, "node"));
+                let (values, nodes) = (verdict.stable.len(), plural(options.nodes.count, "node"));
                 return format!("no values lost; all {values} reached all {nodes}");
             }
             Name::Broadcast | Name::GSet => "no values lost",

@@ -49,8 +49,8 @@ impl ExplainedRun {
     fn describe_harmless_partitions(&self) -> Option<String> {
         let options = &self.options;
         // The real Maelstrom's faults are not counted.
-        let has_partitions = options.nemesis.contains(&Tool::Partition) && !options.maelstrom;
-        let advice = match (options.nodes, options.nemesis_kind) {
+        let has_partitions = options.faults.tools.contains(&Tool::Partition) && !options.maelstrom;
+        let advice = match (options.nodes.count, options.faults.kind) {
             (1, _) => "that takes at least two nodes",
             (_, Some(_)) => "try another --nemesis-kind",
             _ if options.job == Job::Test && options.has_seed => "omit --seed to get one that does",
@@ -64,7 +64,7 @@ impl ExplainedRun {
 
     /// Warns if the nodes send far more messages than any protocol needs.
     fn describe_excess_messages(&self) -> Option<String> {
-        let nodes = self.options.nodes as f64;
+        let nodes = self.options.nodes.count as f64;
         let (count, all) = (self.messages_per_op?, nodes * (nodes - 1.0));
         (count > all.max(MANY_MESSAGES)).then(|| {
             let breakdown = self
@@ -81,10 +81,10 @@ impl ExplainedRun {
     /// Warns if the clients fell far short of the requested rate, as the run then tests less than
     /// it seems to.
     fn describe_slow_clients(&self) -> Option<String> {
-        let seconds = self.options.time_limit.as_secs_f64();
+        let seconds = self.options.load.time_limit.as_secs_f64();
         let begun = self.counts.ops as f64 / seconds;
-        let wanted = self.options.rate;
-        let is_story = !self.options.steps.is_empty();
+        let wanted = self.options.load.rate;
+        let is_story = !self.options.load.steps.is_empty();
         let why = match self.counts.timeouts {
             0 => {
                 let median = self.client_latency().map(|[median, _]| median.as_millis());

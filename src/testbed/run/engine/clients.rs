@@ -66,10 +66,10 @@ pub struct Clients {
 
 impl Clients {
     pub fn new(options: &Options) -> Clients {
-        let count = options.clients().max(options.nodes);
+        let count = options.clients().max(options.nodes.count);
         Clients {
             all: (0..count).map(|_| Client::default()).collect(),
-            nodes: options.nodes,
+            nodes: options.nodes.count,
             workers: options.clients(),
             pending: BTreeMap::new(),
             paused: BTreeSet::new(),
@@ -201,8 +201,8 @@ impl Clients {
 
     /// Picks the delay until the next operation. At rate 0 it outlasts the load.
     pub fn draw_pause(&mut self, options: &Options) -> Duration {
-        let seconds = self.rng.fraction() * 2.0 / options.rate;
-        let never = options.time_limit * 2;
+        let seconds = self.rng.fraction() * 2.0 / options.load.rate;
+        let never = options.load.time_limit * 2;
         Duration::try_from_secs_f64(seconds).map_or(never, |pause| pause.min(never))
     }
 

@@ -103,7 +103,9 @@ impl Engine<'_> {
             Event::StartOfStory => self.recording.record_begin(now)?,
             Event::Step(action) => {
                 self.host.handle_step(&action);
-                let at = self.load_time(due).saturating_sub(self.options.warm_up);
+                let at = self
+                    .load_time(due)
+                    .saturating_sub(self.options.load.warm_up);
                 self.perform(now, at, action)?;
             }
             Event::Poll => self.poll(now)?,

@@ -122,7 +122,9 @@ impl Faults {
     pub fn new(options: &Options) -> Faults {
         Faults {
             nemesis: options.create_nemesis(options.seed),
-            slots: (0..options.nodes).map(|_| NodeSlot::default()).collect(),
+            slots: (0..options.nodes.count)
+                .map(|_| NodeSlot::default())
+                .collect(),
             start_rng: Rng::new(options.seed, "starts"),
         }
     }
@@ -144,7 +146,7 @@ impl Engine<'_> {
     /// Runs the nemesis's next step, which starts or ends a fault.
     pub(super) fn handle_fault_step(&mut self, now: Instant) -> Result<(), Failure> {
         self.clients.end_turn();
-        match self.faults.nemesis.next_step(self.options.nodes) {
+        match self.faults.nemesis.next_step(self.options.nodes.count) {
             FaultStep::Begin(fault) => self.begin_fault(now, fault),
             FaultStep::End(tool) => self.end_fault(now, tool),
         }
@@ -169,7 +171,7 @@ impl Engine<'_> {
                 self.recording.record(now, cut)?;
 
                 self.counts.separations +=
-                    usize::from(separates_nodes(self.options.nodes, &directions));
+                    usize::from(separates_nodes(self.options.nodes.count, &directions));
                 self.transport.cut(directions);
                 Vec::new()
             }

@@ -45,7 +45,7 @@ impl Engine<'_> {
                 self.load_start = now;
                 self.recording.record_begin(now)?;
             }
-            let at = (now - self.load_start).saturating_sub(self.options.warm_up);
+            let at = (now - self.load_start).saturating_sub(self.options.load.warm_up);
             let mut result = Ok(at);
             match step {
                 InteractiveStep::Step(action) => {

@@ -138,7 +138,7 @@ impl<'a> Engine<'a> {
             clients: Clients::new(options),
             transport: Transport::new(options),
             faults: Faults::new(options),
-            observations: Observations::new(options.nodes),
+            observations: Observations::new(options.nodes.count),
             outputs: Outputs::default(),
             counts: Counts {
                 kinds: load.profile().kinds().map(kind).collect(),
@@ -178,7 +178,7 @@ impl<'a> Engine<'a> {
         verdict.warnings.extend(self.transport.effects.warnings());
         let options = self.options;
         if options.job == Job::Test
-            && options.consistency.is_none()
+            && options.rules.consistency.is_none()
             && let Some(models) = options.consistency()
             && models != Consistency::STRICT_SERIALIZABLE
         {
@@ -209,7 +209,7 @@ impl<'a> Engine<'a> {
         if self.progress.is_shown {
             self.queue.schedule(Instant::ZERO, Event::Progress);
         }
-        self.ask_nodes(self.options.nodes, &Request::Init)?;
+        self.ask_nodes(self.options.nodes.count, &Request::Init)?;
         while self.phase != Phase::Over {
             self.draw_progress();
             if !self.is_described {

@@ -16,13 +16,13 @@ use hubcast::time::Instant;
 
 impl Engine<'_> {
     pub(super) fn log_send(&self, now: Instant, line: &[u8]) {
-        if self.options.log_net_send {
+        if self.options.output.log_net_send {
             write_log_line(now, "send", line);
         }
     }
 
     pub(super) fn log_recv(&self, now: Instant, line: &[u8]) {
-        if self.options.log_net_recv {
+        if self.options.output.log_net_recv {
             write_log_line(now, "recv", line);
         }
     }

@@ -250,12 +250,10 @@ mod tests {
 
     /// How many reads the observer sends in a run with partitions.
     fn observer_reads(service: &'static str) -> u64 {
-        let options = Options {
-            nodes: 3,
-            rate: 5.0,
-            nemesis: vec![Tool::Partition],
-            ..Options::new(Job::Workload)
-        };
+        let mut options = Options::new(Job::Workload);
+        options.nodes.count = 3;
+        options.load.rate = 5.0;
+        options.faults.tools = vec![Tool::Partition];
         let mut nodes = Forgetful {
             service,
             now: Instant::ZERO,

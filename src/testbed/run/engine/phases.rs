@@ -23,7 +23,7 @@ impl Engine<'_> {
         match self.phase {
             Phase::Init if self.load.profile().has_topology => {
                 self.phase = Phase::Topology;
-                self.ask_nodes(self.options.nodes, &Request::Topology)
+                self.ask_nodes(self.options.nodes.count, &Request::Topology)
             }
             Phase::Init | Phase::Topology => {
                 self.begin_load();
@@ -31,9 +31,9 @@ impl Engine<'_> {
             }
             Phase::Final if !self.is_described && !self.is_story() => self.begin_extra_requests(),
             // Only hubcast supports `stats`.
-            Phase::Extra if self.options.bin.is_none() => {
+            Phase::Extra if self.options.nodes.bin.is_none() => {
                 self.phase = Phase::Stats;
-                self.ask_nodes(self.options.nodes, &Request::Stats)
+                self.ask_nodes(self.options.nodes.count, &Request::Stats)
             }
             Phase::Final | Phase::Extra | Phase::Stats => {
                 self.phase = Phase::Over;
@@ -49,20 +49,20 @@ impl Engine<'_> {
         self.postponed = Duration::ZERO;
         let is_empty = |(_, action): &(Duration, Action)| matches!(action, Action::Say(_));
         self.waits_for_input =
-            self.interactive_steps.is_some() && self.options.steps.iter().all(is_empty);
+            self.interactive_steps.is_some() && self.options.load.steps.iter().all(is_empty);
         if !self.waits_for_input {
             self.queue
-                .schedule(now + self.options.warm_up, Event::StartOfStory);
+                .schedule(now + self.options.load.warm_up, Event::StartOfStory);
         }
         self.clients.next_crash = self.load.profile().crash_interval.map(|_| now);
         let pause = self.clients.draw_pause(self.options);
         self.queue.schedule(now + pause, Event::NextOperation);
-        for (at, action) in &self.options.steps {
+        for (at, action) in &self.options.load.steps {
             self.queue.schedule(now + *at, Event::Step(action.clone()));
         }
         self.queue
-            .schedule(now + self.options.time_limit, Event::EndOfLoad);
-        if !self.options.nemesis.is_empty() {
+            .schedule(now + self.options.load.time_limit, Event::EndOfLoad);
+        if !self.options.faults.tools.is_empty() {
             // As in Maelstrom, the first fault begins with the load.
             self.queue.schedule(now, Event::Nemesis);
         }
@@ -100,7 +100,7 @@ impl Engine<'_> {
 
     pub(super) fn quiet_time(&self) -> Duration {
         if self.has_final_phase() {
-            self.options.quiet
+            self.options.load.quiet
         } else {
             Duration::ZERO
         }
@@ -119,7 +119,7 @@ impl Engine<'_> {
         if self.has_final_phase() {
             for client in 0..self.options.clients() {
                 // A story reads each running node once. A second read could refresh a stale view.
-                let is_running = client < self.options.nodes && !self.faults.is_down(client);
+                let is_running = client < self.options.nodes.count && !self.faults.is_down(client);
                 if !self.is_story() || is_running {
                     self.begin_final_request(client)?;
                 }
@@ -135,7 +135,7 @@ impl Engine<'_> {
             Some(operation) => {
                 // A node without a client made no final requests, and has had no time to hear about
                 // the other nodes'.
-                let nodes = self.options.nodes.min(self.options.clients());
+                let nodes = self.options.nodes.count.min(self.options.clients());
                 self.ask_nodes(nodes, &Request::Extra(operation))
             }
             None => Ok(()),

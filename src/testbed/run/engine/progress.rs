@@ -54,7 +54,7 @@ impl Engine<'_> {
             Phase::Quiet => "settling",
             _ => "checking",
         };
-        let total = (self.options.time_limit + self.quiet_time()).as_secs_f64();
+        let total = (self.options.load.time_limit + self.quiet_time()).as_secs_f64();
         let elapsed = self.load_time(self.host.now()).as_secs_f64().min(total);
         let ops = self.counts.ops;
         let messages_per_op = self.counts.server.total as f64 / ops.max(1) as f64;

@@ -60,7 +60,7 @@ impl Transport {
             services,
             effects: Effects::default(),
             inboxes: names.iter().map(|_| Inbox::default()).collect(),
-            nodes: options.nodes,
+            nodes: options.nodes.count,
             indices: names.iter().cloned().zip(0..).collect(),
             partition: Vec::new(),
             last_id: 0,

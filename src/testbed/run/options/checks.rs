@@ -2,7 +2,7 @@
 
 use hubcast::config::UsageError;
 
-use super::nodes::NodeOptions;
+use super::nodes::NodeNaming;
 use super::{Concurrency, OPTIONS, Options, WORKLOAD, accepted, node_config};
 use crate::support::args::{self, caller};
 use crate::workloads::{self, Group};
@@ -22,7 +22,7 @@ impl Options {
     ///
     /// [`UsageError`] for an unknown option, a missing or bad value, or contradictory options.
     pub fn with(mut self, args: &[String]) -> Result<Options, UsageError> {
-        let mut nodes = NodeOptions::default();
+        let mut nodes = NodeNaming::default();
         let mut node_options = Vec::new();
         let (mut words, trailing) = args::parse_with_words(&accepted(), args, |arg| {
             if args::find_option(OPTIONS, arg.name).is_some() {
@@ -32,17 +32,18 @@ impl Options {
             Ok(())
         })?;
         nodes.apply(&mut self)?;
-        if self.bin.is_none()
+        if self.nodes.bin.is_none()
             && let Some(word) = words.first()
         {
             return Err(args::unexpected_word(OPTIONS, word));
         }
-        self.node_args = [&words, &node_options, trailing].concat();
-        if self.bin.is_none() {
+        self.nodes.args = [&words, &node_options, trailing].concat();
+        if self.nodes.bin.is_none() {
             // Other code finds hubcast's options by name, so split `--name=value`.
             let parts = |arg: &str| if arg.starts_with("--") { 2 } else { 1 };
-            self.node_args = self
-                .node_args
+            self.nodes.args = self
+                .nodes
+                .args
                 .iter()
                 .flat_map(|arg| arg.splitn(parts(arg), '='))
                 .map(String::from)
@@ -51,11 +52,11 @@ impl Options {
             // Another program may not recognise these, so tell the user they were passed on.
             words.extend(node_options);
         }
-        self.words = words;
+        self.nodes.words = words;
         if let Some(group) = workloads::entry(self.workload).group
-            && !self.has_concurrency
+            && !self.load.has_concurrency
         {
-            self.concurrency = Concurrency::EachNode(group.clients);
+            self.load.concurrency = Concurrency::EachNode(group.clients);
         }
         self.check_time()?;
         self.check_faults()?;
@@ -68,22 +69,23 @@ impl Options {
     fn check_time(&self) -> Result<(), UsageError> {
         // The lesson's own nodes run in memory, too, but only with `broadcast`.
         let can_run_in_memory = self
+            .nodes
             .bin
             .as_ref()
             .is_none_or(|program| program.is_built_in() && self.is_broadcast());
         if self.virtual_time && (self.maelstrom || !can_run_in_memory) {
             return reject(caller::adapt_text(NOT_IN_MEMORY));
         }
-        if !self.stall.is_zero() && (!self.virtual_time || self.bin.is_some()) {
+        if !self.faults.stall.is_zero() && (!self.virtual_time || self.nodes.bin.is_some()) {
             return reject("--stall-ms is for hubcast in memory: it needs --virtual, and no --bin");
         }
-        if self.log_stderr && self.virtual_time {
+        if self.output.log_stderr && self.virtual_time {
             return reject(
                 "nodes in memory have no stderr: drop --log-stderr or --virtual, or read the \
                  run's node-logs/",
             );
         }
-        if !self.virtual_time && self.nodes > MAX_PROCESSES {
+        if !self.virtual_time && self.nodes.count > MAX_PROCESSES {
             return reject(format!(
                 "a run with more than {MAX_PROCESSES} nodes needs --virtual"
             ));
@@ -92,20 +94,21 @@ impl Options {
     }
 
     fn check_faults(&self) -> Result<(), UsageError> {
-        if self.volatile && !self.may_kill_nodes() {
+        if self.nodes.volatile && !self.may_kill_nodes() {
             return reject(
                 "--volatile is for crash and --nemesis kill; in other runs, nodes keep no \
                  journals anyway",
             );
         }
-        let Some(kind) = self.nemesis_kind else {
+        let Some(kind) = self.faults.kind else {
             return Ok(());
         };
-        if self.nemesis.is_empty() {
+        if self.faults.tools.is_empty() {
             return reject("--nemesis-kind is for runs with a --nemesis");
         }
         match self
-            .nemesis
+            .faults
+            .tools
             .iter()
             .find(|tool| !tool.kinds().contains(&kind))
         {
@@ -119,15 +122,15 @@ impl Options {
     }
 
     fn check_clients(&self) -> Result<(), UsageError> {
-        let concurrency = self.concurrency.name();
+        let concurrency = self.load.concurrency.name();
         if let Some(Group { clients, reason }) = workloads::entry(self.workload).group
-            && !self.clients().is_multiple_of(clients * self.nodes)
+            && !self.clients().is_multiple_of(clients * self.nodes.count)
         {
             return reject(format!(
                 "--concurrency {concurrency} does not work with {}: {reason}, so, as in \
                  Maelstrom, it needs a multiple of {} ({clients}n, {}n and so on)",
                 self.workload.name(),
-                clients * self.nodes,
+                clients * self.nodes.count,
                 2 * clients
             ));
         }
@@ -136,10 +139,10 @@ impl Options {
 
     /// Validates hubcast's arguments. Another program's are opaque.
     fn check_node_args(&self) -> Result<(), UsageError> {
-        if self.bin.is_some() {
+        if self.nodes.bin.is_some() {
             return Ok(());
         }
-        if self.node_args.iter().any(|arg| arg == WORKLOAD) {
+        if self.nodes.args.iter().any(|arg| arg == WORKLOAD) {
             return reject(format!(
                 "{WORKLOAD} cannot follow --, because the testbed sets it; use -w NAME before --"
             ));

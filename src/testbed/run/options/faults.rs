@@ -11,13 +11,13 @@ impl Options {
     /// Creates the nemesis that this run would have with `seed`.
     pub fn create_nemesis(&self, seed: u64) -> Nemesis {
         let nemesis = Nemesis::new(
-            &self.nemesis,
-            self.nemesis_kind,
-            self.nemesis_interval,
+            &self.faults.tools,
+            self.faults.kind,
+            self.faults.interval,
             seed,
         );
-        if self.has_decisive_partitions {
-            nemesis.with_decisive_partitions(self.nodes, self.time_limit)
+        if self.faults.has_decisive_partitions {
+            nemesis.with_decisive_partitions(self.nodes.count, self.load.time_limit)
         } else if self.has_jepsens_partitions() {
             nemesis.with_jepsen_partitions()
         } else {
@@ -29,23 +29,23 @@ impl Options {
     /// tests a node written for it. `--nemesis-kind` can select the others.
     pub fn has_jepsens_partitions(&self) -> bool {
         let is_maelstroms = matches!(self.job, Job::Test | Job::Challenge(_));
-        self.nemesis_kind.is_none() && (is_maelstroms || self.has_other_processes())
+        self.faults.kind.is_none() && (is_maelstroms || self.has_other_processes())
     }
 
     /// Whether to pick a seed whose partitions separate nodes. `test` does this, where possible,
     /// unless `--seed` is given.
     pub fn chooses_seed(&self) -> bool {
         let can_separate = |kind: Kind| {
-            let cut = kind.directions(self.nodes, &mut Rng::new(self.seed, "nemesis"));
-            separates_nodes(self.nodes, &cut)
+            let cut = kind.directions(self.nodes.count, &mut Rng::new(self.seed, "nemesis"));
+            separates_nodes(self.nodes.count, &cut)
         };
         self.job == Job::Test
             && !self.has_seed
             && !self.maelstrom
-            && self.nemesis.contains(&Tool::Partition)
+            && self.faults.tools.contains(&Tool::Partition)
             && Kind::ALL
                 .into_iter()
-                .filter(|kind| self.nemesis_kind.is_none_or(|name| name == kind.name()))
+                .filter(|kind| self.faults.kind.is_none_or(|name| name == kind.name()))
                 .any(can_separate)
     }
 
@@ -68,9 +68,9 @@ impl Options {
     /// Whether this seed separates nodes for long enough to matter. A partition that begins just
     /// before the load ends does not.
     fn separates_nodes_with(&self, seed: u64) -> bool {
-        let enough = self.nemesis_interval.min(self.time_limit) / 2;
+        let enough = self.faults.interval.min(self.load.time_limit) / 2;
         self.create_nemesis(seed)
-            .separations(self.nodes, self.time_limit)
+            .separations(self.nodes.count, self.load.time_limit)
             .any(|span| span.end - span.start >= enough)
     }
 }

@@ -28,11 +28,11 @@ impl Options {
     /// Whether the network differs from the one in the challenges, so their limits do not apply.
     pub fn has_other_network(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
-        !self.nemesis.is_empty()
+        !self.faults.tools.is_empty()
             || self.network.loss > 0.0
             || self.network.duplicate > 0.0
             || !self.network.service.is_zero()
-            || !self.stall.is_zero()
+            || !self.faults.stall.is_zero()
             || self.network.latency != defaults.network.latency
             || self.network.latency_dist != defaults.network.latency_dist
     }
@@ -44,46 +44,48 @@ impl Options {
     /// so they all do.
     pub fn is_tuned(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
-        let has_node_settings = match self.bin {
-            None => node_config(&self.node_args).is_ok_and(|config| {
+        let has_node_settings = match self.nodes.bin {
+            None => node_config(&self.nodes.args).is_ok_and(|config| {
                 let default = Config::default();
                 (config.within, config.hubs) != (default.within, default.hubs)
             }),
-            Some(_) => !self.node_args.is_empty(),
+            Some(_) => !self.nodes.args.is_empty(),
         };
-        has_node_settings || self.nodes != defaults.nodes || self.rate != defaults.rate
+        has_node_settings
+            || self.nodes.count != defaults.nodes.count
+            || self.load.rate != defaults.load.rate
     }
 
     /// The number of hubs in hubcast's tree.
     pub fn hubs(&self) -> usize {
-        let forced = node_config(&self.node_args)
+        let forced = node_config(&self.nodes.args)
             .ok()
             .and_then(|config| config.hubs);
-        forced.unwrap_or_else(|| tree::default_hubs(self.nodes))
+        forced.unwrap_or_else(|| tree::default_hubs(self.nodes.count))
     }
 
     /// Returns `None` for programs other than hubcast.
     pub fn latency_target(&self) -> Option<LatencyTarget> {
-        if self.bin.is_some() {
+        if self.nodes.bin.is_some() {
             return None;
         }
-        let config = node_config(&self.node_args).ok()?;
+        let config = node_config(&self.nodes.args).ok()?;
         // A leaf-to-leaf path crosses the root, plus two more hubs if there are several.
-        let hops = match self.hubs().min(self.nodes) {
-            1 => self.nodes.min(3) as u32 - 1,
+        let hops = match self.hubs().min(self.nodes.count) {
+            1 => self.nodes.count.min(3) as u32 - 1,
             _ => 4,
         };
         let (within, network) = (config.within, self.network.latency * hops);
         let is_steady = self.network.latency_dist == Distribution::Constant
             && self.network.loss == 0.0
             && self.network.duplicate == 0.0
-            && self.stall.is_zero()
-            && self.nemesis.is_empty();
+            && self.faults.stall.is_zero()
+            && self.faults.tools.is_empty();
         // Even two nodes expect a reply within the target, although a value takes only one hop.
         let is_fast = within >= network && (hops != 1 || within >= network * 2);
         let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;
         // Messages from all other nodes may hit one inbox at the same time.
-        let inbox = self.network.service * (self.nodes as u32 - 1);
+        let inbox = self.network.service * (self.nodes.count as u32 - 1);
         // Real processes run a little late. (Maelstrom's threads can be later still.)
         let machine = if self.virtual_time {
             Duration::ZERO

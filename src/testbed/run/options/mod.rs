@@ -3,6 +3,7 @@
 mod checks;
 mod concurrency;
 mod faults;
+mod groups;
 mod limits;
 mod names;
 mod nodes;
@@ -17,8 +18,7 @@ use hubcast::workload::Name;
 
 use crate::sim::nodes::cluster;
 use crate::sim::nodes::processes::DATA_DIR;
-use crate::sim::nodes::program::{Kind, Program};
-use crate::sim::story::Action;
+use crate::sim::nodes::program::Kind;
 use crate::sim::world::nemesis::Tool;
 use crate::sim::world::network::NetworkConfig;
 use crate::sim::world::topology::Topology;
@@ -28,6 +28,7 @@ use crate::workloads::{self, Load};
 
 pub use checks::NOT_IN_MEMORY;
 pub use concurrency::Concurrency;
+use groups::{FaultOptions, LoadOptions, NodeOptions, OutputOptions, RuleOptions};
 pub use set::OPTIONS;
 
 /// Every option that a run accepts: its own, then the node's.
@@ -95,80 +96,21 @@ impl Job {
 pub struct Options {
     pub job: Job,
     pub workload: Name,
-    pub nodes: usize,
-    /// Node names; `None` means n0, n1 and so on.
-    pub names: Option<Vec<String>>,
-    /// How long to keep starting new operations.
-    pub time_limit: Duration,
     /// The maximum number of runs.
     pub test_count: u64,
-    /// Operations per second.
-    pub rate: f64,
-    pub concurrency: Concurrency,
-    /// Whether `--concurrency` was given.
-    pub has_concurrency: bool,
-    /// The fraction of operations that must succeed, from 0 to 1.
-    pub availability: f64,
-    /// The limits for random keys and transactions.
-    pub draws: workloads::KeyDistribution,
-    /// The consistency models to check; `None` for the workload's default.
-    pub consistency: Option<Consistency>,
     pub network: NetworkConfig,
-    /// The topology suggested to the nodes.
-    pub topology: Topology,
-    /// The faults, in the order of [`Tool::ALL`].
-    pub nemesis: Vec<Tool>,
-    /// The kind to use for every fault; `None` picks at random.
-    pub nemesis_kind: Option<&'static str>,
-    /// The mean time between nemesis steps.
-    pub nemesis_interval: Duration,
-    /// Whether the partitions must expose a node that cannot tolerate them, whatever the seed: they
-    /// separate nodes, and the last one lasts until the load ends.
-    pub has_decisive_partitions: bool,
-    /// The longest simulated CPU stall.
-    pub stall: Duration,
-    /// The mean gap between a node's stalls.
-    pub stall_every: Duration,
-    /// A story's steps, timed from the start of the load. They replace random operations and
-    /// faults.
-    pub steps: Vec<(Duration, Action)>,
-    /// When the story begins, relative to the load. Earlier steps warm up the cluster.
-    pub warm_up: Duration,
-    /// The quiet period before the final reads.
-    pub quiet: Duration,
     pub seed: u64,
     /// Whether `--seed` was given.
     pub has_seed: bool,
-    /// The node program; `None` for the hubcast binary next to the testbed.
-    pub bin: Option<Program>,
     /// Whether the nodes are in memory, on a virtual clock.
     pub virtual_time: bool,
-    /// Whether to hold programs other than hubcast to the rules that go beyond Maelstrom's.
-    pub strict: bool,
-    /// Whether to imitate Maelstrom's quirks. By default, only for external programs.
-    pub accidents: Option<bool>,
     /// Whether to use the real Maelstrom.
     pub maelstrom: bool,
-    /// Whether the nodes' stderr is forwarded to the testbed's.
-    pub log_stderr: bool,
-    /// Whether the report includes reply times, link counters and other details.
-    pub verbose: bool,
-    /// Whether each message is printed to stderr when it is sent.
-    pub log_net_send: bool,
-    /// Whether each message is printed to stderr when it is received.
-    pub log_net_recv: bool,
-    /// Maelstrom options that were given but have no effect.
-    pub without_effect: Vec<&'static str>,
-    /// The options as the user typed them, without `--seed`, `--test-count` and `--verbose`.
-    pub typed: Vec<String>,
-    /// Node arguments: `words`, plus everything after `--`.
-    pub node_args: Vec<String>,
-    /// Positional arguments. As in Maelstrom, they go to the `--bin` program.
-    pub words: Vec<String>,
-    /// Whether to run without journals, even if nodes get killed.
-    pub volatile: bool,
-    /// The journal directory, if the run has chosen one.
-    pub data_dir: Option<String>,
+    pub load: LoadOptions,
+    pub faults: FaultOptions,
+    pub nodes: NodeOptions,
+    pub rules: RuleOptions,
+    pub output: OutputOptions,
 }
 
 impl Options {
@@ -178,59 +120,62 @@ impl Options {
         Options {
             job,
             workload: Name::Broadcast,
-            nodes: if is_test { 5 } else { 25 },
-            names: is_test.then(|| (1..=5).map(|index| format!("n{index}")).collect()),
-            time_limit: match job {
-                Job::Crash => Duration::from_secs(30),
-                Job::Test => Duration::from_secs(60),
-                _ => Duration::from_secs(20),
-            },
             test_count: 1,
-            rate: if is_test { 5.0 } else { 100.0 },
-            concurrency: Concurrency::EachNode(1),
-            has_concurrency: false,
-            availability: if job == Job::Efficient { 1.0 } else { 0.0 },
-            draws: workloads::KeyDistribution::default(),
-            consistency: None,
             network: NetworkConfig {
                 latency: Duration::from_millis(if is_test { 0 } else { 100 }),
                 ..NetworkConfig::default()
             },
-            topology: Topology::Grid,
-            nemesis: match job {
-                Job::Partition => vec![Tool::Partition],
-                Job::Crash => Tool::ALL.to_vec(),
-                _ => Vec::new(),
-            },
-            nemesis_kind: None,
-            nemesis_interval: match job {
-                Job::Partition => PARTITION_INTERVAL,
-                Job::Crash => CRASH_INTERVAL,
-                _ => NEMESIS_INTERVAL,
-            },
-            has_decisive_partitions: false,
-            stall: Duration::ZERO,
-            stall_every: STALL_EVERY,
-            steps: Vec::new(),
-            warm_up: Duration::ZERO,
-            quiet: Duration::from_secs(10),
             seed: DEFAULT_SEED,
             has_seed: false,
-            bin: None,
             virtual_time: false,
-            strict: false,
-            accidents: None,
             maelstrom: false,
-            log_stderr: false,
-            verbose: false,
-            log_net_send: false,
-            log_net_recv: false,
-            without_effect: Vec::new(),
-            typed: Vec::new(),
-            node_args: Vec::new(),
-            words: Vec::new(),
-            volatile: false,
-            data_dir: None,
+            load: LoadOptions {
+                time_limit: match job {
+                    Job::Crash => Duration::from_secs(30),
+                    Job::Test => Duration::from_secs(60),
+                    _ => Duration::from_secs(20),
+                },
+                rate: if is_test { 5.0 } else { 100.0 },
+                concurrency: Concurrency::EachNode(1),
+                has_concurrency: false,
+                keys: workloads::KeyDistribution::default(),
+                steps: Vec::new(),
+                warm_up: Duration::ZERO,
+                quiet: Duration::from_secs(10),
+            },
+            faults: FaultOptions {
+                tools: match job {
+                    Job::Partition => vec![Tool::Partition],
+                    Job::Crash => Tool::ALL.to_vec(),
+                    _ => Vec::new(),
+                },
+                kind: None,
+                interval: match job {
+                    Job::Partition => PARTITION_INTERVAL,
+                    Job::Crash => CRASH_INTERVAL,
+                    _ => NEMESIS_INTERVAL,
+                },
+                has_decisive_partitions: false,
+                stall: Duration::ZERO,
+                stall_every: STALL_EVERY,
+            },
+            nodes: NodeOptions {
+                count: if is_test { 5 } else { 25 },
+                names: is_test.then(|| (1..=5).map(|index| format!("n{index}")).collect()),
+                topology: Topology::Grid,
+                bin: None,
+                args: Vec::new(),
+                words: Vec::new(),
+                volatile: false,
+                data_dir: None,
+            },
+            rules: RuleOptions {
+                availability: if job == Job::Efficient { 1.0 } else { 0.0 },
+                consistency: None,
+                strict: false,
+                quirks: None,
+            },
+            output: OutputOptions::default(),
         }
     }
 
@@ -248,41 +193,42 @@ impl Options {
         let mut args = Vec::new();
         // hubcast's default is broadcast, and another program may not have the option.
         let is_hubcast = self
+            .nodes
             .bin
             .as_ref()
             .is_none_or(|bin| bin.kind == Kind::Hubcast);
-        let is_given = self.node_args.iter().any(|arg| arg.starts_with(WORKLOAD));
+        let is_given = self.nodes.args.iter().any(|arg| arg.starts_with(WORKLOAD));
         if is_hubcast && !is_given && !self.is_broadcast() {
             args.extend([WORKLOAD, self.workload.name()].map(String::from));
         }
-        args.extend_from_slice(&self.node_args);
-        if let Some(dir) = &self.data_dir {
+        args.extend_from_slice(&self.nodes.args);
+        if let Some(dir) = &self.nodes.data_dir {
             args.extend([DATA_DIR.into(), dir.clone()]);
         }
         args
     }
 
     pub fn node_ids(&self) -> Vec<String> {
-        let default = || (0..self.nodes).map(cluster::name).collect();
-        self.names.clone().unwrap_or_else(default)
+        let default = || (0..self.nodes.count).map(cluster::name).collect();
+        self.nodes.names.clone().unwrap_or_else(default)
     }
 
     pub fn clients(&self) -> usize {
-        match self.concurrency {
+        match self.load.concurrency {
             Concurrency::All(clients) => clients,
-            Concurrency::EachNode(clients) => clients * self.nodes,
+            Concurrency::EachNode(clients) => clients * self.nodes.count,
         }
     }
 
     /// The consistency models to check; `None` if the workload has no transactions.
     pub fn consistency(&self) -> Option<Consistency> {
         let usual = workloads::entry(self.workload).consistency?;
-        Some(self.consistency.unwrap_or(usual))
+        Some(self.rules.consistency.unwrap_or(usual))
     }
 
     pub fn create_load(&self) -> Box<dyn Load> {
         let models = self.consistency().unwrap_or_default();
-        workloads::create(self.workload, models, self.draws, self.nodes)
+        workloads::create(self.workload, models, self.load.keys, self.nodes.count)
     }
 
     /// Only `broadcast` has limits.
@@ -293,35 +239,35 @@ impl Options {
     /// Whether breaking a rule that goes beyond Maelstrom's invalidates the run. If not, the report
     /// only notes it.
     pub fn is_strict(&self) -> bool {
-        self.strict || self.bin.is_none()
+        self.rules.strict || self.nodes.bin.is_none()
     }
 
     /// Whether the run imitates Maelstrom's quirks, which affect late replies, delayed messages and
     /// stale `seq-kv` reads.
     pub fn has_quirks(&self) -> bool {
-        self.accidents.unwrap_or(self.has_other_processes())
+        self.rules.quirks.unwrap_or(self.has_other_processes())
     }
 
     /// Whether the run also imitates the quirks that can fail a correct node: `lww-kv` never
     /// converges, and a late reply silences a node even if a pause delayed it. This takes an
     /// explicit `--accidents yes`.
     pub fn has_all_quirks(&self) -> bool {
-        self.accidents == Some(true)
+        self.rules.quirks == Some(true)
     }
 
     /// Whether the nodes are external processes rather than hubcast.
     fn has_other_processes(&self) -> bool {
-        self.bin.is_some() && !self.virtual_time
+        self.nodes.bin.is_some() && !self.virtual_time
     }
 
     /// Whether the run prints lines to stderr, where a progress line would be in the way.
     pub fn logs_to_stderr(&self) -> bool {
-        self.log_stderr || self.log_net_send || self.log_net_recv
+        self.output.log_stderr || self.output.log_net_send || self.output.log_net_recv
     }
 
     /// The `--data-dir` among the node's arguments.
     pub fn given_data_dir(&self) -> Option<&str> {
-        let mut args = self.node_args.iter().map(String::as_str);
+        let mut args = self.nodes.args.iter().map(String::as_str);
         match args.find_map(|arg| {
             arg.strip_prefix(DATA_DIR)
                 .filter(|rest| !rest.starts_with('-'))
@@ -335,11 +281,11 @@ impl Options {
     pub fn needs_data_dir(&self) -> bool {
         let is_given = self.given_data_dir().is_some();
         // Another program may not have the option.
-        self.may_kill_nodes() && !self.volatile && self.bin.is_none() && !is_given
+        self.may_kill_nodes() && !self.nodes.volatile && self.nodes.bin.is_none() && !is_given
     }
 
     fn may_kill_nodes(&self) -> bool {
-        self.job == Job::Crash || self.nemesis.contains(&Tool::Kill)
+        self.job == Job::Crash || self.faults.tools.contains(&Tool::Kill)
     }
 }
 

@@ -24,12 +24,12 @@ impl Options {
             Job::Test => words.extend(["-w", self.workload.name()]),
             Job::Efficient | Job::Partition | Job::Crash => {}
         }
-        words.extend(self.typed.iter().map(String::as_str));
+        words.extend(self.output.typed.iter().map(String::as_str));
         let seed = self.seed.to_string();
         words.extend(["--seed", &seed]);
-        if !self.node_args.is_empty() {
+        if !self.nodes.args.is_empty() {
             words.push("--");
-            words.extend(self.node_args.iter().map(String::as_str));
+            words.extend(self.nodes.args.iter().map(String::as_str));
         }
         let words: Vec<_> = words.into_iter().map(caller::quote).collect();
         caller::adapt_text("./run.sh ") + &words.join(" ")
@@ -47,13 +47,13 @@ impl Options {
 
     /// The names of the nemesis's tools, with this separator.
     pub fn tools(&self, separator: &str) -> String {
-        let names: Vec<&str> = self.nemesis.iter().map(|tool| tool.name()).collect();
+        let names: Vec<&str> = self.faults.tools.iter().map(|tool| tool.name()).collect();
         names.join(separator)
     }
 
     /// The value of `--availability`; empty if the availability is not checked.
     pub fn availability_name(&self) -> String {
-        match self.availability {
+        match self.rules.availability {
             0.0 => String::new(),
             1.0 => "total".into(),
             share => share.to_string(),

@@ -26,7 +26,7 @@ const MAX_FILE_SIZE: usize = 4 << 20;
 
 /// The node options on one command line. Their order does not matter.
 #[derive(Debug, Default)]
-pub struct NodeOptions {
+pub struct NodeNaming {
     /// `--nodes-file`
     file: Vec<String>,
     /// `--node-count`, which overrides `list`.
@@ -37,7 +37,7 @@ pub struct NodeOptions {
     singles: Vec<String>,
 }
 
-impl NodeOptions {
+impl NodeNaming {
     pub fn set_count(&mut self, arg: Arg<'_>) -> Result<(), UsageError> {
         self.count = Some(arg.integer(1, MAX_NODES as u64)? as usize);
         Ok(())
@@ -74,7 +74,7 @@ impl NodeOptions {
     pub fn apply(self, options: &mut Options) -> Result<(), UsageError> {
         let list = match self.count {
             Some(count) if self.file.is_empty() && self.singles.is_empty() => {
-                (options.nodes, options.names) = (count, None);
+                (options.nodes.count, options.nodes.names) = (count, None);
                 return Ok(());
             }
             Some(count) => (0..count).map(cluster::name).collect(),
@@ -102,7 +102,7 @@ impl NodeOptions {
             return Err(UsageError(format!("two nodes are named '{name}'{hint}")));
         }
         if !names.is_empty() {
-            (options.nodes, options.names) = (names.len(), Some(names));
+            (options.nodes.count, options.nodes.names) = (names.len(), Some(names));
         }
         Ok(())
     }
@@ -174,7 +174,7 @@ mod tests {
         let options = Options::new(Job::Test)
             .with(&args)
             .map_err(|error| error.0)?;
-        assert_eq!(options.nodes, options.node_ids().len());
+        assert_eq!(options.nodes.count, options.node_ids().len());
         Ok(options.node_ids().join(" "))
     }
 

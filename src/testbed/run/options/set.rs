@@ -5,7 +5,7 @@ use std::time::Duration;
 use hubcast::config::UsageError;
 use hubcast::workload::Name;
 
-use super::nodes::NodeOptions;
+use super::nodes::NodeNaming;
 use super::{Concurrency, Job, Options};
 use crate::sim::nodes::program::Program;
 use crate::sim::world::nemesis::Tool;
@@ -57,25 +57,27 @@ pub const OPTIONS: &[Spec] = &[
 
 impl Options {
     /// Sets one option. Node naming options are collected in `nodes`.
-    pub(super) fn set(&mut self, arg: Arg<'_>, nodes: &mut NodeOptions) -> Result<(), UsageError> {
+    pub(super) fn set(&mut self, arg: Arg<'_>, nodes: &mut NodeNaming) -> Result<(), UsageError> {
         match arg.name {
             "-w" => self.workload = arg.one_of(Name::ALL)?,
             "--node-count" => nodes.set_count(arg)?,
             "--nodes" => nodes.set_list(arg)?,
             "--nodes-file" => nodes.read_file(arg)?,
             "-n" => nodes.add_single(arg)?,
-            "--time-limit" => self.time_limit = arg.seconds(1.0)?,
+            "--time-limit" => self.load.time_limit = arg.seconds(1.0)?,
             "--test-count" => self.test_count = arg.integer(1, u32::MAX as u64)?,
-            "--rate" => self.rate = arg.number(0.0, 100_000.0)?,
+            "--rate" => self.load.rate = arg.number(0.0, 100_000.0)?,
             "--concurrency" => {
-                self.concurrency = Concurrency::parse(arg.value)?;
-                self.has_concurrency = true;
+                self.load.concurrency = Concurrency::parse(arg.value)?;
+                self.load.has_concurrency = true;
             }
             "--key-count" => {
-                self.draws.keys = arg.integer(1, workloads::KeyDistribution::MAX_KEYS)? as usize
+                self.load.keys.keys = arg.integer(1, workloads::KeyDistribution::MAX_KEYS)? as usize
             }
-            "--max-writes-per-key" => self.draws.max_writes = arg.integer(1, u32::MAX as u64)?,
-            "--max-txn-length" => self.draws.max_steps = arg.integer(1, 1000)?,
+            "--max-writes-per-key" => {
+                self.load.keys.max_writes = arg.integer(1, u32::MAX as u64)?
+            }
+            "--max-txn-length" => self.load.keys.max_steps = arg.integer(1, 1000)?,
             "--latency" => self.network.latency = Duration::from_millis(arg.integer(0, 60_000)?),
             "--latency-dist" => {
                 let all = Distribution::ALL.map(|dist| (dist.name(), dist));
@@ -84,41 +86,41 @@ impl Options {
             "--loss" => self.network.loss = arg.number(0.0, 1.0)?,
             "--duplicate" => self.network.duplicate = arg.number(0.0, 1.0)?,
             "--service-ms" => self.network.service = arg.millis()?,
-            "--topology" => self.topology = arg.one_of(Topology::ALL)?,
+            "--topology" => self.nodes.topology = arg.one_of(Topology::ALL)?,
             "--nemesis" => {
-                self.nemesis = arg.some_of(|| Tool::ALL.map(|tool| (tool.name(), tool)))?;
+                self.faults.tools = arg.some_of(|| Tool::ALL.map(|tool| (tool.name(), tool)))?;
             }
             "--nemesis-kind" => {
                 let kinds = fault_kinds().into_iter().map(|kind| (kind, kind));
-                self.nemesis_kind = Some(arg.one_of(kinds)?);
+                self.faults.kind = Some(arg.one_of(kinds)?);
             }
-            "--nemesis-interval" => self.nemesis_interval = arg.seconds(0.1)?,
-            "--stall-ms" => self.stall = arg.millis()?,
-            "--stall-every" => self.stall_every = arg.seconds(0.001)?,
-            "--volatile" => self.volatile = true,
-            "--availability" if arg.value == "total" => self.availability = 1.0,
+            "--nemesis-interval" => self.faults.interval = arg.seconds(0.1)?,
+            "--stall-ms" => self.faults.stall = arg.millis()?,
+            "--stall-every" => self.faults.stall_every = arg.seconds(0.001)?,
+            "--volatile" => self.nodes.volatile = true,
+            "--availability" if arg.value == "total" => self.rules.availability = 1.0,
             "--availability" => {
-                self.availability = arg.number(0.0, 1.0).map_err(|_| {
+                self.rules.availability = arg.number(0.0, 1.0).map_err(|_| {
                     UsageError(format!(
                         "--availability takes total or a fraction from 0 to 1, such as 0.9, not '{}'",
                         arg.value
                     ))
                 })?;
             }
-            "--consistency-models" => self.consistency = Some(Consistency::parse(arg.value)?),
-            "--quiet" => self.quiet = arg.seconds(0.0)?,
+            "--consistency-models" => self.rules.consistency = Some(Consistency::parse(arg.value)?),
+            "--quiet" => self.load.quiet = arg.seconds(0.0)?,
             "--virtual" => self.virtual_time = true,
             "--seed" => {
                 self.seed = arg.integer(0, u64::MAX)?;
                 self.has_seed = true;
             }
-            "--bin" => self.bin = Some(Program::resolve(arg.text()?)),
-            "--strict" => self.strict = true,
-            "--accidents" => self.accidents = Some(arg.one_of([("yes", true), ("no", false)])?),
-            "--log-net-send" => self.log_net_send = true,
-            "--log-net-recv" => self.log_net_recv = true,
-            "--log-stderr" => self.log_stderr = true,
-            "--verbose" => self.verbose = true,
+            "--bin" => self.nodes.bin = Some(Program::resolve(arg.text()?)),
+            "--strict" => self.rules.strict = true,
+            "--accidents" => self.rules.quirks = Some(arg.one_of([("yes", true), ("no", false)])?),
+            "--log-net-send" => self.output.log_net_send = true,
+            "--log-net-recv" => self.output.log_net_recv = true,
+            "--log-stderr" => self.output.log_stderr = true,
+            "--verbose" => self.output.verbose = true,
             "--maelstrom" => self.maelstrom = true,
             _ => arg.unhandled(),
         }
@@ -126,7 +128,7 @@ impl Options {
         // and `test` put the workload first.
         let is_first = arg.name == "-w" && matches!(self.job, Job::Workload | Job::Test);
         if !is_first && !["--seed", "--test-count", "--verbose"].contains(&arg.name) {
-            self.typed.extend(
+            self.output.typed.extend(
                 [arg.name, arg.value]
                     .into_iter()
                     .filter(|word| !word.is_empty())

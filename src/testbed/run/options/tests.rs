@@ -13,15 +13,17 @@ fn options(line: &str) -> Options {
 #[test]
 fn arguments_after_a_double_dash_go_to_the_nodes() {
     let options = options("efficient --node-count 50 --rate 200 -- --within-ms 300");
-    assert_eq!((options.nodes, options.rate), (50, 200.0));
-    assert_eq!(options.node_args, ["--within-ms", "300"]);
+    assert_eq!((options.nodes.count, options.load.rate), (50, 200.0));
+    assert_eq!(options.nodes.args, ["--within-ms", "300"]);
 }
 
 #[test]
 fn partition_has_a_nemesis_and_efficient_has_none() {
-    assert!(options("efficient").nemesis.is_empty());
-    assert_eq!(options("partition").nemesis, [Tool::Partition]);
-    let mixture = options("efficient --nemesis pause,partition,pause").nemesis;
+    assert!(options("efficient").faults.tools.is_empty());
+    assert_eq!(options("partition").faults.tools, [Tool::Partition]);
+    let mixture = options("efficient --nemesis pause,partition,pause")
+        .faults
+        .tools;
     assert_eq!(mixture, [Tool::Partition, Tool::Pause]);
 }
 
@@ -45,7 +47,7 @@ fn other_programs_default_to_jepsens_partitions() {
 
 #[test]
 fn crash_needs_a_data_dir_by_default() {
-    assert_eq!(options("crash").nemesis, Tool::ALL);
+    assert_eq!(options("crash").faults.tools, Tool::ALL);
     assert!(options("crash").needs_data_dir());
     for line in [
         "crash --volatile",
@@ -57,7 +59,7 @@ fn crash_needs_a_data_dir_by_default() {
         assert!(!options(line).needs_data_dir(), "{line}");
     }
     let mut options = options("crash -- --log debug");
-    options.data_dir = Some("data".into());
+    options.nodes.data_dir = Some("data".into());
     assert_eq!(
         options.program_args().join(" "),
         "--log debug --data-dir data"
@@ -111,22 +113,25 @@ fn the_command_line_keeps_typed_options_and_adds_the_seed() {
 #[test]
 fn test_uses_maelstroms_options_and_defaults() {
     let plain = options("test -w broadcast --bin ./node");
-    assert_eq!((plain.nodes, plain.rate, plain.clients()), (5, 5.0, 5));
-    assert_eq!(plain.time_limit, Duration::from_secs(60));
+    assert_eq!(
+        (plain.nodes.count, plain.load.rate, plain.clients()),
+        (5, 5.0, 5)
+    );
+    assert_eq!(plain.load.time_limit, Duration::from_secs(60));
     assert_eq!(plain.network.latency, Duration::ZERO);
-    assert!(plain.has_quirks() && plain.nemesis.is_empty());
+    assert!(plain.has_quirks() && plain.faults.tools.is_empty());
     let line = "test --workload=kafka --bin ./node --node-count=2 --concurrency 2n \
                 --time-limit 20 --rate 1000 --log-stderr --log-net-send --log-net-recv";
     let kafka = options(line);
-    assert_eq!((kafka.nodes, kafka.clients()), (2, 4));
+    assert_eq!((kafka.nodes.count, kafka.clients()), (2, 4));
     assert_eq!(kafka.workload, Name::Kafka);
     let quiet = options("test -w echo --rate 0 --topology tree --test-count 5");
-    assert_eq!((quiet.rate, quiet.test_count), (0.0, 5));
-    assert_eq!(quiet.topology.name(), "tree2");
+    assert_eq!((quiet.load.rate, quiet.test_count), (0.0, 5));
+    assert_eq!(quiet.nodes.topology.name(), "tree2");
     let named = options("test -w echo --bin ./node --nodes n1,n2,n7");
-    assert_eq!(named.nodes, 3);
+    assert_eq!(named.nodes.count, 3);
     assert_eq!(
-        named.names,
+        named.nodes.names,
         Some(["n1", "n2", "n7"].map(String::from).into())
     );
 }

@@ -117,10 +117,10 @@ impl RunResult {
     /// should. But that is the testbed's own rule, and applies only with `is_strict`. Maelstrom
     /// requires only the fraction given in `--availability`.
     fn is_available_by(&self, is_strict: bool) -> bool {
-        let is_own = self.options.job == Job::Efficient && self.options.availability == 1.0;
+        let is_own = self.options.job == Job::Efficient && self.options.rules.availability == 1.0;
         let is_required = !is_own || (is_strict && !self.counts.has_crashes());
         let share = self.availability.filter(|_| is_required);
-        share.is_none_or(|part| part >= self.options.availability)
+        share.is_none_or(|part| part >= self.options.rules.availability)
     }
 
     /// Whether enough operations succeeded.
@@ -220,7 +220,7 @@ fn violations(
 
 /// Reports nodes that never talk to each other, in a workload that requires replication.
 pub(super) fn silence(options: &Options, counts: &Counts) -> Option<String> {
-    let is_silent = options.nodes > 1 && counts.server.total == 0;
+    let is_silent = options.nodes.count > 1 && counts.server.total == 0;
     let text = "the nodes sent no messages, so nothing was replicated";
     (entry(options.workload).needs_messages && is_silent).then(|| text.into())
 }

@@ -136,7 +136,7 @@ fn run_nodes(
     options: &Options,
     start: impl Fn() -> Box<dyn Node> + 'static,
 ) -> Result<ExplainedRun, Failure> {
-    let mut nodes = Cluster::new(options.nodes, start);
+    let mut nodes = Cluster::new(options.nodes.count, start);
     in_scratch_folder(|dir| {
         let recording = Recording::create(dir)?;
         let (result, _) = run(options, &mut nodes, recording, false)?;

@@ -114,7 +114,7 @@ impl Scenario {
         config: Config,
     ) -> Scenario {
         let mut options = Options::new(Job::Efficient);
-        (options.nodes, options.network.latency) = (nodes, latency);
+        (options.nodes.count, options.network.latency) = (nodes, latency);
         options.network.latency_dist = distribution;
         let config = Config {
             log: Level::Debug,
@@ -122,7 +122,7 @@ impl Scenario {
         };
         let mut test = Scenario {
             cluster: Cluster::new(nodes, &config),
-            network: Network::new(options.nodes, options.network, options.seed),
+            network: Network::new(options.nodes.count, options.network, options.seed),
             counts: vec![Count::default(); nodes * nodes],
             last_message: Instant::ZERO,
             first_deltas: vec![None; nodes * nodes],

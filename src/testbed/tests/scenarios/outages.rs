@@ -80,11 +80,11 @@ fn values_reach_all_connected_nodes_quickly_during_a_fault() {
             Tool::Partition => Job::Partition,
             Tool::Kill | Tool::Pause => Job::Crash,
         });
-        (options.nemesis, options.nemesis_kind) = (vec![tool], Some(kind));
+        (options.faults.tools, options.faults.kind) = (vec![tool], Some(kind));
         // Half of the operations add a value. The first fault lasts 8.9 s.
-        (options.rate, options.time_limit) = (40.0, secs(20));
-        (options.nemesis_interval, options.seed) = (secs(8), 8);
-        options.data_dir = (tool != Tool::Partition).then(|| "memory".into());
+        (options.load.rate, options.load.time_limit) = (40.0, secs(20));
+        (options.faults.interval, options.seed) = (secs(8), 8);
+        options.nodes.data_dir = (tool != Tool::Partition).then(|| "memory".into());
         let counts = run_options(&options).counts;
         let fault = counts.faults.first().expect("a fault");
         let (reached, accepted) = (fault.spread_times.len(), fault.accepted);
@@ -244,7 +244,7 @@ fn median_recovery_from_a_partition_takes_at_most_750_ms() {
     let mut kinds: BTreeMap<&str, Vec<Duration>> = BTreeMap::new();
     for seed in 1..=full_or_reduced(600, 30) {
         let mut options = Options::new(Job::Partition);
-        (options.time_limit, options.seed) = (secs(60), seed);
+        (options.load.time_limit, options.seed) = (secs(60), seed);
         for fault in run_options(&options).counts.faults {
             let recovery = fault.recovery.filter(|_| !fault.was_interrupted);
             kinds.entry(fault.kind).or_default().extend(recovery);

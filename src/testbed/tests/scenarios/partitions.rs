@@ -87,7 +87,7 @@ fn run_built_in(options: &Options) -> ExplainedRun {
 /// Runs [`SendOnce`] in place of the program in `options`.
 fn run_send_once(options: &Options) -> ExplainedRun {
     run_with(|recording| {
-        let mut nodes = Cluster::new(options.nodes, || Box::new(SendOnce::default()));
+        let mut nodes = Cluster::new(options.nodes.count, || Box::new(SendOnce::default()));
         let engine = Engine::new(options, options.create_load(), &mut nodes, recording, false);
         engine.run().expect("a run")
     })
@@ -101,12 +101,13 @@ fn check_challenges(seeds: RangeInclusive<u64>) {
     ];
     for seed in seeds {
         for (id, args) in challenges {
-            let options = |bin: &str| Options {
-                has_decisive_partitions: true,
-                ..parse(
+            let options = |bin: &str| {
+                let mut options = parse(
                     Job::Workload,
                     &format!("{args} --nemesis partition --virtual --seed {seed} {bin}"),
-                )
+                );
+                options.faults.has_decisive_partitions = true;
+                options
             };
             let broken = run_send_once(&options("--bin star"));
             assert!(

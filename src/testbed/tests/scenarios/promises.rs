@@ -33,9 +33,9 @@ fn a_long_target_is_met_from_the_start_on_slow_networks() {
     ] {
         for seed in [1, 2, 3] {
             let mut options = Options::new(Job::Efficient);
-            (options.network.latency, options.seed, options.rate) = (ms(latency), seed, 5.0);
+            (options.network.latency, options.seed, options.load.rate) = (ms(latency), seed, 5.0);
             let args = format!("--within-ms {within} --hubs {hubs}");
-            options.node_args = args.split(' ').map(String::from).collect();
+            options.nodes.args = args.split(' ').map(String::from).collect();
             let result = run_options(&options);
             let slowest = quantile(&result.verdict.stable_latencies(), 1.0).expect("some");
             assert!(
@@ -74,13 +74,12 @@ fn run_on_stalling_machines(within: u64) -> (f64, usize, usize, u64) {
             latency_dist: Distribution::Jvm,
             ..plain.network
         };
-        let result = run_options(&Options {
-            stall: ms(25),
-            network,
-            seed,
-            node_args: vec!["--within-ms".into(), within.to_string()],
-            ..plain
-        });
+        let mut options = plain;
+        options.faults.stall = ms(25);
+        options.network = network;
+        options.seed = seed;
+        options.nodes.args = vec!["--within-ms".into(), within.to_string()];
+        let result = run_options(&options);
         let (server, ops) = (result.counts.server.total, result.counts.ops);
         let own = server as f64 / ops as f64;
         let times = &result.verdict.stable_latencies();

@@ -54,13 +54,11 @@ fn types_on_page(workload: &str) -> Types {
 
 /// The requests in a run of this workload, and the replies that its clients accept.
 fn types_in_run(workload: Name) -> Types {
-    let options = Options {
-        workload,
-        nodes: 3,
-        time_limit: Duration::from_secs(10),
-        virtual_time: true,
-        ..Options::new(Job::Workload)
-    };
+    let mut options = Options::new(Job::Workload);
+    options.workload = workload;
+    options.nodes.count = 3;
+    options.load.time_limit = Duration::from_secs(10);
+    options.virtual_time = true;
     let options = options.with(&[]).expect("options");
     let recording = in_scratch_folder(|dir| {
         let recording = Recording::create(dir).expect("a folder for the run");

@@ -99,11 +99,9 @@ pub struct Clients {
 impl Clients {
     /// Each node starts with two clients, and gets more when those are busy.
     pub fn new(plan: &Plan) -> Clients {
-        let options = Options {
-            workload: plan.config.workload,
-            nodes: plan.nodes,
-            ..Options::new(Job::Test)
-        };
+        let mut options = Options::new(Job::Test);
+        options.workload = plan.config.workload;
+        options.nodes.count = plan.nodes;
         let group = |node| Group {
             node: cluster::name(node),
             clients: 2,

@@ -1,0 +1,100 @@
+//! The groups that make up a run's [`Options`](super::Options).
+
+use std::time::Duration;
+
+use super::Concurrency;
+use crate::sim::nodes::program::Program;
+use crate::sim::story::Action;
+use crate::sim::world::nemesis::Tool;
+use crate::sim::world::topology::Topology;
+use crate::workloads::KeyDistribution;
+use crate::workloads::transactions::Consistency;
+
+/// What the clients do.
+#[derive(Clone, Debug)]
+pub struct LoadOptions {
+    /// How long to keep starting new operations.
+    pub time_limit: Duration,
+    /// Operations per second.
+    pub rate: f64,
+    pub concurrency: Concurrency,
+    /// Whether `--concurrency` was given.
+    pub has_concurrency: bool,
+    /// The limits for random keys and transactions.
+    pub keys: KeyDistribution,
+    /// A story's steps, timed from the start of the load. They replace random operations and
+    /// faults.
+    pub steps: Vec<(Duration, Action)>,
+    /// When the story begins, relative to the load. Earlier steps warm up the cluster.
+    pub warm_up: Duration,
+    /// The quiet period before the final reads.
+    pub quiet: Duration,
+}
+
+/// The faults to inject, besides those of the network.
+#[derive(Clone, Debug)]
+pub struct FaultOptions {
+    /// The faults, in the order of [`Tool::ALL`].
+    pub tools: Vec<Tool>,
+    /// The kind to use for every fault; `None` picks at random.
+    pub kind: Option<&'static str>,
+    /// The mean time between nemesis steps.
+    pub interval: Duration,
+    /// Whether the partitions must expose a node that cannot tolerate them, whatever the seed: they
+    /// separate nodes, and the last one lasts until the load ends.
+    pub has_decisive_partitions: bool,
+    /// The longest simulated CPU stall.
+    pub stall: Duration,
+    /// The mean gap between a node's stalls.
+    pub stall_every: Duration,
+}
+
+/// The nodes, and how to start them.
+#[derive(Clone, Debug)]
+pub struct NodeOptions {
+    pub count: usize,
+    /// Node names; `None` means n0, n1 and so on.
+    pub names: Option<Vec<String>>,
+    /// The topology suggested to the nodes.
+    pub topology: Topology,
+    /// The node program; `None` for the hubcast binary next to the testbed.
+    pub bin: Option<Program>,
+    /// Node arguments: `words`, plus everything after `--`.
+    pub args: Vec<String>,
+    /// Positional arguments. As in Maelstrom, they go to the `--bin` program.
+    pub words: Vec<String>,
+    /// Whether to run without journals, even if nodes get killed.
+    pub volatile: bool,
+    /// The journal directory, if the run has chosen one.
+    pub data_dir: Option<String>,
+}
+
+/// What a run must satisfy to be valid.
+#[derive(Clone, Debug)]
+pub struct RuleOptions {
+    /// The fraction of operations that must succeed, from 0 to 1.
+    pub availability: f64,
+    /// The consistency models to check; `None` for the workload's default.
+    pub consistency: Option<Consistency>,
+    /// Whether to hold programs other than hubcast to the rules that go beyond Maelstrom's.
+    pub strict: bool,
+    /// Whether to imitate Maelstrom's quirks. By default, only for external programs.
+    pub quirks: Option<bool>,
+}
+
+/// What a run prints.
+#[derive(Clone, Debug, Default)]
+pub struct OutputOptions {
+    /// Whether the nodes' stderr is forwarded to the testbed's.
+    pub log_stderr: bool,
+    /// Whether the report includes reply times, link counters and other details.
+    pub verbose: bool,
+    /// Whether each message is printed to stderr when it is sent.
+    pub log_net_send: bool,
+    /// Whether each message is printed to stderr when it is received.
+    pub log_net_recv: bool,
+    /// Maelstrom options that were given but have no effect.
+    pub without_effect: Vec<&'static str>,
+    /// The options as the user typed them, without `--seed`, `--test-count` and `--verbose`.
+    pub typed: Vec<String>,
+}
