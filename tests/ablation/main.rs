@@ -100,7 +100,7 @@ fn measure_the_runs_without_each_mechanism() {
             && let Some(patch) = patches.get(index)
         {
             let (name, cells) = match patch {
-                Some(patch) => (patch.mistake, copy.with(patch, measure_row)),
+                Some(patch) => (patch.name, copy.with(patch, measure_row)),
                 None => ("nothing", measure_row(&copy)),
             };
             rows.push((index, (name, cells)));

@@ -7,7 +7,7 @@ use crate::patched::{self, Copy, Patch};
 
 /// A table row: a mutant, and a command that shows its effect.
 pub struct Example {
-    pub mistake: String,
+    pub name: String,
     /// The command without `./run.sh`.
     pub command: String,
 }
@@ -18,9 +18,9 @@ pub fn examples() -> Vec<Example> {
     page.lines()
         .filter_map(|line| {
             let row = line.strip_prefix("| `./run.sh ")?.strip_suffix(" |")?;
-            let (command, mistake) = row.split_once("` | ")?;
+            let (command, name) = row.split_once("` | ")?;
             Some(Example {
-                mistake: mistake.to_owned(),
+                name: name.to_owned(),
                 command: command.to_owned(),
             })
         })
@@ -50,7 +50,7 @@ pub fn names_in_the_lesson() -> Vec<String> {
 pub fn print_comparison(copy: &Copy, mutant: &Patch) {
     let commands: Vec<String> = examples()
         .into_iter()
-        .filter(|example| example.mistake == mutant.mistake)
+        .filter(|example| example.name == mutant.name)
         .map(|example| example.command)
         .collect();
     if commands.is_empty() {

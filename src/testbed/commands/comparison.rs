@@ -10,7 +10,7 @@ use crate::recording::cleanup;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::sim::nodes::program::Program;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::support::failure::Failure;
 
 /// The latency target in the second row, in milliseconds.
@@ -41,8 +41,8 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
     };
     let both = |options: Options| Ok::<_, Failure>([run_star(options.clone())?, run(options)?]);
     let star = run_star(efficient(""))?;
-    let partitions = both(with_faults(Tool::Partition, "majority"))?;
-    let kills = both(with_faults(Tool::Kill, "one"))?;
+    let partitions = both(with_faults(FaultType::Partition, "majority"))?;
+    let kills = both(with_faults(FaultType::Kill, "one"))?;
     let patient = run(efficient(&format!("--within-ms {LONG_TARGET}")))?;
 
     cleanup::delete(dir, &[]);
@@ -75,28 +75,28 @@ pub fn table(result: &RunResult, dir: &Path) -> Result<Option<String>, Failure> 
 }
 
 /// A short run with faults of this kind.
-fn with_faults(tool: Tool, kind: &'static str) -> Options {
-    let job = match tool {
-        Tool::Partition => Job::Partition,
-        Tool::Kill | Tool::Pause => Job::Crash,
+fn with_faults(fault_type: FaultType, kind: &'static str) -> Options {
+    let job = match fault_type {
+        FaultType::Partition => Job::Partition,
+        FaultType::Kill | FaultType::Pause => Job::Crash,
     };
     let mut options = Options::new(job);
     options.virtual_time = true;
-    options.faults.tools = vec![tool];
+    options.faults.types = vec![fault_type];
     options.faults.kind = Some(kind);
     options.load.time_limit = std::time::Duration::from_secs(FAULT_RUN_SECS);
     // The star has no journal, so hubcast gets none either.
-    options.nodes.volatile = tool == Tool::Kill;
+    options.nodes.volatile = fault_type == FaultType::Kill;
     options
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     fn table_for(options: &Options) -> Option<String> {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             let result = measure(options, dir).expect("a run");
             table(&result, &dir.join("comparison")).expect("a table")
         })

@@ -77,11 +77,11 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     #[test]
     fn writes_every_example_and_keeps_the_readers_edits() {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             main(dir).expect("a writable directory");
             let lesson = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/lesson");
             for part in ["programs", "stories"] {

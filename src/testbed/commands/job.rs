@@ -66,7 +66,7 @@ fn run_once(options: &Options, is_last: bool) -> Result<bool, Failure> {
     let dir = if options.maelstrom {
         open_run_dir("maelstrom", "maelstrom")?
     } else {
-        open_run_dir(&options.folder(), options.workload.name())?
+        open_run_dir(&options.directory(), options.workload.name())?
     };
     let result = match execute(options, &dir) {
         Ok(result) => result,
@@ -286,8 +286,8 @@ fn path_hint(name: &Path) -> Option<String> {
     let name = name.to_string_lossy();
     match name.split_once(' ') {
         // Nodes start in the run's directory, where these tools find no project.
-        Some((tool @ ("go" | "cargo"), args)) if args.starts_with("run") => Some(format!(
-            "; compile the node with `{tool} build`, and pass the binary to --bin"
+        Some((fault_type @ ("go" | "cargo"), args)) if args.starts_with("run") => Some(format!(
+            "; compile the node with `{fault_type} build`, and pass the binary to --bin"
         )),
         // `--bin "python3 node.py"` is one word.
         Some((program, args)) => find(program)
@@ -340,11 +340,11 @@ pub fn find_program(bin: Option<&Path>) -> Result<PathBuf, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     #[test]
     fn a_symlinked_program_is_not_resolved() {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             std::fs::create_dir_all(dir).expect("a directory");
             let link = dir.join("3a");
             std::os::unix::fs::symlink("/bin/sh", &link).expect("a link");

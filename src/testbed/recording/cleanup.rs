@@ -261,7 +261,7 @@ fn write_node_files(directory: &Path, before: &BTreeSet<PathBuf>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     fn write(directory: &Path, names: &[&str]) {
         for path in names.iter().map(|name| directory.join(name)) {
@@ -280,7 +280,7 @@ mod tests {
 
     #[test]
     fn deleting_a_run_spares_the_users_files() {
-        in_scratch_folder(|run| {
+        in_scratch_dir(|run| {
             let own = [
                 "report.html",
                 "node-logs/n0.log",
@@ -306,7 +306,7 @@ mod tests {
 
     #[test]
     fn files_added_after_sealing_are_never_deleted() {
-        in_scratch_folder(|run| {
+        in_scratch_dir(|run| {
             write(run, &["report.html", "node-logs/n0.times", "1/results.edn"]);
             seal(run);
             let added = ["2/results.edn", "data/n0.journal", "story.svg"];
@@ -320,7 +320,7 @@ mod tests {
     #[test]
     fn symlinks_are_neither_followed_nor_deleted() {
         for (link, target) in [("data", ""), ("node-logs", ""), ("report.html", "n0.log")] {
-            in_scratch_folder(|root| {
+            in_scratch_dir(|root| {
                 let (run, outside) = (root.join("run"), root.join("outside"));
                 let mine = ["n0.journal", "n0.log", "n0.times"];
                 write(&outside, &mine);
@@ -347,7 +347,7 @@ mod tests {
 
     #[test]
     fn reusing_a_directory_deletes_node_files_but_not_user_files() {
-        in_scratch_folder(|run| {
+        in_scratch_dir(|run| {
             write(run, &["before.txt"]);
             let watch = NodeFiles::watch(run);
             write(run, &["state.json", "db/n0/log", "during.story"]);

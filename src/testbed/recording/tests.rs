@@ -12,11 +12,11 @@ use super::reader::Files;
 use super::stream::Stream;
 use crate::sim::nodes::stalls::Stall;
 use crate::sim::world::network::DropReason;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 impl Stream {
     pub fn from_text(text: impl AsRef<[u8]>) -> Stream {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             fs::create_dir_all(dir).expect("a directory");
             fs::write(dir.join("lines"), text).expect("a file");
             Stream::open(&dir.join("lines")).expect("the file")
@@ -27,7 +27,7 @@ impl Stream {
 impl Files {
     pub fn from_text(messages: impl AsRef<[u8]>, history: impl AsRef<[u8]>) -> Files {
         Files {
-            folder: PathBuf::new(),
+            directory: PathBuf::new(),
             messages: Stream::from_text(messages),
             history: Stream::from_text(history),
         }

@@ -209,11 +209,11 @@ impl Recording {
 mod tests {
     use super::*;
     use crate::recording::reader::Files;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     #[test]
     fn a_full_file_ends_with_a_truncation_marker() {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             let mut recording = Recording::create(dir).expect("a directory");
             recording.messages.room = Some(30);
             for is_truncated in [false, true, true] {

@@ -41,10 +41,10 @@ pub fn settings(options: &Options) -> Vec<(&'static str, String)> {
     );
     let faults = format!(
         "{}, about every {}",
-        options.tools(" "),
+        options.fault_names(" "),
         seconds(options.faults.interval)
     );
-    add(!options.faults.tools.is_empty(), "faults", faults);
+    add(!options.faults.types.is_empty(), "faults", faults);
     add(options.nodes.volatile, "journals", "none".into());
     add(true, "quiet at the end", seconds(options.load.quiet));
     // Maelstrom has no seed, so no two runs are the same.
@@ -126,9 +126,9 @@ pub fn headline(options: &Options, layout: Layout) -> String {
     // `partition` and `crash` always have faults, and list them.
     let faults: Vec<String> = options
         .faults
-        .tools
+        .types
         .iter()
-        .map(|tool| format!("{}s", tool.name()))
+        .map(|fault_type| format!("{}s", fault_type.name()))
         .collect();
     add(
         !faults.is_empty() && !matches!(options.job, Job::Partition | Job::Crash),

@@ -8,7 +8,7 @@ use hubcast::workload::Name;
 
 use super::options::{Job, Options};
 use super::result::{RunResult, Validity, deciding, silence};
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::workloads::Role;
 
 /// The fraction of broadcasts that may vanish before the message count becomes misleading.
@@ -62,7 +62,7 @@ fn required_share(options: &Options) -> f64 {
         _ if options.workload == Name::LinKv => 0.0,
         // Only successful reads can show that a value is late.
         _ if !deciding(options).is_empty() => 0.9,
-        _ if !options.faults.tools.is_empty() => 0.1,
+        _ if !options.faults.types.is_empty() => 0.1,
         Job::Challenge(_) if options.workload == Name::Echo => 1.0,
         Job::Challenge(_) => 0.5,
         _ => 0.1,
@@ -112,7 +112,7 @@ fn missing_kills(result: &RunResult) -> Option<String> {
         .counts
         .faults
         .iter()
-        .any(|fault| fault.tool == Tool::Kill && !fault.nodes.is_empty());
-    (result.options.faults.tools.contains(&Tool::Kill) && !has_killed)
+        .any(|fault| fault.fault_type == FaultType::Kill && !fault.nodes.is_empty());
+    (result.options.faults.types.contains(&FaultType::Kill) && !has_killed)
         .then(|| "no node was killed; raise --time-limit or lower --nemesis-interval".into())
 }

@@ -98,14 +98,14 @@ mod tests {
     use super::options::Job;
     use super::*;
     use crate::sim::world::topology::Topology;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     fn run_flood(job: Job, topology: Topology) -> (RunResult, Options) {
         let mut options = Options::new(job);
         options.nodes.topology = topology;
         options.virtual_time = true;
         options.nodes.bin = Some(crate::sim::nodes::program::Program::resolve("flood"));
-        let (result, _) = in_scratch_folder(|dir| {
+        let (result, _) = in_scratch_dir(|dir| {
             let recording = Recording::create(dir).expect("a directory");
             run_virtual(&options, recording, None, false).expect("a run")
         });

@@ -9,7 +9,7 @@ use crate::run::result::{Outcome, Validity};
 use crate::sim::world::network::Distribution;
 use crate::support::rng::Rng;
 use crate::test_size::full_or_reduced;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 /// The minimum number of operations per run. Half of them are broadcasts.
 const MIN_OPERATIONS: f64 = 1000.0;
@@ -17,7 +17,7 @@ const MIN_OPERATIONS: f64 = 1000.0;
 /// Returns each run's messages per operation, median latency and maximum latency.
 fn run_all(settings: impl IntoIterator<Item = Options>) -> Vec<(f64, u64, u64)> {
     let run = |options: Options| {
-        let result = in_scratch_folder(|dir| measure(&options, dir).expect("a run"));
+        let result = in_scratch_dir(|dir| measure(&options, dir).expect("a run"));
         assert_eq!(result.validity, Validity::Valid, "{options:?}");
         let (messages, [median, _, max]) = metrics(&result);
         (messages, median, max)
@@ -52,7 +52,7 @@ fn draw_healthy_run(seed: u64) -> Options {
 /// Asserts that every run is valid and meets the target by `efficient`'s criteria.
 fn check_target_is_met(runs: impl IntoIterator<Item = Options>) {
     for options in runs {
-        let result = in_scratch_folder(|dir| measure(&options, dir).expect("a run"));
+        let result = in_scratch_dir(|dir| measure(&options, dir).expect("a run"));
         assert_eq!(
             (result.validity, result.target_outcome()),
             (Validity::Valid, Some(Outcome::Pass)),

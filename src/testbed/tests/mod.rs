@@ -4,15 +4,15 @@
 mod latency_target;
 mod layers;
 pub mod misbehaving;
+mod random_node;
 pub mod scenarios;
-mod senseless;
 
 use std::fs;
 use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// Calls `run` with a fresh temporary path, and deletes that directory afterwards.
-pub fn in_scratch_folder<T>(run: impl FnOnce(&Path) -> T) -> T {
+pub fn in_scratch_dir<T>(run: impl FnOnce(&Path) -> T) -> T {
     // Tests run concurrently in one process.
     static COUNT: AtomicUsize = AtomicUsize::new(0);
     let (process, count) = (std::process::id(), COUNT.fetch_add(1, Ordering::Relaxed));

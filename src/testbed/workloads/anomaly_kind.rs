@@ -95,7 +95,7 @@ impl AnomalyKind {
     }
 
     /// Whether this just means that there was too little data to check.
-    pub fn is_lack_of_data(self) -> bool {
+    pub fn is_inconclusive(self) -> bool {
         matches!(self, Self::EmptyGraph | Self::NothingStable)
     }
 

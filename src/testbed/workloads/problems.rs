@@ -23,7 +23,7 @@ pub enum Rule {
     /// One of the testbed's own rules: Maelstrom would accept the run.
     Stricter,
     /// Maelstrom's clients reject the reply or cannot use it. The run may still be valid.
-    UselessReply,
+    UnusableReply,
 }
 
 impl Rule {
@@ -109,8 +109,8 @@ impl Problems {
 
     /// Adds a reply that Maelstrom's clients reject or cannot use.
     #[track_caller]
-    pub fn add_useless_reply(&mut self, text: String) {
-        self.insert(CheckId::here(Rule::UselessReply, None), text, None, false);
+    pub fn add_unusable_reply(&mut self, text: String) {
+        self.insert(CheckId::here(Rule::UnusableReply, None), text, None, false);
     }
 
     /// Adds an anomaly that is not tied to specific operations.
@@ -216,12 +216,12 @@ impl Problems {
     }
 
     /// Removes problems that just mean there was too little data to check.
-    pub fn ignore_lack_of_data(&mut self) {
+    pub fn ignore_inconclusive(&mut self) {
         self.groups.retain(|group| {
             !group
                 .check
                 .anomaly
-                .is_some_and(AnomalyKind::is_lack_of_data)
+                .is_some_and(AnomalyKind::is_inconclusive)
         });
     }
 
@@ -291,8 +291,8 @@ impl Problems {
     }
 
     /// The replies that Maelstrom's clients reject or cannot use.
-    pub fn useless_replies(&self) -> Vec<String> {
-        self.select(&[Rule::UselessReply])
+    pub fn unusable_replies(&self) -> Vec<String> {
+        self.select(&[Rule::UnusableReply])
     }
 
     fn groups_of(&self, rules: &[Rule]) -> impl Iterator<Item = &Group> {
@@ -384,10 +384,10 @@ mod tests {
     #[test]
     fn useless_replies_are_listed_separately() {
         let mut problems = Problems::default();
-        (1..=5).for_each(|reply| problems.add_useless_reply(format!("reply {reply}")));
+        (1..=5).for_each(|reply| problems.add_unusable_reply(format!("reply {reply}")));
         assert_eq!(problems.select(Rule::STRICT), [""; 0]);
         assert_eq!(
-            problems.useless_replies(),
+            problems.unusable_replies(),
             ["reply 1 (and 4 more like this)"]
         );
     }

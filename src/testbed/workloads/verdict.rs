@@ -67,7 +67,7 @@ pub struct Verdict {
     /// Only set for counters.
     pub sums: Option<PossibleSums>,
     /// A short counterexample for each key that is not linearizable.
-    pub disorders: Vec<linearizable::Disorder>,
+    pub linearizability_violations: Vec<linearizable::Violation>,
     /// Checks that were skipped without failing the run, one sentence each.
     pub warnings: Vec<String>,
     /// Observations that are not problems, one sentence each.

@@ -15,7 +15,7 @@ const MAX_MEMORY: u64 = 8_000_000;
 /// A change to one place in the source.
 pub struct Patch {
     /// The patch's name, which describes the bug.
-    pub mistake: &'static str,
+    pub name: &'static str,
     pub file: &'static str,
     /// The original text, which must occur exactly once in the file.
     pub right: &'static str,
@@ -39,16 +39,16 @@ pub fn chosen<T>(
     all: impl Iterator<Item = T>,
     patch: impl Fn(&T) -> &Patch,
 ) -> impl Iterator<Item = T> {
-    let part = std::env::var("MISTAKE").unwrap_or_default();
+    let part = std::env::var("MUTANT").unwrap_or_default();
     let all: Vec<T> = all.collect();
-    let names: Vec<_> = all.iter().map(|item| patch(item).mistake).collect();
+    let names: Vec<_> = all.iter().map(|item| patch(item).name).collect();
     if !names.iter().any(|name| name.contains(&part)) {
-        eprintln!("no mistake has '{part}' in its name; there are");
+        eprintln!("no mutant has '{part}' in its name; there are");
         names.iter().for_each(|name| eprintln!("  {name}"));
         std::process::exit(2);
     }
     all.into_iter()
-        .filter(move |item| patch(item).mistake.contains(&part))
+        .filter(move |item| patch(item).name.contains(&part))
 }
 
 /// A copy of the source, with its own target directory.
@@ -71,7 +71,7 @@ impl Copy {
 
     /// Calls `act` with the patch applied, then reverts it.
     pub fn with<T>(&self, patch: &Patch, act: impl FnOnce(&Copy) -> T) -> T {
-        assert_eq!(places(patch), 1, "{}", patch.mistake);
+        assert_eq!(places(patch), 1, "{}", patch.name);
         let path = self.dir.join(patch.file);
         let right = std::fs::read_to_string(&path).expect(patch.file);
         let wrong = right.replacen(patch.right, patch.wrong, 1);

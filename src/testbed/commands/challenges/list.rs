@@ -137,7 +137,7 @@ impl Challenge {
             .map_err(|error| Failure::new(error.to_string()))?;
         options.job = Job::Challenge(self.id);
         options.seed = challenges.seed;
-        options.faults.has_decisive_partitions = !options.faults.tools.is_empty();
+        options.faults.has_decisive_partitions = !options.faults.types.is_empty();
         // `--only` implies the rest.
         options.output.typed = own_args;
         Ok(options)

@@ -83,9 +83,9 @@ pub fn run_all(
             }
             let (id, summary) = runner.wait()?;
             running.retain(|run| run.id != id);
-            let needs_repeat = summary.outcome == Outcome::Inconclusive
+            let needs_rerun = summary.outcome == Outcome::Inconclusive
                 || (summary.missed_only_limits && shared.contains(id));
-            if !needs_repeat {
+            if !needs_rerun {
                 finished.insert(id, summary);
             }
         };

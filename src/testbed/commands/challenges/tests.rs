@@ -6,7 +6,7 @@ use super::*;
 use crate::run::options::{Concurrency, Job, Options};
 use crate::run::result::{Counts, KindCounts, StallEffect};
 use crate::run::result::{RunResult, limits};
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 use crate::workloads::Verdict;
 use hubcast::workload::Name;
 
@@ -121,7 +121,7 @@ fn challenges_use_the_official_options_and_limits() {
     let broadcast = options("3e");
     assert_eq!((broadcast.nodes.count, broadcast.load.rate), (25, 100.0));
     assert_eq!(broadcast.network.latency, Duration::from_millis(100));
-    assert_eq!(broadcast.folder(), "challenges/3e");
+    assert_eq!(broadcast.directory(), "challenges/3e");
     let names = |id: &str| limits(&options(id)).iter().map(|limit| limit.name);
     assert!(names("3d").eq(["3d"]) && names("3e").eq(["3e"]));
     assert!(names("3c").next().is_none() && names("1").next().is_none());
@@ -131,7 +131,7 @@ fn challenges_use_the_official_options_and_limits() {
         (one_node.nodes.count, one_node.load.concurrency),
         (1, Concurrency::EachNode(1))
     );
-    assert!(one_node.network.latency.is_zero() && one_node.faults.tools.is_empty());
+    assert!(one_node.network.latency.is_zero() && one_node.faults.types.is_empty());
     assert_eq!(one_node.rules.availability, 0.0);
 }
 
@@ -169,7 +169,7 @@ fn the_reason_comes_last_and_only_failed_challenges_are_rerun() {
 
 #[test]
 fn a_challenge_without_a_program_is_skipped_unless_chosen() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         std::fs::create_dir_all(dir).expect("a directory");
         for name in ["3d", "3e.py", "3e.md5.txt", "node"] {
             std::fs::write(dir.join(name), "").expect("a program");
@@ -206,7 +206,7 @@ fn a_challenge_without_a_program_is_skipped_unless_chosen() {
 
 #[test]
 fn rejects_multiple_programs_for_one_challenge() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         std::fs::create_dir_all(dir).expect("a directory");
         let challenges = parse(&format!("challenges 2 --bin {}", dir.display()));
         let write = |name| {
@@ -383,7 +383,7 @@ fn the_efficient_challenges_must_also_be_valid_under_partitions() {
         let mut result = result(options)?;
         assert_eq!(
             options.faults.has_decisive_partitions,
-            !options.faults.tools.is_empty()
+            !options.faults.types.is_empty()
         );
         assert_eq!(
             limits(options).is_empty(),

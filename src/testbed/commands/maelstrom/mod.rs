@@ -111,8 +111,8 @@ fn arguments(options: &Options, program: &Path) -> Vec<String> {
             option(name, value.to_string());
         }
     }
-    if !options.faults.tools.is_empty() {
-        option("--nemesis", options.tools(","));
+    if !options.faults.types.is_empty() {
+        option("--nemesis", options.fault_names(","));
         option(
             "--nemesis-interval",
             options.faults.interval.as_secs_f64().to_string(),

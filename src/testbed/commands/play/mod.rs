@@ -300,7 +300,7 @@ fn parse_story(text: &str) -> Result<Story, String> {
 
 /// The response to "why?": the conclusion, followed by the evidence if something went wrong.
 fn explain_why(explanation: &causes::Explanation) -> String {
-    if explanation.mistake.is_none() {
+    if explanation.failure.is_none() {
         return explanation.conclusion.clone();
     }
     // The browser wraps the lines.

@@ -2,11 +2,11 @@ use std::io::{Read, Write};
 use std::path::Path;
 
 use super::*;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 /// Sends a request to a server whose store has one run, and returns the response.
 fn send(first: &str, host: &str) -> String {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let store = dir.join("store");
         let run = store.join("echo/20261223T172250.313Z");
         std::fs::create_dir_all(run.join("node-logs")).expect("a directory");

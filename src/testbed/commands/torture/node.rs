@@ -294,11 +294,11 @@ fn claim_dir(workload: Name) -> Result<(PathBuf, File), Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     #[test]
     fn an_edited_story_is_not_overwritten() {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             fs::create_dir_all(dir).expect("a directory");
             let stories = stories::for_workload(Name::Kafka);
             let saved = dir.join("one.story");

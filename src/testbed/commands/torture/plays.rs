@@ -282,7 +282,7 @@ fn find_symptom(story: &BuiltIn, result: &ExplainedRun, run: &Recorded<'_>) -> S
     } else if story.parsed.workload == Name::Broadcast
         || story.parsed.latency.is_zero()
         || !run.has_server_traffic()
-        || !result.counts.problems.useless_replies().is_empty()
+        || !result.counts.problems.unusable_replies().is_empty()
         || run.operations.iter().any(is_definite)
     {
         Symptom::Other

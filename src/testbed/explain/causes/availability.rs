@@ -76,7 +76,7 @@ pub fn explain(run: &Recorded<'_>) -> Option<Explanation> {
         item: ITEM.into(),
         title: "unsuccessful operations".into(),
         nodes: first.node.into_iter().collect(),
-        mistake: Some("did not succeed"),
+        failure: Some("did not succeed"),
         conclusion: facts.join(" "),
         ..evidence
     })

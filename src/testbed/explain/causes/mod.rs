@@ -29,7 +29,7 @@ mod item_index;
 mod operation;
 pub mod replay;
 mod set;
-pub use set::bill::MessageBreakdown;
+pub use set::breakdown::MessageBreakdown;
 pub use set::flights;
 #[cfg(test)]
 mod tests;
@@ -52,7 +52,7 @@ use witness::{Witnesses, kafka};
 /// The maximum number of causes reported per run.
 const MAX_CAUSES: usize = 3;
 
-/// The [`Cause::mistake`] for [`CauseKind::Unknown`].
+/// The [`Cause::failure`] for [`CauseKind::Unknown`].
 const UNKNOWN: &str = "went wrong for a reason that is not known";
 
 /// The maximum number of items to explain when looking for causes.
@@ -79,7 +79,7 @@ pub struct Explanation {
     pub facts: Vec<String>,
     /// The kind of failure, as the end of a sentence: "was dropped and not sent again". Items are
     /// grouped by it. `None` if nothing is wrong or no cause was found.
-    pub mistake: Option<&'static str>,
+    pub failure: Option<&'static str>,
 }
 
 /// The cause of a failed run.
@@ -92,7 +92,7 @@ pub struct Cause {
     /// The first such item. The next three fields come from its [`Explanation`].
     pub item: String,
     pub title: String,
-    pub mistake: &'static str,
+    pub failure: &'static str,
     pub why: String,
     kind: CauseKind,
     /// The command that traces this item, quoted for the shell.
@@ -107,7 +107,7 @@ enum CauseKind {
     /// The violated rule in the checker's words, which the verdict then quotes.
     Rule(ProblemId),
     /// A failure visible in the recording.
-    Mistake,
+    Observed,
     /// The cause is uncertain, so it only reports what the nodes saw.
     Unknown,
 }
@@ -275,14 +275,14 @@ fn group_by_failure(
     command: &str,
     describe_others: impl Fn(&[String]) -> String,
 ) -> Vec<Cause> {
-    let mut mistakes: BTreeMap<Option<&str>, (Explanation, Vec<String>)> = BTreeMap::new();
+    let mut failures: BTreeMap<Option<&str>, (Explanation, Vec<String>)> = BTreeMap::new();
     for explanation in explanations {
-        let (mistake, item) = (explanation.mistake, explanation.item.clone());
-        let (_, items) = mistakes.entry(mistake).or_insert((explanation, Vec::new()));
+        let (failure, item) = (explanation.failure, explanation.item.clone());
+        let (_, items) = failures.entry(failure).or_insert((explanation, Vec::new()));
         items.push(item);
     }
     let mut causes = Vec::new();
-    for (explanation, items) in mistakes.into_values() {
+    for (explanation, items) in failures.into_values() {
         let mut cause = Cause::new(explanation, command);
         cause.count = items.len();
         if cause.count > 1 && cause.is_known() {
@@ -300,8 +300,8 @@ fn group_by_failure(
 
 impl Cause {
     fn new(explanation: Explanation, command: &str) -> Cause {
-        let (kind, mistake) = match explanation.mistake {
-            Some(mistake) => (CauseKind::Mistake, mistake),
+        let (kind, failure) = match explanation.failure {
+            Some(failure) => (CauseKind::Observed, failure),
             None => (CauseKind::Unknown, UNKNOWN),
         };
         Cause {
@@ -311,7 +311,7 @@ impl Cause {
             command: format!("{command} {}", quote(&explanation.item)),
             item: explanation.item,
             title: explanation.title,
-            mistake,
+            failure,
             why: explanation.conclusion,
             kind,
         }

@@ -53,7 +53,7 @@ pub fn explain(run: &Recorded<'_>, item: &str) -> Option<Explanation> {
     Some(Explanation {
         item: item.into(),
         title: format!("operation {number} ({})", last.kind),
-        mistake: Some("broke a rule"),
+        failure: Some("broke a rule"),
         conclusion: format!("{}.", outcome(run, last)),
         ..Explanation::around(&Exchanges::new(run), &focus)
     })

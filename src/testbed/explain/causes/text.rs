@@ -255,7 +255,7 @@ impl Recorded<'_> {
             count += hidden;
             files.extend((hidden > 0).then(|| format!("{name}.log")));
         }
-        let (dir, lines) = (self.folder.join("node-logs"), plural(count, "line"));
+        let (dir, lines) = (self.directory.join("node-logs"), plural(count, "line"));
         let (dir, files) = (dir.display(), list(files));
         (count > 0).then(|| format!("Not shown: {lines} of stderr, in {dir} ({files})"))
     }

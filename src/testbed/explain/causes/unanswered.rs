@@ -216,7 +216,7 @@ impl<'a> Requests<'a> {
     /// Reports a total silence, with `requests` and `others` as evidence.
     fn report(
         &self,
-        mistake: &'static str,
+        failure: &'static str,
         conclusion: String,
         requests: &[&Request<'a>],
         others: impl IntoIterator<Item = &'a Message<'a>>,
@@ -233,7 +233,7 @@ impl<'a> Requests<'a> {
             item: self.name.into(),
             title: format!("requests to {}", self.name),
             nodes: vec![self.node],
-            mistake: Some(mistake),
+            failure: Some(failure),
             conclusion,
             ..Explanation::around(exchanges, &focus)
         };
@@ -262,8 +262,8 @@ impl<'a> Requests<'a> {
             let request = self.all.iter().find(is_late);
             let text = self.run.describe_unread(unread)
                 + ". Timeouts and lost data after that point may just be consequences.";
-            let mistake = "were cut off when the testbed stopped reading the node";
-            self.report(mistake, text, request.as_slice(), reply)
+            let failure = "were cut off when the testbed stopped reading the node";
+            self.report(failure, text, request.as_slice(), reply)
         };
         let stop = Sentence::fault(
             at,
@@ -319,10 +319,10 @@ impl<'a> Requests<'a> {
         if wrong.len() > 1 {
             text += &format!(" {} replies were like this.", wrong.len());
         }
-        let mistake = "were answered with a wrong in_reply_to";
+        let failure = "were answered with a wrong in_reply_to";
         Some(Silence {
             is_total: wrong.len() * 2 > self.open().count(),
-            ..self.report(mistake, text, &[first], Some(reply))
+            ..self.report(failure, text, &[first], Some(reply))
         })
     }
 

@@ -425,12 +425,12 @@ impl Tracer<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     /// The sentences of the default story's transcript, one per line.
     fn default_text() -> String {
         let story = DEFAULT_STORY.parse().expect("a story");
-        let transcript = in_scratch_folder(|dir| run_story(&story, dir));
+        let transcript = in_scratch_dir(|dir| run_story(&story, dir));
         transcript
             .expect("a run")
             .sentences
@@ -455,7 +455,7 @@ mod tests {
             let steps: String = (1..=values)
                 .map(|value| format!("{} broadcast n{} {value}\n", value * 100, value % 5))
                 .collect();
-            in_scratch_folder(|dir| {
+            in_scratch_dir(|dir| {
                 let transcript = run_story(&steps.parse().expect("a story"), dir).expect("a run");
                 assert_eq!(transcript.findings.problems, [""; 0]);
                 std::fs::metadata(dir.join("messages.jsonl"))

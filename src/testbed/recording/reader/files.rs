@@ -26,7 +26,7 @@ const MAX_BEGIN_LINE: usize = 40;
 #[derive(Debug)]
 pub struct Files {
     /// The run's directory, which also holds the node logs.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     pub messages: Stream,
     pub history: Stream,
 }
@@ -46,7 +46,7 @@ impl Files {
             })
         };
         Ok(Files {
-            folder: dir.to_owned(),
+            directory: dir.to_owned(),
             messages: open(MESSAGES)?,
             history: open(HISTORY)?,
         })
@@ -90,7 +90,7 @@ impl Files {
     /// full, the result [is truncated](Recorded::is_truncated).
     pub fn parse(&self) -> Recorded<'_> {
         let mut run = Recorded {
-            folder: self.folder.clone(),
+            directory: self.directory.clone(),
             begin: self.find_begin() - Instant::ZERO,
             ..Recorded::default()
         };

@@ -63,7 +63,7 @@ pub struct Recorded<'a> {
     pub timeline_lines: Option<usize>,
     /// Whether the end is missing because a file reached its size limit.
     pub is_truncated: bool,
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     begin: Duration,
     /// Node logs, loaded on demand.
     logs: Vec<OnceCell<Vec<LogLine>>>,
@@ -208,7 +208,7 @@ impl<'a> Recorded<'a> {
     }
 
     /// The reply to a message, if there was one.
-    pub fn find_answer(&self, request: &Message<'_>) -> Option<&Message<'a>> {
+    pub fn find_reply(&self, request: &Message<'_>) -> Option<&Message<'a>> {
         let id = request.body.get("msg_id")?;
         self.messages_after(request.arrived?)
             .iter()
@@ -285,7 +285,7 @@ impl<'a> Recorded<'a> {
                 at: self.since_begin(at),
                 text,
             };
-            read_log(&self.folder, &self.nodes[node])
+            read_log(&self.directory, &self.nodes[node])
                 .into_iter()
                 .map(line)
                 .collect()

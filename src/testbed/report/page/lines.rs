@@ -87,12 +87,12 @@ mod tests {
     use super::*;
     use crate::sim::nodes::NodeLog;
     use crate::support::rng::Rng;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
     use hubcast::time::Instant;
 
     /// The embedded lines for this recording and n0's log, and whether they are complete.
     fn lines_of(recording: &str, log: &[(u64, &[u8])]) -> (String, bool) {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             fs::create_dir_all(dir.join("node-logs")).expect("a directory");
             fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
             let mut file = NodeLog::open(dir, "n0").expect("a log");

@@ -172,7 +172,7 @@ fn in_script(json: &str) -> String {
 mod tests {
     use super::*;
     use crate::run::options::Job;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     fn page_of(recording: &str, bin: Option<&str>) -> String {
         let mut options = Options::new(Job::Partition);
@@ -184,7 +184,7 @@ mod tests {
             Counts::default(),
             Verdict::default(),
         ));
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             fs::create_dir_all(dir).expect("a directory");
             fs::write(dir.join("messages.jsonl"), recording).expect("a recording");
             page(&result, dir, Vec::new()).expect("a page")

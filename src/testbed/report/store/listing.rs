@@ -140,7 +140,7 @@ fn find_interpreter(path: &Path) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     #[test]
     fn parses_current_and_legacy_entries() {
@@ -161,7 +161,7 @@ mod tests {
 
     #[test]
     fn a_script_without_an_extension_is_listed_with_its_interpreter() {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             fs::create_dir_all(dir).expect("a directory");
             for (name, first, expected) in [
                 ("echo", "#!/usr/bin/env -S python3 -u", "echo (python3)"),

@@ -1,5 +1,5 @@
 use super::*;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 #[test]
 fn directory_names_are_utc_timestamps() {
@@ -11,7 +11,7 @@ fn directory_names_are_utc_timestamps() {
 
 #[test]
 fn lock_error_names_the_unwritable_directory() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         fs::create_dir_all(dir).expect("a directory");
         let runs = dir.join("runs");
         fs::write(&runs, "").expect("a file is in the way");
@@ -22,7 +22,7 @@ fn lock_error_names_the_unwritable_directory() {
 
 #[test]
 fn eviction_keeps_recent_runs_and_maelstroms_runs() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let store = dir.join("store");
         let maelstrom_run = store.join("echo/20200101T000000.000Z");
         fs::create_dir_all(&maelstrom_run).expect("a directory");
@@ -39,7 +39,7 @@ fn eviction_keeps_recent_runs_and_maelstroms_runs() {
 
 #[test]
 fn warns_once_before_the_first_eviction() {
-    in_scratch_folder(|store| {
+    in_scratch_dir(|store| {
         let warned: Vec<usize> = (1..=MAX_RUNS + 2)
             .filter(|_| {
                 !RunDir::new_in_store(store, "echo")
@@ -54,7 +54,7 @@ fn warns_once_before_the_first_eviction() {
 
 #[test]
 fn a_story_does_not_move_the_latest_link() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let run = RunDir::new_in_store(dir, "kafka").expect("a directory");
         let story = RunDir::new_in_store(dir, "trace").expect("a directory");
         let target = |link: &str| dir.join(link).canonicalize().expect("a link");
@@ -68,7 +68,7 @@ fn a_story_does_not_move_the_latest_link() {
 
 #[test]
 fn a_directory_in_place_of_a_link_is_moved_aside() {
-    in_scratch_folder(|store| {
+    in_scratch_dir(|store| {
         let old = store.join("latest/results.edn");
         for content in ["first", "second"] {
             let _ = fs::remove_file(store.join("latest"));
@@ -89,7 +89,7 @@ fn a_directory_in_place_of_a_link_is_moved_aside() {
 
 #[test]
 fn no_run_is_deleted_while_another_process_uses_the_store() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let start = || RunDir::new_in_store(dir, "echo").expect("a directory");
         let first = start();
         let others: Vec<PathBuf> = (0..MAX_RUNS + 2).map(|_| start().path.clone()).collect();
@@ -105,7 +105,7 @@ fn no_run_is_deleted_while_another_process_uses_the_store() {
 
 #[test]
 fn listed_paths_outside_the_store_are_never_deleted() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let (store, other) = (dir.join("store"), dir.join("other"));
         for path in [&store, &other] {
             fs::create_dir_all(path).expect("a directory");
@@ -119,7 +119,7 @@ fn listed_paths_outside_the_store_are_never_deleted() {
 
 #[test]
 fn stories_evict_only_stories_and_repair_dangling_links() {
-    in_scratch_folder(|store| {
+    in_scratch_dir(|store| {
         let start = |name| {
             RunDir::new_in_store(store, name)
                 .expect("a directory")
@@ -141,7 +141,7 @@ fn stories_evict_only_stories_and_repair_dangling_links() {
 #[test]
 fn a_foreign_runs_js_is_left_alone_and_eviction_still_works() {
     for content in [&b"export default [];\r\n"[..], b"", b"\xff\xfe"] {
-        in_scratch_folder(|store| {
+        in_scratch_dir(|store| {
             fs::create_dir_all(store).expect("a directory");
             fs::write(store.join("runs.js"), content).expect("a file");
             fs::write(store.join("mine"), RUN).expect("a file");
@@ -166,7 +166,7 @@ fn a_foreign_runs_js_is_left_alone_and_eviction_still_works() {
 
 #[test]
 fn eviction_preserves_user_files() {
-    in_scratch_folder(|store| {
+    in_scratch_dir(|store| {
         let start = || {
             RunDir::new_in_store(store, "echo")
                 .expect("a directory")

@@ -10,7 +10,7 @@ impl ExplainedRun {
     /// One row per fault. `--verbose` adds the median, and how values spread during each fault.
     pub(super) fn faults_table(&self, layout: Layout) -> String {
         // If there is only one type of fault, name it in the header instead of in every row.
-        let only = match self.options.faults.tools[..] {
+        let only = match self.options.faults.types[..] {
             [only] => Some(only.name()),
             _ => None,
         };
@@ -36,7 +36,7 @@ impl ExplainedRun {
         for fault in &self.counts.faults {
             let name = match only {
                 Some(_) => fault.kind.to_owned(),
-                None => format!("{} {}", fault.tool.name(), fault.kind),
+                None => format!("{} {}", fault.fault_type.name(), fault.kind),
             };
             let [from, to] = [Some(fault.start), fault.end]
                 .map(|time| time.map_or("-".into(), |time| format!("{:.1} s", time.as_secs_f64())));

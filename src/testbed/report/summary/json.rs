@@ -6,7 +6,7 @@ use super::floor;
 use crate::explain::ExplainedRun;
 use crate::explain::causes::MessageBreakdown;
 use crate::run::result::{KindCounts, Metric, Outcome, QUANTILES, Validity, compared};
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::workloads::quantile;
 use hubcast::json::Json;
 use hubcast::time::Instant;
@@ -31,7 +31,7 @@ impl ExplainedRun {
         let limits = compared(options)
             .iter()
             .map(|each| (each.name, is_met(self.outcome_by(each))));
-        let stricter = [self.useless_replies(), self.stricter_notes()].concat();
+        let stricter = [self.unusable_replies(), self.stricter_notes()].concat();
         object([
             ("valid", Json::Bool(self.validity == Validity::Valid)),
             ("command", string(options.job.name())),
@@ -59,7 +59,7 @@ impl ExplainedRun {
             ("stale", int(self.verdict.stale() as u64)),
             ("never_read", int(self.verdict.never_read as u64)),
             ("faults", self.faults_json(None)),
-            ("partitions", self.faults_json(Some(Tool::Partition))),
+            ("partitions", self.faults_json(Some(FaultType::Partition))),
             ("median_recovery_ms", ms(self.median_recovery())),
             ("promise", self.promise_json()),
             ("limits", object(limits)),
@@ -74,7 +74,7 @@ impl ExplainedRun {
             ("warnings", strings(&self.warnings())),
             ("stricter", strings(&stricter)),
             ("decided", Json::Bool(self.validity != Validity::Undecided)),
-            ("disorders", self.disorders_json()),
+            ("disorders", self.violations_json()),
             ("verdict", string(self.outcome().label())),
         ])
     }
@@ -92,7 +92,7 @@ impl ExplainedRun {
     fn causes_json(&self) -> Json<'static> {
         let causes = self.causes.iter().map(|cause| {
             object([
-                ("mistake", string(cause.mistake)),
+                ("mistake", string(cause.failure)),
                 ("count", int(cause.count as u64)),
                 ("item", string(&cause.item)),
                 ("title", string(&cause.title)),
@@ -104,25 +104,29 @@ impl ExplainedRun {
     }
 
     /// The operations that cannot be linearized, by key.
-    fn disorders_json(&self) -> Json<'static> {
+    fn violations_json(&self) -> Json<'static> {
         let seconds = |time: Instant| Json::Number(format!("{:.6}", time.as_secs_f64()).into());
-        let disorders = self.verdict.disorders.iter().map(|disorder| {
-            let operations = disorder.operations.iter().map(|shown| {
-                object([
-                    ("client", string(&format!("c{}", shown.id.client))),
-                    ("node", string(&shown.node)),
-                    ("start_s", seconds(shown.id.begun.time)),
-                    ("end_s", or_null(shown.ended.map(seconds))),
-                    ("did", string(&shown.text())),
-                ])
-            });
-            object([
-                ("key", Json::Int(disorder.key)),
-                ("operations", Json::Array(operations.collect())),
-                ("why", string(&disorder.why())),
-            ])
-        });
-        Json::Array(disorders.collect())
+        let linearizability_violations =
+            self.verdict
+                .linearizability_violations
+                .iter()
+                .map(|violation| {
+                    let operations = violation.operations.iter().map(|shown| {
+                        object([
+                            ("client", string(&format!("c{}", shown.id.client))),
+                            ("node", string(&shown.node)),
+                            ("start_s", seconds(shown.id.begun.time)),
+                            ("end_s", or_null(shown.ended.map(seconds))),
+                            ("did", string(&shown.text())),
+                        ])
+                    });
+                    object([
+                        ("key", Json::Int(violation.key)),
+                        ("operations", Json::Array(operations.collect())),
+                        ("why", string(&violation.why())),
+                    ])
+                });
+        Json::Array(linearizability_violations.collect())
     }
 
     /// The longest stalls, in descending order.
@@ -189,17 +193,17 @@ impl ExplainedRun {
 
     /// All faults, or just one tool's. Other programs rely on the list of partitions.
     /// [`spread`](crate::run::spread) defines `given`, `reached` and the two times.
-    fn faults_json(&self, only: Option<Tool>) -> Json<'static> {
+    fn faults_json(&self, only: Option<FaultType>) -> Json<'static> {
         let faults = self
             .counts
             .faults
             .iter()
-            .filter(|fault| only.is_none_or(|only| fault.tool == only))
+            .filter(|fault| only.is_none_or(|only| fault.fault_type == only))
             .map(|fault| {
                 let end = fault.end.map(|end| float(end.as_secs_f64()));
                 let nodes = fault.nodes.iter().map(|&node| int(node as u64));
                 let target = [
-                    ("fault", string(fault.tool.name())),
+                    ("fault", string(fault.fault_type.name())),
                     ("nodes", Json::Array(nodes.collect())),
                 ];
                 let row = [

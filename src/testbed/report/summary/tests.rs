@@ -3,7 +3,7 @@ use crate::explain::ExplainedRun;
 use crate::run::options::{Job, Options};
 use crate::run::result::{Counts, Fault, Outcome, RunResult, Validity};
 use crate::sim::nodes::stalls::Stall;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::workloads::{StableItem, Verdict};
 use hubcast::time::Instant;
 
@@ -340,7 +340,7 @@ fn median_recovery_averages_the_middle_two() {
             .counts
             .faults
             .extend(times.iter().map(|&time| Fault {
-                tool: Tool::Partition,
+                fault_type: FaultType::Partition,
                 kind: "one",
                 nodes: Vec::new(),
                 start: Instant::from_millis(0),

@@ -76,7 +76,7 @@ impl ExplainedRun {
         }
         // Clients that the testbed crashes on purpose lower the figure, through no fault of the
         // node.
-        let is_meaningful = !self.options.faults.tools.is_empty() && !self.counts.has_crashes();
+        let is_meaningful = !self.options.faults.types.is_empty() && !self.counts.has_crashes();
         if let Some(share) = self.availability
             && (is_meaningful || !self.is_available())
         {
@@ -128,7 +128,7 @@ impl ExplainedRun {
         if self.causes.is_empty() || !self.fails() {
             notes.clone_from(&self.counts.unread_nodes);
         }
-        notes.extend(self.useless_replies());
+        notes.extend(self.unusable_replies());
         let stricter = self.stricter_notes();
         // A passing run shows these as warnings instead.
         if self.fails() {

@@ -7,7 +7,7 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::availability::ITEM as ERRORS;
 use crate::run::options::Job;
 use crate::run::result::{Check, Metric, Outcome, Validity, deciding, limits};
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::support::terminal::Style;
 use crate::support::words::list;
 use crate::support::words::plural;
@@ -110,12 +110,12 @@ impl ExplainedRun {
     fn closing_paragraphs(&self, layout: Layout) -> Vec<String> {
         let indented = |text: &str| layout.paragraph(2, 2, text);
         let mut paragraphs = Vec::new();
-        for disorder in &self.verdict.disorders {
-            let text = disorder.text();
+        for violation in &self.verdict.linearizability_violations {
+            let text = violation.text();
             paragraphs.push(text.lines().map(|line| format!("  {line}\n")).collect());
         }
-        if let Some(bill) = self.breakdown.as_ref().filter(|_| self.sends_too_much()) {
-            paragraphs.push(indented(&bill.to_string()));
+        if let Some(breakdown) = self.breakdown.as_ref().filter(|_| self.sends_too_much()) {
+            paragraphs.push(indented(&breakdown.to_string()));
         }
         if self.verdict.may_pass_maelstrom && !self.options.is_strict() {
             paragraphs.push(indented(
@@ -324,17 +324,17 @@ impl ExplainedRun {
     /// there were no faults. Partitions are left out if none separated any nodes, as they prove
     /// nothing.
     fn describe_faults(&self) -> String {
-        let counts: Vec<String> = Tool::ALL
+        let counts: Vec<String> = FaultType::ALL
             .into_iter()
-            .filter(|&tool| tool != Tool::Partition || self.counts.separations > 0)
-            .filter_map(|tool| {
+            .filter(|&fault_type| fault_type != FaultType::Partition || self.counts.separations > 0)
+            .filter_map(|fault_type| {
                 let count = self
                     .counts
                     .faults
                     .iter()
-                    .filter(|fault| fault.tool == tool)
+                    .filter(|fault| fault.fault_type == fault_type)
                     .count();
-                (count > 0).then(|| plural(count, tool.name()))
+                (count > 0).then(|| plural(count, fault_type.name()))
             })
             .collect();
         match counts[..] {

@@ -4,7 +4,7 @@ use crate::explain::ExplainedRun;
 use crate::explain::causes::Cause;
 use crate::run::options::Job;
 use crate::run::result::Validity;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::support::words::plural;
 
 /// Up to this many messages per operation is normal for any cluster size. Waiting for peers or
@@ -49,7 +49,8 @@ impl ExplainedRun {
     fn describe_harmless_partitions(&self) -> Option<String> {
         let options = &self.options;
         // The real Maelstrom's faults are not counted.
-        let has_partitions = options.faults.tools.contains(&Tool::Partition) && !options.maelstrom;
+        let has_partitions =
+            options.faults.types.contains(&FaultType::Partition) && !options.maelstrom;
         let advice = match (options.nodes.count, options.faults.kind) {
             (1, _) => "that takes at least two nodes",
             (_, Some(_)) => "try another --nemesis-kind",

@@ -53,7 +53,7 @@ impl Engine<'_> {
             );
         }
         let problems = &self.counts.problems;
-        let problems = [problems.useless_replies(), problems.select(Rule::STRICT)].concat();
+        let problems = [problems.unusable_replies(), problems.select(Rule::STRICT)].concat();
         if let Some(first) = problems.first()
             && !text.contains(first)
         {

@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
-use super::answers::unexpected;
 use super::events::{Event, Packet};
+use super::replies::unexpected;
 use super::requests::no_reply;
 use super::{Engine, INIT_TIMEOUT};
 use crate::recording::event::{self, NodeChange};
@@ -16,7 +16,7 @@ use crate::run::options::Options;
 use crate::run::result::Fault;
 use crate::run::spread;
 use crate::sim::nodes::cluster;
-use crate::sim::world::nemesis::{FaultStart, FaultStep, Nemesis, Tool, separates_nodes};
+use crate::sim::world::nemesis::{FaultStart, FaultStep, FaultType, Nemesis, separates_nodes};
 use crate::sim::world::network::DropReason;
 use crate::support::failure::Failure;
 use crate::support::rng::Rng;
@@ -148,20 +148,20 @@ impl Engine<'_> {
         self.clients.end_turn();
         match self.faults.nemesis.next_step(self.options.nodes.count) {
             FaultStep::Begin(fault) => self.begin_fault(now, fault),
-            FaultStep::End(tool) => self.end_fault(now, tool),
+            FaultStep::End(fault_type) => self.end_fault(now, fault_type),
         }
     }
 
     pub(super) fn end_faults(&mut self, now: Instant) -> Result<(), Failure> {
-        while let Some(tool) = self.faults.nemesis.end_oldest() {
-            self.end_fault(now, tool)?;
+        while let Some(fault_type) = self.faults.nemesis.end_oldest() {
+            self.end_fault(now, fault_type)?;
         }
         Ok(())
     }
 
     pub(super) fn begin_fault(&mut self, now: Instant, fault: FaultStart) -> Result<(), Failure> {
         self.observations.interrupt(now, &mut self.counts.faults);
-        let (tool, kind) = (fault.tool(), fault.kind());
+        let (fault_type, kind) = (fault.fault_type(), fault.kind());
         let nodes = match fault {
             FaultStart::Partition(_, directions) => {
                 let cut = event::Event::Cut {
@@ -197,7 +197,7 @@ impl Engine<'_> {
             }
         };
         self.counts.faults.push(Fault {
-            tool,
+            fault_type,
             kind,
             nodes,
             start: now,
@@ -215,32 +215,32 @@ impl Engine<'_> {
         Ok(())
     }
 
-    pub(super) fn end_fault(&mut self, now: Instant, tool: Tool) -> Result<(), Failure> {
+    pub(super) fn end_fault(&mut self, now: Instant, fault_type: FaultType) -> Result<(), Failure> {
         self.observations.end_spread(now, &mut self.counts.faults);
         let open = self
             .counts
             .faults
             .iter()
-            .rposition(|fault| fault.tool == tool && fault.end.is_none());
+            .rposition(|fault| fault.fault_type == fault_type && fault.end.is_none());
         let Some(index) = open else {
             return Ok(());
         };
         let fault = &mut self.counts.faults[index];
         fault.end = Some(now);
         let (kind, nodes) = (fault.kind, fault.nodes.clone());
-        match tool {
-            Tool::Partition => {
+        match fault_type {
+            FaultType::Partition => {
                 self.recording.record(now, event::Event::Heal)?;
                 self.transport.heal();
             }
-            Tool::Kill => {
+            FaultType::Kill => {
                 for &node in &nodes {
                     self.restart(now, node)?;
                 }
                 self.recording
                     .record_nodes(now, NodeChange::Start, kind, &nodes)?;
             }
-            Tool::Pause => {
+            FaultType::Pause => {
                 self.recording
                     .record_nodes(now, NodeChange::Resume, kind, &nodes)?;
                 for &node in &nodes {

@@ -8,7 +8,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::answers::is_integer;
+use super::replies::is_integer;
 use super::{Engine, Phase};
 use crate::recording::event::{Event, Trigger};
 use crate::run::options::Job;
@@ -141,7 +141,7 @@ impl Engine<'_> {
         let text = clip(&String::from_utf8_lossy(rest));
         if rest.starts_with(b"{") {
             self.outputs.doubled.insert(src);
-            self.counts.problems.add_useless_reply(format!(
+            self.counts.problems.add_unusable_reply(format!(
                 "{name} wrote two messages on one line; Maelstrom reads the first and drops the \
                  second: {text}"
             ));

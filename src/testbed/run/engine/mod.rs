@@ -14,7 +14,6 @@
 //! **State.** [`Clients`], [`Transport`], [`Faults`] and [`Observations`] each own their state and do
 //! no I/O. The engine's methods connect them to the host, the recording and the event [`Queue`].
 
-mod answers;
 mod clients;
 mod effects;
 mod events;
@@ -28,6 +27,7 @@ mod network;
 mod observations;
 mod phases;
 mod progress;
+mod replies;
 mod requests;
 mod snapshots;
 mod story;

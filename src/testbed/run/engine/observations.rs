@@ -188,8 +188,8 @@ mod tests {
     use crate::recording::writer::Recording;
     use crate::run::options::{Job, Options};
     use crate::sim::nodes::Host;
-    use crate::sim::world::nemesis::Tool;
-    use crate::tests::in_scratch_folder;
+    use crate::sim::world::nemesis::FaultType;
+    use crate::tests::in_scratch_dir;
 
     /// Broadcast nodes that store nothing and read from a service on startup.
     struct Forgetful {
@@ -253,14 +253,14 @@ mod tests {
         let mut options = Options::new(Job::Workload);
         options.nodes.count = 3;
         options.load.rate = 5.0;
-        options.faults.tools = vec![Tool::Partition];
+        options.faults.types = vec![FaultType::Partition];
         let mut nodes = Forgetful {
             service,
             now: Instant::ZERO,
             output: VecDeque::new(),
             reads: 0,
         };
-        let (result, _) = in_scratch_folder(|dir| {
+        let (result, _) = in_scratch_dir(|dir| {
             let recording = Recording::create(dir).expect("a recording");
             let load = options.create_load();
             let engine = Engine::new(&options, load, &mut nodes, recording, false);

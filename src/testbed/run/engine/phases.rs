@@ -62,7 +62,7 @@ impl Engine<'_> {
         }
         self.queue
             .schedule(now + self.options.load.time_limit, Event::EndOfLoad);
-        if !self.options.faults.tools.is_empty() {
+        if !self.options.faults.types.is_empty() {
             // As in Maelstrom, the first fault begins with the load.
             self.queue.schedule(now, Event::Nemesis);
         }

@@ -66,7 +66,7 @@ impl Engine<'_> {
             .iter()
             .filter(|fault| fault.end.is_none())
         {
-            details += &format!("  {}", fault.tool.name());
+            details += &format!("  {}", fault.fault_type.name());
         }
         terminal::draw_progress(label, elapsed / total, &details);
     }

@@ -6,7 +6,7 @@ use super::Engine;
 use super::clients::Request;
 use crate::recording::event::NodeChange;
 use crate::sim::story::Action;
-use crate::sim::world::nemesis::{FaultStart, Kind, Tool, Victims};
+use crate::sim::world::nemesis::{FaultStart, FaultType, Kind, Victims};
 use crate::support::failure::Failure;
 use hubcast::time::Instant;
 
@@ -63,7 +63,7 @@ impl Engine<'_> {
         let mut cut = self.transport.partition().iter().copied().collect();
         action.change_cuts(self.node_ids.len(), &mut cut);
         if !self.transport.partition().is_empty() {
-            self.end_fault(now, Tool::Partition)?;
+            self.end_fault(now, FaultType::Partition)?;
         }
         if cut.is_empty() {
             return Ok(());

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use super::*;
 use crate::run::options::Job;
 use crate::sim::nodes::cluster;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 use hubcast::json::Json;
 use hubcast::workload::Name;
 
@@ -105,7 +105,7 @@ fn run_echo_with(
         sent: VecDeque::new(),
         requests: Vec::new(),
     };
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let recording = Recording::create(dir).expect("a directory");
         let load = options.create_load();
         let run = Engine::new(&options, load, &mut nodes, recording, false).run();
@@ -157,8 +157,8 @@ fn rate_0_runs_to_the_time_limit_without_operations() {
 
 #[test]
 fn quirks_make_requests_wait_behind_delayed_messages() {
-    let slowest = |accidents: &str| {
-        let words = format!("--node-count 2 --concurrency 4n --latency 100 {accidents}");
+    let slowest = |quirks: &str| {
+        let words = format!("--node-count 2 --concurrency 4n --latency 100 {quirks}");
         let result = run_echo("lin-tso", &words).expect("a run");
         let latency = &result.counts.kinds[0].latency;
         latency.iter().max().expect("a reply").as_millis()
@@ -223,9 +223,9 @@ fn lww_kv_diverges_only_with_all_quirks() {
 
 #[test]
 fn a_pause_excuses_a_late_reply_except_with_all_quirks() {
-    let unread_nodes = |accidents: &str| {
+    let unread_nodes = |quirks: &str| {
         let words = "--bin node --node-count 2 --rate 5 --time-limit 60 --nemesis pause";
-        let result = run_echo("lin-tso", &format!("{words} {accidents}")).expect("a run");
+        let result = run_echo("lin-tso", &format!("{words} {quirks}")).expect("a run");
         result.counts.unread_nodes
     };
     assert!(unread_nodes("--accidents yes")[0].contains("a pause delayed the reply"));

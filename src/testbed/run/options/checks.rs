@@ -103,19 +103,19 @@ impl Options {
         let Some(kind) = self.faults.kind else {
             return Ok(());
         };
-        if self.faults.tools.is_empty() {
+        if self.faults.types.is_empty() {
             return reject("--nemesis-kind is for runs with a --nemesis");
         }
         match self
             .faults
-            .tools
+            .types
             .iter()
-            .find(|tool| !tool.kinds().contains(&kind))
+            .find(|fault_type| !fault_type.kinds().contains(&kind))
         {
-            Some(tool) => reject(format!(
+            Some(fault_type) => reject(format!(
                 "--nemesis-kind takes {} for {}, not '{kind}'",
-                tool.kinds().join(", "),
-                tool.name()
+                fault_type.kinds().join(", "),
+                fault_type.name()
             )),
             None => Ok(()),
         }

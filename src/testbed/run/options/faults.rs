@@ -1,7 +1,7 @@
 //! Builds a run's fault schedule, and picks a seed that makes it effective.
 
 use super::{Job, Options};
-use crate::sim::world::nemesis::{Kind, Nemesis, Tool, separates_nodes};
+use crate::sim::world::nemesis::{FaultType, Kind, Nemesis, separates_nodes};
 use crate::support::rng::Rng;
 
 /// How many seeds `test` tries before it settles for one that may separate no nodes.
@@ -11,7 +11,7 @@ impl Options {
     /// Creates the nemesis that this run would have with `seed`.
     pub fn create_nemesis(&self, seed: u64) -> Nemesis {
         let nemesis = Nemesis::new(
-            &self.faults.tools,
+            &self.faults.types,
             self.faults.kind,
             self.faults.interval,
             seed,
@@ -42,7 +42,7 @@ impl Options {
         self.job == Job::Test
             && !self.has_seed
             && !self.maelstrom
-            && self.faults.tools.contains(&Tool::Partition)
+            && self.faults.types.contains(&FaultType::Partition)
             && Kind::ALL
                 .into_iter()
                 .filter(|kind| self.faults.kind.is_none_or(|name| name == kind.name()))

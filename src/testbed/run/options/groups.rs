@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::Concurrency;
 use crate::sim::nodes::program::Program;
 use crate::sim::story::Action;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::topology::Topology;
 use crate::workloads::KeyDistribution;
 use crate::workloads::transactions::Consistency;
@@ -34,8 +34,8 @@ pub struct LoadOptions {
 /// The faults to inject, besides those of the network.
 #[derive(Clone, Debug)]
 pub struct FaultOptions {
-    /// The faults, in the order of [`Tool::ALL`].
-    pub tools: Vec<Tool>,
+    /// The faults, in the order of [`FaultType::ALL`].
+    pub types: Vec<FaultType>,
     /// The kind to use for every fault; `None` picks at random.
     pub kind: Option<&'static str>,
     /// The mean time between nemesis steps.

@@ -28,7 +28,7 @@ impl Options {
     /// Whether the network differs from the one in the challenges, so their limits do not apply.
     pub fn has_other_network(&self) -> bool {
         let defaults = Options::new(Job::Efficient);
-        !self.faults.tools.is_empty()
+        !self.faults.types.is_empty()
             || self.network.loss > 0.0
             || self.network.duplicate > 0.0
             || !self.network.service.is_zero()
@@ -80,7 +80,7 @@ impl Options {
             && self.network.loss == 0.0
             && self.network.duplicate == 0.0
             && self.faults.stall.is_zero()
-            && self.faults.tools.is_empty();
+            && self.faults.types.is_empty();
         // Even two nodes expect a reply within the target, although a value takes only one hop.
         let is_fast = within >= network && (hops != 1 || within >= network * 2);
         let is_checked = self.job == Job::Efficient && is_steady && !self.maelstrom && is_fast;

@@ -19,7 +19,7 @@ use hubcast::workload::Name;
 use crate::sim::nodes::cluster;
 use crate::sim::nodes::processes::DATA_DIR;
 use crate::sim::nodes::program::Kind;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::NetworkConfig;
 use crate::sim::world::topology::Topology;
 use crate::support::args::{NODE_OPTIONS, Spec, caller};
@@ -144,9 +144,9 @@ impl Options {
                 quiet: Duration::from_secs(10),
             },
             faults: FaultOptions {
-                tools: match job {
-                    Job::Partition => vec![Tool::Partition],
-                    Job::Crash => Tool::ALL.to_vec(),
+                types: match job {
+                    Job::Partition => vec![FaultType::Partition],
+                    Job::Crash => FaultType::ALL.to_vec(),
                     _ => Vec::new(),
                 },
                 kind: None,
@@ -285,7 +285,7 @@ impl Options {
     }
 
     fn may_kill_nodes(&self) -> bool {
-        self.job == Job::Crash || self.faults.tools.contains(&Tool::Kill)
+        self.job == Job::Crash || self.faults.types.contains(&FaultType::Kill)
     }
 }
 

@@ -36,7 +36,7 @@ impl Options {
     }
 
     /// The run's directory, relative to the store.
-    pub fn folder(&self) -> String {
+    pub fn directory(&self) -> String {
         match self.job {
             Job::Workload => format!("workload-{}", self.workload.name()),
             Job::Test => format!("test-{}", self.workload.name()),
@@ -46,8 +46,13 @@ impl Options {
     }
 
     /// The names of the nemesis's tools, with this separator.
-    pub fn tools(&self, separator: &str) -> String {
-        let names: Vec<&str> = self.faults.tools.iter().map(|tool| tool.name()).collect();
+    pub fn fault_names(&self, separator: &str) -> String {
+        let names: Vec<&str> = self
+            .faults
+            .types
+            .iter()
+            .map(|fault_type| fault_type.name())
+            .collect();
         names.join(separator)
     }
 

@@ -134,7 +134,7 @@ fn parse_names<'a>(
         return Err(UsageError(format!("{source} names no nodes")));
     }
     for name in &names {
-        if let Some(why) = find_flaw(name) {
+        if let Some(why) = find_error(name) {
             let name = clip(name);
             return Err(UsageError(format!(
                 "{source}: {name:?} cannot be a node name: {why}"
@@ -145,7 +145,7 @@ fn parse_names<'a>(
 }
 
 /// Why this is not a valid node name, if it isn't.
-fn find_flaw(name: &str) -> Option<String> {
+fn find_error(name: &str) -> Option<String> {
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     Some(if name.strip_prefix('c').is_some_and(is_number) {
         "c0, c1 and so on are the clients".into()
@@ -166,7 +166,7 @@ fn find_flaw(name: &str) -> Option<String> {
 mod tests {
     use super::*;
     use crate::run::options::Job;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     /// The node names from this command line.
     fn names(line: &str) -> Result<String, String> {
@@ -217,7 +217,7 @@ mod tests {
 
     #[test]
     fn nodes_file_tolerates_boms_crlf_utf16_and_comments() {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             std::fs::create_dir_all(dir).expect("a directory");
             let path = dir.join("nodes");
             let read = |bytes: &[u8]| {

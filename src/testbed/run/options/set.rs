@@ -8,7 +8,7 @@ use hubcast::workload::Name;
 use super::nodes::NodeNaming;
 use super::{Concurrency, Job, Options};
 use crate::sim::nodes::program::Program;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::Distribution;
 use crate::sim::world::topology::Topology;
 use crate::support::args::{Arg, Spec};
@@ -88,7 +88,8 @@ impl Options {
             "--service-ms" => self.network.service = arg.millis()?,
             "--topology" => self.nodes.topology = arg.one_of(Topology::ALL)?,
             "--nemesis" => {
-                self.faults.tools = arg.some_of(|| Tool::ALL.map(|tool| (tool.name(), tool)))?;
+                self.faults.types = arg
+                    .some_of(|| FaultType::ALL.map(|fault_type| (fault_type.name(), fault_type)))?;
             }
             "--nemesis-kind" => {
                 let kinds = fault_kinds().into_iter().map(|kind| (kind, kind));
@@ -141,12 +142,12 @@ impl Options {
 
 /// Every tool's fault kinds, without duplicates.
 fn fault_kinds() -> Vec<&'static str> {
-    let mut kinds = Tool::Partition.kinds();
+    let mut kinds = FaultType::Partition.kinds();
     kinds.extend(
-        Tool::Kill
+        FaultType::Kill
             .kinds()
             .into_iter()
-            .filter(|kind| !Tool::Partition.kinds().contains(kind)),
+            .filter(|kind| !FaultType::Partition.kinds().contains(kind)),
     );
     kinds
 }

@@ -19,12 +19,12 @@ fn arguments_after_a_double_dash_go_to_the_nodes() {
 
 #[test]
 fn partition_has_a_nemesis_and_efficient_has_none() {
-    assert!(options("efficient").faults.tools.is_empty());
-    assert_eq!(options("partition").faults.tools, [Tool::Partition]);
+    assert!(options("efficient").faults.types.is_empty());
+    assert_eq!(options("partition").faults.types, [FaultType::Partition]);
     let mixture = options("efficient --nemesis pause,partition,pause")
         .faults
-        .tools;
-    assert_eq!(mixture, [Tool::Partition, Tool::Pause]);
+        .types;
+    assert_eq!(mixture, [FaultType::Partition, FaultType::Pause]);
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn other_programs_default_to_jepsens_partitions() {
 
 #[test]
 fn crash_needs_a_data_dir_by_default() {
-    assert_eq!(options("crash").faults.tools, Tool::ALL);
+    assert_eq!(options("crash").faults.types, FaultType::ALL);
     assert!(options("crash").needs_data_dir());
     for line in [
         "crash --volatile",
@@ -119,7 +119,7 @@ fn test_uses_maelstroms_options_and_defaults() {
     );
     assert_eq!(plain.load.time_limit, Duration::from_secs(60));
     assert_eq!(plain.network.latency, Duration::ZERO);
-    assert!(plain.has_quirks() && plain.faults.tools.is_empty());
+    assert!(plain.has_quirks() && plain.faults.types.is_empty());
     let line = "test --workload=kafka --bin ./node --node-count=2 --concurrency 2n \
                 --time-limit 20 --rate 1000 --log-stderr --log-net-send --log-net-recv";
     let kafka = options(line);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::sim::nodes::stalls::Stall;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::workloads::{Kind, Problems, Role};
 use hubcast::time::Instant;
 
@@ -96,7 +96,7 @@ impl KindCounts {
 /// A fault and its measurements.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fault {
-    pub tool: Tool,
+    pub fault_type: FaultType,
     /// The variant, as in `--nemesis-kind`.
     pub kind: &'static str,
     /// The nodes that were killed or paused.

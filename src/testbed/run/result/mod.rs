@@ -129,10 +129,10 @@ impl RunResult {
     }
 
     /// Unusable replies, unless they are already listed as problems.
-    pub fn useless_replies(&self) -> Vec<String> {
+    pub fn unusable_replies(&self) -> Vec<String> {
         match self.validity {
             Validity::NotValid => Vec::new(),
-            _ => useless_replies(&self.counts, &self.verdict, &[]),
+            _ => unusable_replies(&self.counts, &self.verdict, &[]),
         }
     }
 
@@ -190,15 +190,15 @@ fn violations(
             .map(|all| all.select(Rule::deciding(is_strict)))
             .concat()
     };
-    let useless_kinds = counts
+    let failed_kinds = counts
         .kinds
         .iter()
         .filter(|kind| kind.outcomes.ok == 0 && kind.outcomes.all() > 0);
     let is_required = |kind: &KindCounts| kind.role == Role::Required;
-    let is_valid = broken(&verdict.problems).is_empty() && !useless_kinds.clone().any(is_required);
+    let is_valid = broken(&verdict.problems).is_empty() && !failed_kinds.clone().any(is_required);
     if is_valid {
         return if is_strict {
-            useless_replies(counts, verdict, &[])
+            unusable_replies(counts, verdict, &[])
         } else {
             Vec::new()
         };
@@ -207,12 +207,12 @@ fn violations(
     // not require it.
     let mut causes: Vec<String> = Vec::new();
     let mut problems = Vec::new();
-    for kind in useless_kinds.filter(|kind| kind.role != Role::Optional) {
+    for kind in failed_kinds.filter(|kind| kind.role != Role::Optional) {
         let (all, why) = (kind.outcomes.all(), kind.cause());
         problems.push(format!("no {} succeeded, of {all}: {why}", kind.name));
         causes.push(why);
     }
-    problems.extend(useless_replies(counts, verdict, &causes));
+    problems.extend(unusable_replies(counts, verdict, &causes));
     problems.extend(silence(options, counts).filter(|_| counts.ops > 0));
     problems.extend(broken(checked));
     problems
@@ -226,9 +226,9 @@ pub(super) fn silence(options: &Options, counts: &Counts) -> Option<String> {
 }
 
 /// One sentence for each kind of unusable reply that is not already `quoted`.
-fn useless_replies(counts: &Counts, verdict: &Verdict, quoted: &[String]) -> Vec<String> {
+fn unusable_replies(counts: &Counts, verdict: &Verdict, quoted: &[String]) -> Vec<String> {
     [&counts.problems, &verdict.problems]
-        .map(|problems| problems.select_except(&[Rule::UselessReply], quoted))
+        .map(|problems| problems.select_except(&[Rule::UnusableReply], quoted))
         .concat()
 }
 

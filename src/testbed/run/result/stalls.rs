@@ -13,7 +13,7 @@ use crate::workloads::{AnomalyKind, Rule, StableItem, Verdict};
 ///
 /// A value that misses its batch goes out with the next one, up to one latency target later. A
 /// message presumed lost is retransmitted after a second.
-const MIN_AFTERMATH: Duration = Duration::from_secs(1);
+const MIN_RECOVERY: Duration = Duration::from_secs(1);
 
 /// How many stalls can delay the median value: it crosses two links and is read once.
 const MAX_MEDIAN_STALLS: f64 = 3.0;
@@ -70,7 +70,7 @@ impl StallEffect {
 
 impl RunResult {
     /// Whether the run is invalid only because final polls timed out, each overlapping at least
-    /// [`MIN_AFTERMATH`] of stalls in total.
+    /// [`MIN_RECOVERY`] of stalls in total.
     pub(super) fn lacks_polls_after_stalls(&self) -> bool {
         let has_stalled = |&[begun, ended]: &[Instant; 2]| {
             self.counts
@@ -79,7 +79,7 @@ impl RunResult {
                 .filter(|stall| begun < stall.end && stall.start() < ended)
                 .map(|stall| stall.time)
                 .sum::<Duration>()
-                >= MIN_AFTERMATH
+                >= MIN_RECOVERY
         };
         let (problems, timeouts) = (&self.verdict.problems, &self.counts.final_timeouts);
         let rules = Rule::deciding(self.options.is_strict());
@@ -103,7 +103,7 @@ fn is_affected(options: &Options, stalls: &[Stall], value: &StableItem) -> bool 
     let &StableItem { known, latency, .. } = value;
     let aftermath = options
         .latency_target()
-        .map_or(MIN_AFTERMATH, |target| target.within.max(MIN_AFTERMATH));
+        .map_or(MIN_RECOVERY, |target| target.within.max(MIN_RECOVERY));
     stalls
         .iter()
         .any(|stall| stall.start() <= known + latency && known <= stall.end + aftermath)

@@ -127,7 +127,7 @@ fn most_counterexamples_have_only_a_few_operations() {
             .map(|seed| {
                 let (verdict, _) = run_with_partitions(variant, seed);
                 verdict
-                    .disorders
+                    .linearizability_violations
                     .first()
                     .expect("a disorder")
                     .operations

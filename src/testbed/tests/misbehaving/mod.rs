@@ -17,6 +17,7 @@
 
 mod agreement;
 mod broadcast;
+mod bug;
 mod causes;
 mod counters_and_ids;
 mod envelopes;
@@ -24,7 +25,6 @@ mod key_value_store;
 mod logs;
 mod message;
 mod missing_replies;
-mod mistake;
 mod refusals;
 mod replay;
 mod replies;
@@ -42,9 +42,9 @@ use crate::run::options::{self, Options};
 use crate::run::run;
 use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::support::failure::Failure;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
+use bug::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
 use message::{Effect, Message};
-use mistake::{Bug, MIDDLE, MisbehavingNode, StatefulBug};
 
 /// A misbehaving node and its expected verdicts.
 struct Case {
@@ -137,7 +137,7 @@ fn run_nodes(
     start: impl Fn() -> Box<dyn Node> + 'static,
 ) -> Result<ExplainedRun, Failure> {
     let mut nodes = Cluster::new(options.nodes.count, start);
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let recording = Recording::create(dir)?;
         let (result, _) = run(options, &mut nodes, recording, false)?;
         let result = ExplainedRun::new(result, dir);

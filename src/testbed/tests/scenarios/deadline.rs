@@ -3,7 +3,7 @@
 
 use crate::cli::{Command, parse};
 use crate::commands::series::measure;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 #[test]
 fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
@@ -20,7 +20,7 @@ fn the_lin_kv_deadline_preserves_availability_on_a_slow_network() {
         let Ok(Command::Run(options)) = parse(&args) else {
             panic!("{line}");
         };
-        let result = in_scratch_folder(|dir| measure(&options, dir).expect(&line));
+        let result = in_scratch_dir(|dir| measure(&options, dir).expect(&line));
         let availability = result.availability.expect("some operations");
         assert!(availability >= bound, "{line}: {availability}");
     }

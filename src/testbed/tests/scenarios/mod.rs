@@ -11,9 +11,9 @@ mod deadline;
 mod failover;
 mod outages;
 mod partitions;
-mod promises;
 mod reference;
 mod restarts;
+mod targets;
 mod traffic;
 
 use std::collections::BTreeMap;
@@ -34,10 +34,10 @@ use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::result::RunResult;
 use crate::run::run_virtual;
-use crate::sim::world::nemesis::Tool;
+use crate::sim::world::nemesis::FaultType;
 use crate::sim::world::network::{Distribution, Network, NetworkConfig};
 use crate::support::rng::Rng;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 const fn secs(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
@@ -357,7 +357,7 @@ const HUB: usize = 0;
 
 /// Runs in virtual time, and deletes the run's files afterwards.
 fn run_options(options: &Options) -> RunResult {
-    let (result, _) = in_scratch_folder(|dir| {
+    let (result, _) = in_scratch_dir(|dir| {
         let recording = Recording::create(dir).expect("a folder for the run");
         run_virtual(options, recording, None, false).expect("a run")
     });

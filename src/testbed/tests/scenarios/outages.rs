@@ -61,35 +61,35 @@ fn values_reach_all_connected_nodes_quickly_during_a_fault() {
     // The bounds for an even split, and for every other fault.
     let halves = ms(2500);
     let others = ms(1500);
-    for (tool, kind, bound) in [
-        (Tool::Partition, "one", others),
-        (Tool::Kill, "one", others),
-        (Tool::Pause, "one", others),
-        (Tool::Partition, "hub", others),
-        (Tool::Kill, "hub", others),
-        (Tool::Pause, "hub", others),
-        (Tool::Partition, "first-three", others),
-        (Tool::Kill, "first-three", others),
-        (Tool::Pause, "first-three", others),
-        (Tool::Partition, "hub-unheard", others),
-        (Tool::Partition, "hub-deaf", others),
-        (Tool::Partition, "majority", halves),
-        (Tool::Partition, "majorities-ring", halves),
+    for (fault_type, kind, bound) in [
+        (FaultType::Partition, "one", others),
+        (FaultType::Kill, "one", others),
+        (FaultType::Pause, "one", others),
+        (FaultType::Partition, "hub", others),
+        (FaultType::Kill, "hub", others),
+        (FaultType::Pause, "hub", others),
+        (FaultType::Partition, "first-three", others),
+        (FaultType::Kill, "first-three", others),
+        (FaultType::Pause, "first-three", others),
+        (FaultType::Partition, "hub-unheard", others),
+        (FaultType::Partition, "hub-deaf", others),
+        (FaultType::Partition, "majority", halves),
+        (FaultType::Partition, "majorities-ring", halves),
     ] {
-        let mut options = Options::new(match tool {
-            Tool::Partition => Job::Partition,
-            Tool::Kill | Tool::Pause => Job::Crash,
+        let mut options = Options::new(match fault_type {
+            FaultType::Partition => Job::Partition,
+            FaultType::Kill | FaultType::Pause => Job::Crash,
         });
-        (options.faults.tools, options.faults.kind) = (vec![tool], Some(kind));
+        (options.faults.types, options.faults.kind) = (vec![fault_type], Some(kind));
         // Half of the operations add a value. The first fault lasts 8.9 s.
         (options.load.rate, options.load.time_limit) = (40.0, secs(20));
         (options.faults.interval, options.seed) = (secs(8), 8);
-        options.nodes.data_dir = (tool != Tool::Partition).then(|| "memory".into());
+        options.nodes.data_dir = (fault_type != FaultType::Partition).then(|| "memory".into());
         let counts = run_options(&options).counts;
         let fault = counts.faults.first().expect("a fault");
         let (reached, accepted) = (fault.spread_times.len(), fault.accepted);
         let [median, maximum] = [0.5, 1.0].map(|p| quantile(&fault.spread_times, p).expect("some"));
-        let name = tool.name();
+        let name = fault_type.name();
         println!(
             "{name} {kind}: {reached} of {accepted} values, median {median:?} (bound 800 ms), maximum \
              {maximum:?} (bound {bound:?})"

@@ -16,7 +16,7 @@ use crate::run::run_virtual;
 use crate::sim::nodes::cluster::line;
 use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::test_size::full_or_reduced;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 /// A broadcast node that sends each value to every other node once, and never retries.
 #[derive(Default)]
@@ -74,7 +74,7 @@ fn parse(job: Job, args: &str) -> Options {
 }
 
 fn run_with(run: impl Fn(Recording) -> (RunResult, Recording)) -> ExplainedRun {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let (result, _) = run(Recording::create(dir).expect("a directory"));
         ExplainedRun::new(result, dir)
     })

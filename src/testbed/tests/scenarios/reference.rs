@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::recording::writer::Recording;
 use crate::run::options::{Job, Options};
 use crate::run::run_virtual;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 use crate::workloads::errors::ERRORS;
 use hubcast::json::Json;
 use hubcast::workload::Name;
@@ -60,7 +60,7 @@ fn types_in_run(workload: Name) -> Types {
     options.load.time_limit = Duration::from_secs(10);
     options.virtual_time = true;
     let options = options.with(&[]).expect("options");
-    let recording = in_scratch_folder(|dir| {
+    let recording = in_scratch_dir(|dir| {
         let recording = Recording::create(dir).expect("a folder for the run");
         let (_, mut recording) = run_virtual(&options, recording, None, false).expect("a run");
         recording.flush().expect("a disk");

@@ -387,7 +387,7 @@ impl Clients {
     pub fn check(&self) -> Result<(), String> {
         let mut verdict = self.load.verdict();
         // Maelstrom fails runs where almost nothing happens, but torture generates some on purpose.
-        verdict.problems.ignore_lack_of_data();
+        verdict.problems.ignore_inconclusive();
         let problems: Vec<String> = verdict
             .problems
             .select(Rule::STRICT)

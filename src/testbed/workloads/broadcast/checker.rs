@@ -114,7 +114,7 @@ impl Set {
         if self.wrong_formats.insert((node.to_owned(), form)) {
             let element = clip(&element.to_string());
             self.problems
-                .add_useless_reply(format!("{node} returned {form}, such as {element}"));
+                .add_unusable_reply(format!("{node} returned {form}, such as {element}"));
         }
     }
 

@@ -296,10 +296,10 @@ mod tests {
         let problems = read(r#"["0","1"]"#);
         assert_eq!(problems.select(&[Rule::Stricter]), [""; 0]);
         let expected = r#"n0 returned strings where clients sent numbers, such as "0""#;
-        assert_eq!(problems.useless_replies(), [expected]);
+        assert_eq!(problems.unusable_replies(), [expected]);
         let problems = read(r#"["0","1","2",{"message":3}]"#);
         let other = r#"n0 returned objects where clients sent numbers, such as {"message":3}"#;
-        assert_eq!(problems.useless_replies(), [expected, other]);
+        assert_eq!(problems.unusable_replies(), [expected, other]);
     }
 
     #[test]

@@ -135,7 +135,7 @@ impl Registers {
         };
         let mut undecided: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
         for (key, records) in &keys {
-            if verdict.disorders.len() == MAX_NAMED && !self.is_limited {
+            if verdict.linearizability_violations.len() == MAX_NAMED && !self.is_limited {
                 let note =
                     format!("{MAX_NAMED} keys are not linearizable, so checking stopped early");
                 verdict.notes.push(note);
@@ -146,21 +146,23 @@ impl Registers {
                 SearchResult::Order => {}
                 SearchResult::NoOrder { last } => {
                     let steps = &mut explanation_steps;
-                    let disorder = explain(*key, records, &spans, last, steps);
-                    verdict.disorders.push(disorder);
+                    let violation = explain(*key, records, &spans, last, steps);
+                    verdict.linearizability_violations.push(violation);
                 }
                 SearchResult::GaveUp(limit) => {
                     undecided.entry(limit.text()).or_default().push(*key)
                 }
             }
         }
-        verdict.disorders.sort_by_key(|disorder| disorder.key);
-        for disorder in &verdict.disorders {
+        verdict
+            .linearizability_violations
+            .sort_by_key(|violation| violation.key);
+        for violation in &verdict.linearizability_violations {
             verdict.problems.add_about(Contradiction {
-                item: Some(disorder.key.to_string()),
+                item: Some(violation.key.to_string()),
                 kind: AnomalyKind::NotLinearizable,
-                operations: disorder.operations.iter().map(|each| each.id).collect(),
-                text: disorder.summary(),
+                operations: violation.operations.iter().map(|each| each.id).collect(),
+                text: violation.summary(),
             });
         }
         for (limit, mut keys) in undecided {
@@ -211,7 +213,7 @@ mod tests {
                 only have been 2";
         assert_eq!(found.problems.all(), [expected]);
         assert_eq!(
-            found.disorders[0].text(),
+            found.linearizability_violations[0].text(),
             "these operations on key 7 cannot be linearized:\n  \
              0.070 to 0.080 s        c1 at n1 wrote 2\n  \
              0.090 to 0.095 s        c3 at n3 read 4\n"
@@ -231,7 +233,7 @@ mod tests {
         assert_eq!(verdict(&history).problems.all(), [""; 0]);
         history.push((3, Read(4), 96, 99));
         let found = verdict(&history);
-        let text = found.disorders[0].text();
+        let text = found.linearizability_violations[0].text();
         assert!(text.contains("c2 at n2 may have written 4"), "{text}");
         assert_eq!(found.problems.all().len(), 1);
     }

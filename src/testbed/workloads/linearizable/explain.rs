@@ -26,7 +26,7 @@ const MAX_SHOWN: usize = 20;
 
 /// A counterexample: operations on one key that cannot be ordered.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Disorder {
+pub struct Violation {
     pub key: i64,
     /// In start order, except that the impossible operation comes last.
     pub operations: Vec<Shown>,
@@ -56,16 +56,16 @@ pub fn explain(
     spans: &[Span],
     last: usize,
     steps: &mut u64,
-) -> Disorder {
+) -> Violation {
     let part = shorten(spans, last, steps);
-    let needed = part.clone().without_unneeded(last, steps);
+    let needed = part.clone().minimise(last, steps);
     let possible = needed.possible_values(last, steps);
     let mut others = part.possible_values(last, steps);
     others.retain(|value| !possible.contains(value));
     let mut shown: Vec<usize> = needed.spans.iter().map(|(index, _)| *index).collect();
     shown.sort_unstable_by_key(|&index| (index == last, spans[index].begun));
     let newest = shown.len().saturating_sub(MAX_SHOWN);
-    Disorder {
+    Violation {
         key,
         operations: shown[newest..]
             .iter()
@@ -128,7 +128,7 @@ impl Part {
     }
 
     /// Removes operations whose outcome is unknown, unless another operation depends on them.
-    fn without_unneeded(mut self, last: usize, steps: &mut u64) -> Part {
+    fn minimise(mut self, last: usize, steps: &mut u64) -> Part {
         for position in (0..self.spans.len()).rev() {
             if self.spans[position].1.ended.is_some() {
                 continue;
@@ -252,7 +252,7 @@ fn format_values(values: &[i64]) -> String {
     join_with_or(&values)
 }
 
-impl Disorder {
+impl Violation {
     /// Summarises the problem in one sentence.
     pub fn summary(&self) -> String {
         let last = self.operations.last().expect("the last operation");

@@ -14,7 +14,7 @@ mod explain;
 mod search;
 
 use super::Mark;
-pub use explain::{Disorder, explain};
+pub use explain::{Violation, explain};
 pub use search::{Action, SearchResult, Span, search};
 
 /// A client operation on a register.

@@ -118,7 +118,7 @@ fn reply(txn: &str) -> (Result<(), String>, Vec<String>) {
     let body = Json::parse(body.as_bytes()).expect("JSON");
     let result = load.handle_ok(&operation, &body);
     let mut problems = load.verdict().problems;
-    problems.ignore_lack_of_data();
+    problems.ignore_inconclusive();
     (result, problems.select(&[Rule::Maelstrom]))
 }
 

@@ -55,7 +55,7 @@ pub fn saved_page(
 ) -> String {
     let run = files.parse();
     let ((items, more), tell) = (items(parsed, &run), causes::explain_each(&run));
-    let whys = items
+    let explanations = items
         .iter()
         .filter_map(|item| {
             let why = explain_why(&tell(Some(item)).ok()?);
@@ -72,7 +72,7 @@ pub fn saved_page(
     }
     let run = run_as_json(files, sentences, MAX_SAVED);
     let note = string(&note);
-    let fields = format!(r#""isLive":false,"note":{note},"whys":{{{whys}}},"run":{run}"#);
+    let fields = format!(r#""isLive":false,"note":{note},"whys":{{{explanations}}},"run":{run}"#);
     fill(parsed, program, command, &fields)
 }
 

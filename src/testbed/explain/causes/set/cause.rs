@@ -43,7 +43,7 @@ impl<'a> Spread<'a> {
         let (origin, missing) = (self.name(self.origin), &self.missing[..]);
         let names = self.run.names(missing);
         let nodes = [&[self.origin], missing].concat();
-        let stop = |mistake, text| conclude(Some(mistake), text, &nodes);
+        let stop = |failure, text| conclude(Some(failure), text, &nodes);
         let other = |node: &usize| Some((self.name(*node), self.last_reads[node].other.as_ref()?));
         if let Some((name, element)) = missing.iter().find_map(other) {
             let text = format!("{name} returned {element}, but clients sent integers.");
@@ -148,14 +148,14 @@ impl<'a> Spread<'a> {
         let link = attempts.last().and_then(|last| last.link());
         let source = link.map_or(node, |(src, _)| src);
         let mention = self.find_mention(node, since);
-        let (progress, at, mistake, text) = if let Some((at, message)) = mention {
-            let (mistake, text) = self.describe_delivery(node, at, Some(message));
+        let (progress, at, failure, text) = if let Some((at, message)) = mention {
+            let (failure, text) = self.describe_delivery(node, at, Some(message));
             let count = self.values.describe_returned(node, true);
-            (Progress::Sent, at, mistake, text + &count)
+            (Progress::Sent, at, failure, text + &count)
         } else if let [first, ..] = attempts[..] {
             let text = self.describe_attempts(name, &attempts);
-            let mistake = "dropped and not sent again";
-            (Progress::Sent, first.sent, mistake, text)
+            let failure = "dropped and not sent again";
+            (Progress::Sent, first.sent, failure, text)
         } else if let Some(had) = had {
             let [at, killed] = [had, since].map(|at| seconds(at.time));
             let text = format!(
@@ -165,7 +165,7 @@ impl<'a> Spread<'a> {
         } else {
             return self.explain_never_sent(node);
         };
-        (progress, at.time, conclude(Some(mistake), text, &[source]))
+        (progress, at.time, conclude(Some(failure), text, &[source]))
     }
 
     /// Describes a delivery of the value (by a client if there is no `message`) and the node's
@@ -185,7 +185,7 @@ impl<'a> Spread<'a> {
             .rfind(|read| read.shown.contains(self.item.number));
         let since = returned.map_or(at, |read| read.ended.max(at));
         let stale = reads.clone().find(|read| read.begun > since);
-        let (mistake, mut end) = match (returned, stale) {
+        let (failure, mut end) = match (returned, stale) {
             (_, None) => ("arrived too late", "after its final read.".into()),
             (None, Some(_)) => {
                 let last = reads.clone().next_back().map(|read| read.shown.values());
@@ -213,17 +213,17 @@ impl<'a> Spread<'a> {
         }
         let (name, at) = (self.name(node), seconds(at.time));
         let text = format!("{name} received it from {source} at {at}, {end}");
-        (mistake, text)
+        (failure, text)
     }
 
     /// Explains the case where the node received the value and was not killed afterwards.
     fn explain_received(&self, node: usize) -> Finding {
         let (at, message) = self.arrivals[&node];
         let message = message.map(|index| &self.run.messages[index]);
-        let (mistake, text) = self.describe_delivery(node, at, message);
+        let (failure, text) = self.describe_delivery(node, at, message);
         let count = self.values.describe_returned(node, false);
         let text = text + &count + &self.run.describe_error(node, [at.time; 2]);
-        let conclusion = conclude(Some(mistake), text, &[node]);
+        let conclusion = conclude(Some(failure), text, &[node]);
         (Progress::Received, at.time, conclusion)
     }
 
@@ -285,7 +285,7 @@ impl<'a> Spread<'a> {
         let Some(last) = self.run.messages.iter().rfind(is_own) else {
             return String::new();
         };
-        let is_open = last.body.get("msg_id").is_some() && self.run.find_answer(last).is_none();
+        let is_open = last.body.get("msg_id").is_some() && self.run.find_reply(last).is_none();
         let reply = if is_open { ", which got no reply" } else { "" };
         let error = self.run.describe_error(src, [last.sent.time; 2]);
         let last = describe(last);

@@ -1,7 +1,7 @@
 //! Explains `broadcast` and `g-set` values: how each spread from node to node, and where a lost one
 //! stopped.
 
-pub mod bill;
+pub mod breakdown;
 mod cause;
 mod counts;
 pub mod flights;
@@ -158,9 +158,9 @@ impl<'a> Values<'a> {
 }
 
 /// Creates an explanation with just a conclusion.
-fn conclude(mistake: Option<&'static str>, conclusion: String, nodes: &[usize]) -> Explanation {
+fn conclude(failure: Option<&'static str>, conclusion: String, nodes: &[usize]) -> Explanation {
     Explanation {
-        mistake,
+        failure,
         conclusion,
         nodes: nodes.to_vec(),
         ..Explanation::default()

@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::explain::causes::tests::{conclusion, files};
 use crate::explain::causes::{causes, explain};
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 /// Checks the conclusion for value 6.
 fn check(recording: &str, expected: &str) {
@@ -242,7 +242,7 @@ fn shows_the_message_that_overwrote_a_nodes_state() {
 
 #[test]
 fn quotes_the_error_logged_by_a_silent_node() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let text = r#"
             100 c0 n0 broadcast 5
             100 n0 n1 {"type":"gossip","value":5}
@@ -256,7 +256,7 @@ fn quotes_the_error_logged_by_a_silent_node() {
         fs::write(logs.join("n0.log"), log).expect("a log");
         fs::write(logs.join("n0.times"), "0 101000\n28 101000\n59 800000\n").expect("its times");
         let mut files = files(text);
-        files.folder = dir.into();
+        files.directory = dir.into();
         let explanation = explain(&files.parse(), Some("6")).expect("a trace");
         let error = "At 0.101 s, n0 logged: RuntimeError: Set changed size";
         assert!(
@@ -269,7 +269,7 @@ fn quotes_the_error_logged_by_a_silent_node() {
 
 #[test]
 fn stderr_lines_are_either_shown_or_counted() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let text = r#"
             100 c0 n0 broadcast 5
             100 n0 n1 {"type":"gossip","value":5}
@@ -279,7 +279,7 @@ fn stderr_lines_are_either_shown_or_counted() {
         let logs = dir.join("node-logs");
         fs::create_dir_all(&logs).expect("a directory");
         let mut files = files(text);
-        files.folder = dir.into();
+        files.directory = dir.into();
         let describe = |log: &str, times: &str| {
             fs::write(logs.join("n1.log"), log).expect("a log");
             fs::write(logs.join("n1.times"), times).expect("its times");

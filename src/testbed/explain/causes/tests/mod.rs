@@ -140,7 +140,7 @@ was never retransmitted, even after the partition healed at 0.500 s.
 #[test]
 fn shows_the_path_a_value_took_to_the_last_node() {
     let explanation = explanation(SENT_ONCE, "5");
-    assert_eq!(explanation.mistake, None);
+    assert_eq!(explanation.failure, None);
     assert_eq!(
         explanation.conclusion,
         "reached all 3 nodes in 40 ms; n2 was last, via n0 -> n1 -> n2."
@@ -299,16 +299,16 @@ fn rejects_an_unknown_item_and_lists_the_known_ones() {
 /// which would have flushed it.
 #[test]
 fn a_slow_node_is_not_told_to_flush() {
-    let mistake = |meanwhile: &str| {
+    let failure = |meanwhile: &str| {
         let reply = r#"{"type":"read_ok","in_reply_to":1}"#;
         let text = format!("100 c0 n0 read ?\n{meanwhile}\n9000 input-end\n9000 n0 c0 {reply}");
         let files = files(&text);
         let silences = unanswered::find_silences(&files.parse());
         silences[0].explanation.conclusion.clone()
     };
-    let in_a_buffer = mistake("");
+    let in_a_buffer = failure("");
     assert!(in_a_buffer.contains("flush each line"), "{in_a_buffer}");
-    let busy = mistake(r#"8000 n0 n1 {"type":"values","values":[1]}"#);
+    let busy = failure(r#"8000 n0 n1 {"type":"values","values":[1]}"#);
     assert!(busy.contains("kept sending other messages"), "{busy}");
 }
 
@@ -352,8 +352,8 @@ fn unsuccessful_operations_are_counted_by_reason_node_and_partition() {
 
 #[test]
 fn a_known_cause_keeps_its_timeline_when_outnumbered() {
-    let explanations = [None, None, Some("was dropped")].map(|mistake| super::Explanation {
-        mistake,
+    let explanations = [None, None, Some("was dropped")].map(|failure| super::Explanation {
+        failure,
         ..Default::default()
     });
     let causes = super::group_by_failure(explanations.into_iter(), "trace", |_| String::new());

@@ -109,7 +109,7 @@ impl<'a> Witnesses<'a> {
             item: item.into(),
             title: witness.title,
             word: witness.focus.values.first().cloned(),
-            mistake: witness.anomaly.map(AnomalyKind::term),
+            failure: witness.anomaly.map(AnomalyKind::term),
             conclusion: format!("{}.", witness.summary),
             ..Explanation::around(&self.exchanges, &witness.focus)
         }
@@ -144,8 +144,8 @@ impl Explainer for Witnesses<'_> {
             let Some(anomaly) = witness.anomaly else {
                 continue;
             };
-            let mistake = anomaly.term();
-            if let Some(cause) = causes.iter_mut().find(|cause| cause.mistake == mistake) {
+            let failure = anomaly.term();
+            if let Some(cause) = causes.iter_mut().find(|cause| cause.failure == failure) {
                 cause.others = format!(" (and {at_least}{} more like this)", cause.count);
                 cause.count += 1;
             } else if causes.len() < MAX_CAUSES {

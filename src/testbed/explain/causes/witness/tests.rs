@@ -85,7 +85,7 @@ fn names_the_last_poll_that_missed_a_message() {
     sample.operate([50, 51], (1, "n1"), poll, r#""msgs":{"7":[]}"#);
     sample.operate([60, 61], (0, "n0"), poll, r#""msgs":{"7":[[0,21]]}"#);
     let explanation = sample.explain(Some("7/21"));
-    assert_eq!(explanation.mistake, None);
+    assert_eq!(explanation.failure, None);
     assert_shows(
         &explanation,
         &[

@@ -98,7 +98,11 @@ pub fn compare_ids(one: &Json<'_>, other: &Json<'_>) -> Ordering {
 
 /// The per-key results for `lin-kv`.
 fn registers(keys: &BTreeSet<i64>, verdict: &Verdict) -> Pairs {
-    let failures: Vec<i64> = verdict.disorders.iter().map(|each| each.key).collect();
+    let failures: Vec<i64> = verdict
+        .linearizability_violations
+        .iter()
+        .map(|each| each.key)
+        .collect();
     let valid = |is_valid: bool| (":valid?", Edn::word(is_valid));
     let results = keys.iter().map(|key| {
         let is_valid = !failures.contains(key);

@@ -2,11 +2,11 @@ use std::fs;
 
 use super::reader::Excerpt;
 use super::*;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 #[test]
 fn a_log_keeps_raw_text_and_timestamps_across_restarts() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         fs::create_dir_all(dir.join("node-logs")).expect("a directory");
         let at = Instant::from_micros;
         let write = |pieces: &[(u64, &str, bool)]| {
@@ -61,7 +61,7 @@ fn numbered_lines(count: usize) -> Vec<String> {
 
 #[test]
 fn truncation_keeps_both_ends_and_counts_the_rest() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let pieces = numbered_lines(5000);
         write_pieces(dir, 4000, &pieces);
         let path = log_path(dir, "n0");
@@ -93,7 +93,7 @@ fn truncation_keeps_both_ends_and_counts_the_rest() {
 
 #[test]
 fn an_unterminated_line_is_truncated_too() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         let mut pieces = vec!["x".repeat(50_000); 100];
         pieces.push("\npanic: the end\n".into());
         write_pieces(dir, 1 << 20, &pieces);
@@ -104,7 +104,7 @@ fn an_unterminated_line_is_truncated_too() {
 
 #[test]
 fn excerpts_keep_the_first_and_last_lines_after_a_given_time() {
-    in_scratch_folder(|dir| {
+    in_scratch_dir(|dir| {
         write_pieces(dir, MAX_LOG, &numbered_lines(100));
         let excerpt = Excerpt::read(&log_path(dir, "n0"), Instant::from_micros(10), 200);
         let lines: Vec<String> = excerpt

@@ -29,7 +29,7 @@ pub fn is_plain_script(program: &Path) -> bool {
 pub fn build_hint(program: &Path) -> Option<String> {
     const BINARY: &str = "the binary";
     const LAUNCHER: &str = "a script that starts it";
-    let (language, tool, result) = match program.extension()?.to_str()? {
+    let (language, fault_type, result) = match program.extension()?.to_str()? {
         "go" => ("Go", "go build", BINARY),
         "rs" => ("Rust", "cargo build", BINARY),
         "c" => ("C", "cc", BINARY),
@@ -44,7 +44,7 @@ pub fn build_hint(program: &Path) -> Option<String> {
         _ => return None,
     };
     is_plain_script(program).then(|| {
-        format!("it is {language} source code; compile it with `{tool}` and pass {result} to --bin")
+        format!("it is {language} source code; compile it with `{fault_type}` and pass {result} to --bin")
     })
 }
 

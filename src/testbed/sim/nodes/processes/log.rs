@@ -105,11 +105,11 @@ mod tests {
 
     use super::*;
     use crate::sim::nodes::log_path;
-    use crate::tests::in_scratch_folder;
+    use crate::tests::in_scratch_dir;
 
     #[test]
     fn the_tail_of_a_huge_log_is_kept_on_disk_and_in_memory() {
-        in_scratch_folder(|dir| {
+        in_scratch_dir(|dir| {
             fs::create_dir_all(dir.join("node-logs")).expect("a directory");
             let mut log = Log {
                 file: NodeLog::open(dir, "n0").expect("a log"),

@@ -29,7 +29,7 @@ pub use kinds::{Kind, Victims, separates_nodes};
 
 /// A type of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Tool {
+pub enum FaultType {
     Partition,
     /// Nodes are killed, and restarted when the fault ends.
     Kill,
@@ -37,23 +37,23 @@ pub enum Tool {
     Pause,
 }
 
-impl Tool {
-    pub const ALL: [Tool; 3] = [Tool::Partition, Tool::Kill, Tool::Pause];
+impl FaultType {
+    pub const ALL: [FaultType; 3] = [FaultType::Partition, FaultType::Kill, FaultType::Pause];
 
     /// The name on the command line, as in Maelstrom.
     pub fn name(self) -> &'static str {
         match self {
-            Tool::Partition => "partition",
-            Tool::Kill => "kill",
-            Tool::Pause => "pause",
+            FaultType::Partition => "partition",
+            FaultType::Kill => "kill",
+            FaultType::Pause => "pause",
         }
     }
 
     /// The names of the fault kinds that this tool supports.
     pub fn kinds(self) -> Vec<&'static str> {
         match self {
-            Tool::Partition => Kind::ALL.map(Kind::name).into(),
-            Tool::Kill | Tool::Pause => Victims::ALL.map(Victims::name).into(),
+            FaultType::Partition => Kind::ALL.map(Kind::name).into(),
+            FaultType::Kill | FaultType::Pause => Victims::ALL.map(Victims::name).into(),
         }
     }
 }
@@ -68,11 +68,11 @@ pub enum FaultStart {
 }
 
 impl FaultStart {
-    pub fn tool(&self) -> Tool {
+    pub fn fault_type(&self) -> FaultType {
         match self {
-            FaultStart::Partition(..) => Tool::Partition,
-            FaultStart::Kill(..) => Tool::Kill,
-            FaultStart::Pause(..) => Tool::Pause,
+            FaultStart::Partition(..) => FaultType::Partition,
+            FaultStart::Kill(..) => FaultType::Kill,
+            FaultStart::Pause(..) => FaultType::Pause,
         }
     }
 
@@ -87,7 +87,7 @@ impl FaultStart {
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultStep {
     Begin(FaultStart),
-    End(Tool),
+    End(FaultType),
 }
 
 /// An endless shuffle. Each value appears once per round, and never twice in a row.
@@ -138,33 +138,33 @@ const OVERLAP_CHANCE: f64 = 0.25;
 pub struct Nemesis {
     interval: Duration,
     rng: Rng,
-    tools: ShuffledValues<Tool>,
+    types: ShuffledValues<FaultType>,
     partitions: ShuffledValues<Kind>,
     kills: ShuffledValues<Victims>,
     pauses: ShuffledValues<Victims>,
     /// The active faults, oldest first.
-    active: Vec<Tool>,
+    active: Vec<FaultType>,
     /// Scheduled pauses, used before any random ones.
     planned_pauses: VecDeque<Duration>,
 }
 
 impl Nemesis {
-    /// `tools` must not be empty if any steps are drawn. `kind` restricts all faults to one kind,
+    /// `types` must not be empty if any steps are drawn. `kind` restricts all faults to one kind,
     /// which every tool must [support](Tool::kinds).
-    pub fn new(tools: &[Tool], kind: Option<&str>, interval: Duration, seed: u64) -> Nemesis {
+    pub fn new(types: &[FaultType], kind: Option<&str>, interval: Duration, seed: u64) -> Nemesis {
         let index = |names: &[&str]| names.iter().position(|name| Some(*name) == kind);
-        let kinds = match index(&Tool::Partition.kinds()) {
+        let kinds = match index(&FaultType::Partition.kinds()) {
             Some(index) => &Kind::ALL[index..=index],
             None => &Kind::ALL[..Kind::RANDOM_KINDS],
         };
-        let victims = match index(&Tool::Kill.kinds()) {
+        let victims = match index(&FaultType::Kill.kinds()) {
             Some(index) => &Victims::ALL[index..=index],
             None => &Victims::ALL[..Victims::RANDOM_KINDS],
         };
         Nemesis {
             interval,
             rng: Rng::new(seed, "nemesis"),
-            tools: ShuffledValues::new(tools),
+            types: ShuffledValues::new(types),
             partitions: ShuffledValues::new(kinds),
             kills: ShuffledValues::new(victims),
             pauses: ShuffledValues::new(victims),
@@ -222,7 +222,7 @@ impl Nemesis {
                     FaultStep::Begin(FaultStart::Partition(_, cut)) => {
                         start = separates_nodes(nodes, &cut).then_some(due);
                     }
-                    FaultStep::End(Tool::Partition) if start.is_some() => {
+                    FaultStep::End(FaultType::Partition) if start.is_some() => {
                         return start.take().map(|start| start..due);
                     }
                     _ => {}
@@ -243,25 +243,25 @@ impl Nemesis {
     pub fn next_step(&mut self, nodes: usize) -> FaultStep {
         let is_start = match self.active.len() {
             0 => true,
-            1 => self.tools.all.len() > 1 && self.rng.chance(OVERLAP_CHANCE),
+            1 => self.types.all.len() > 1 && self.rng.chance(OVERLAP_CHANCE),
             _ => false,
         };
-        if !is_start && let Some(tool) = self.end_oldest() {
-            return FaultStep::End(tool);
+        if !is_start && let Some(fault_type) = self.end_oldest() {
+            return FaultStep::End(fault_type);
         }
-        let tool = self.tools.draw(&mut self.rng);
-        self.active.push(tool);
+        let fault_type = self.types.draw(&mut self.rng);
+        self.active.push(fault_type);
         let rng = &mut self.rng;
-        FaultStep::Begin(match tool {
-            Tool::Partition => {
+        FaultStep::Begin(match fault_type {
+            FaultType::Partition => {
                 let kind = self.partitions.draw(rng);
                 FaultStart::Partition(kind, kind.directions(nodes, rng))
             }
-            Tool::Kill => {
+            FaultType::Kill => {
                 let victims = self.kills.draw(rng);
                 FaultStart::Kill(victims, victims.draw(nodes, rng))
             }
-            Tool::Pause => {
+            FaultType::Pause => {
                 let victims = self.pauses.draw(rng);
                 FaultStart::Pause(victims, victims.draw(nodes, rng))
             }
@@ -269,7 +269,7 @@ impl Nemesis {
     }
 
     /// Ends the oldest active fault, if any.
-    pub fn end_oldest(&mut self) -> Option<Tool> {
+    pub fn end_oldest(&mut self) -> Option<FaultType> {
         (!self.active.is_empty()).then(|| self.active.remove(0))
     }
 
@@ -323,7 +323,7 @@ mod tests {
         for (nodes, load) in [(2, 20), (3, 20), (3, 30), (4, 20), (5, 20), (25, 20)] {
             for seed in 0..200 {
                 let load = secs(load);
-                let spans: Vec<_> = Nemesis::new(&[Tool::Partition], None, secs(10), seed)
+                let spans: Vec<_> = Nemesis::new(&[FaultType::Partition], None, secs(10), seed)
                     .with_decisive_partitions(nodes, load)
                     .separations(nodes, load)
                     .collect();
@@ -347,7 +347,7 @@ mod tests {
 
     #[test]
     fn jepsen_partitions_are_symmetric() {
-        let nemesis = Nemesis::new(&[Tool::Partition], None, Duration::from_secs(2), 1);
+        let nemesis = Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), 1);
         let mut nemesis = nemesis.with_jepsen_partitions();
         let mut kinds = BTreeSet::new();
         for _ in 0..40 {
@@ -403,7 +403,8 @@ mod tests {
     #[test]
     fn kinds_appear_once_per_round_and_never_twice_in_a_row() {
         for seed in 0..100 {
-            let mut nemesis = Nemesis::new(&[Tool::Partition], None, Duration::from_secs(2), seed);
+            let mut nemesis =
+                Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), seed);
             let kinds: Vec<&str> = (0..120)
                 .map(|_| nemesis.next_step(25))
                 .filter_map(|step| match step {
@@ -422,7 +423,7 @@ mod tests {
 
     #[test]
     fn pauses_average_the_interval_and_are_never_very_short() {
-        let mut nemesis = Nemesis::new(&[Tool::Partition], None, Duration::from_secs(2), 1);
+        let mut nemesis = Nemesis::new(&[FaultType::Partition], None, Duration::from_secs(2), 1);
         let pauses: Vec<f64> = (0..10_000)
             .map(|_| nemesis.draw_pause().as_secs_f64())
             .collect();
@@ -440,24 +441,27 @@ mod tests {
 
     #[test]
     fn several_tools_take_turns_and_at_most_two_faults_overlap() {
-        let mut nemesis = Nemesis::new(&Tool::ALL, None, Duration::from_secs(1), 7);
+        let mut nemesis = Nemesis::new(&FaultType::ALL, None, Duration::from_secs(1), 7);
         let (mut active, mut begun, mut overlaps) = (Vec::new(), Vec::new(), 0);
         for _ in 0..600 {
             match nemesis.next_step(25) {
                 FaultStep::Begin(fault) => {
-                    assert!(!active.contains(&fault.tool()), "one of a kind");
-                    active.push(fault.tool());
-                    begun.push(fault.tool());
+                    assert!(!active.contains(&fault.fault_type()), "one of a kind");
+                    active.push(fault.fault_type());
+                    begun.push(fault.fault_type());
                 }
-                FaultStep::End(tool) => active.retain(|other| *other != tool),
+                FaultStep::End(fault_type) => active.retain(|other| *other != fault_type),
             }
             assert!(active.len() <= 2);
             overlaps += usize::from(active.len() == 2);
             assert_eq!(nemesis.is_idle(), active.is_empty());
         }
-        for tool in Tool::ALL {
-            let count = begun.iter().filter(|other| **other == tool).count();
-            assert!(count.abs_diff(begun.len() / 3) <= 1, "{tool:?}: {count}");
+        for fault_type in FaultType::ALL {
+            let count = begun.iter().filter(|other| **other == fault_type).count();
+            assert!(
+                count.abs_diff(begun.len() / 3) <= 1,
+                "{fault_type:?}: {count}"
+            );
         }
         assert!(overlaps > 30, "{overlaps}");
     }
@@ -473,7 +477,7 @@ mod tests {
     #[test]
     fn only_the_requested_kind_is_used() {
         let interval = Duration::from_secs(1);
-        let mut nemesis = Nemesis::new(&Tool::ALL, Some("first-three"), interval, 1);
+        let mut nemesis = Nemesis::new(&FaultType::ALL, Some("first-three"), interval, 1);
         for _ in 0..50 {
             match nemesis.next_step(25) {
                 FaultStep::Begin(FaultStart::Partition(kind, cut)) => {

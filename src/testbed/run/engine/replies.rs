@@ -87,7 +87,7 @@ impl Engine<'_> {
         if client < self.clients.len() {
             self.clients[client].unmatched = Some(text.clone());
         }
-        self.counts.problems.add_useless_reply(text);
+        self.counts.problems.add_unusable_reply(text);
     }
 
     /// Notes a reply that was sent to a server instead of the waiting client.
@@ -354,7 +354,7 @@ impl Engine<'_> {
         let counts = self.counts.of(operation.kind);
         counts.outcomes.indeterminate += 1;
         counts.refused.get_or_insert_with(|| text.clone());
-        self.counts.problems.add_useless_reply(text);
+        self.counts.problems.add_unusable_reply(text);
         self.recording
             .record_operation(now, operation.client, Step::Info, |_| ())
     }

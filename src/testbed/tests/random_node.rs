@@ -19,7 +19,7 @@ use crate::run::options::Options;
 use crate::run::run;
 use crate::sim::nodes::sans_io::{Cluster, Node};
 use crate::support::rng::Rng;
-use crate::tests::in_scratch_folder;
+use crate::tests::in_scratch_dir;
 
 /// The names that the network accepts in an envelope, in a cluster of three.
 const NAMES: &str = "n0 n1 n2 c0 c1 c2 c6 c9 c11 c01 c+1 seq-kv lin-kv lww-kv lin-tso";
@@ -34,13 +34,13 @@ const SCALARS: &str = r#"null true 0 1 2 3 -1 20 22 1.5 1e400 922337203685477580
     -9223372036854775808 18446744073709551616 "" "0" "n1" "r" "append" "é€" "[1,2]" "WzFd" "a(b)""#;
 
 /// Replies to clients with random values, and sends random messages to anyone under any name.
-struct Senseless {
+struct RandomNode {
     rng: Rng,
     /// The probability that any one part of a message is random rather than plausible.
     noise: f64,
 }
 
-impl Senseless {
+impl RandomNode {
     fn pick(&mut self, words: &str) -> String {
         let words: Vec<&str> = words.split_whitespace().collect();
         words[self.rng.below(words.len() as u64) as usize].to_owned()
@@ -126,7 +126,7 @@ impl Senseless {
     }
 }
 
-impl Node for Senseless {
+impl Node for RandomNode {
     fn handle_line(&mut self, _now: Instant, line: &[u8], out: &mut Vec<u8>) {
         let message = Json::parse(line).expect("the testbed writes JSON");
         let text = |json: &Json<'_>, name| {
@@ -199,7 +199,7 @@ fn run_and_report(seed: u64, dir: &Path) -> bool {
     let starts = Cell::new(0);
     let mut nodes = Cluster::new(options.nodes.count, move || {
         starts.set(starts.get() + 1);
-        Box::new(Senseless {
+        Box::new(RandomNode {
             rng: Rng::new(seed, &format!("node {}", starts.get())),
             noise: [0.01, 0.1, 0.4][Rng::new(seed, "noise").below(3) as usize],
         })
@@ -238,7 +238,7 @@ fn senseless_messages_never_crash_the_testbed() {
     let (mut verdicts, mut crashes) = (0, Vec::new());
     for seed in 0..seeds {
         let run = |dir: &Path| panic::catch_unwind(AssertUnwindSafe(|| run_and_report(seed, dir)));
-        match in_scratch_folder(run) {
+        match in_scratch_dir(run) {
             Ok(has_verdict) => verdicts += u64::from(has_verdict),
             Err(_) => crashes.push(seed),
         }
